@@ -17,9 +17,9 @@ import type { CommandAccess } from '../dashboard/messages.ts';
 import { anonymousToken } from '../registry/acl/acl-records.ts';
 import type { Holder } from '../registry/acl/host-acls.ts';
 import { type AgentKeysOptions, agentKeys } from './agent-keys.ts';
-import type { ApiAccess } from './api/api-access.ts';
 import { coreSource } from './monitoring/core-source.ts';
 import type { RegistryReader } from './registry-reader.ts';
+import type { ApiAccess } from './requests/api-access.ts';
 
 const timeoutMs = 3_000;
 

@@ -4,10 +4,10 @@ import type { BodyReader } from '../common/port/gateway/request-body.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import type { KeyPort, TokenRights } from '../dashboard/key-routes.ts';
 import type { HostAcls } from '../registry/acl/host-acls.ts';
-import { type Caller, callerOf } from './api/caller.ts';
-import { withoutKvRight } from './api/kv-answers.ts';
 import type { ConsulUpstream } from './forward/consul-upstream.ts';
 import { Refusal } from './refusal.ts';
+import { type Caller, callerOf } from './requests/caller.ts';
+import { withoutKvRight } from './requests/kv-answers.ts';
 
 export interface AgentKeysOptions {
   readonly node: string;

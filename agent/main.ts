@@ -38,11 +38,11 @@ import { lookForFormerId, savedNodeId } from './former-id.ts';
 import { type HttpListener, listenHttp } from './listen.ts';
 import { ConsulFigures } from './monitoring/consul-figures.ts';
 import { type OpenedAgent, openAgent } from './open-agent.ts';
-import { openApi } from './open-api.ts';
 import type { AgentValues } from './options.ts';
 import { udpPorts } from './publish/udp-ports.ts';
 import { healthReader } from './read-health.ts';
 import { RegistryReader } from './registry-reader.ts';
+import { serveApi } from './serve-api.ts';
 import { postJson } from './webhooks/post-json.ts';
 import { startWebhooks } from './webhooks/webhooks.ts';
 
@@ -129,7 +129,7 @@ async function serve(setup: Setup): Promise<RunningRole> {
     const stopServices = (handsOver: boolean): Promise<void> => (stopping ??= opened.stop({ handsOver }));
     closers.add(() => stopServices(expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate));
     await setup.acls?.logins.start();
-    const api = openApi({ ...setup, agent: opened.agent, listeners, deregister: () => stopServices(false) });
+    const api = serveApi({ ...setup, agent: opened.agent, listeners, deregister: () => stopServices(false) });
     closers.add(() => api.close({ hasSuccessor: expectsRestart() && listeners.every(({ isKept }) => isKept) }));
     await followFiles(setup, opened);
     await collectGarbage();

@@ -12,7 +12,7 @@ import type { RecordChanges } from '../registry/publish/desired-record.ts';
 import type { WrittenChanges } from '../registry/publish/written-changes.ts';
 import { type Listing, settled, type Unavailable } from '../registry/resolve/resolution.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
-import { refusalFor } from './api/other-datacenters.ts';
+import { refusalFor } from './requests/other-datacenters.ts';
 
 /** How long a request waits for earlier changes of this agent. */
 const ownWaitMs = 1000;

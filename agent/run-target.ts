@@ -17,7 +17,6 @@ import { readClientTls } from '../common/tls/client-tls.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { keeperKey } from '../registry/model/key-kinds.ts';
-import type { AgentFacts } from './api/run-messages.ts';
 import { AgentPublication } from './exec/agent-publication.ts';
 import { chooseWay, type HostSecurity, type WayEvidence } from './exec/choose-way.ts';
 import { LeasePublication } from './exec/lease-publication.ts';
@@ -25,6 +24,7 @@ import { type LocalAgent, localAgent } from './exec/local-agent.ts';
 import type { Publication, PublicationParts } from './exec/publication.ts';
 import type { Identity } from './identity.ts';
 import type { options } from './run-options.ts';
+import type { AgentFacts } from './sources/run-messages.ts';
 
 const clusterProbeMs = 500;
 

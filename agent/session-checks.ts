@@ -2,12 +2,12 @@
 // itself, because the registry learns of a change a little later.
 
 import type { CheckStatus } from '../registry/model/instance.ts';
-import type { AgentControl } from './api/agent-control.ts';
-import { catalogReads } from './api/catalog-reads.ts';
-import type { RegistrySource } from './api/catalog-routes.ts';
-import type { CatalogCheck } from './api/catalog-shapes.ts';
-import { readQuery } from './api/read-query.ts';
 import type { SessionChecks } from './api/session-routes.ts';
+import type { AgentControl } from './requests/agent-control.ts';
+import { catalogReads } from './requests/catalog-reads.ts';
+import type { CatalogCheck } from './requests/catalog-shapes.ts';
+import { readQuery } from './requests/read-query.ts';
+import type { RegistrySource } from './requests/read-sources.ts';
 import { agentCheckId } from './state/running-checks.ts';
 
 type OwnServices = Pick<AgentControl, 'services' | 'nodeHealth'>;

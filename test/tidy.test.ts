@@ -65,7 +65,7 @@ const order: Readonly<Record<string, string>> = {
   registry:
     'model sites kv presence keeper journal catalog publish|resolve|follow usage acl login queries virtual etcd-roles identity join',
   agent:
-    'checks definitions store docker state publish kv api webhooks|queries|forward|external|events|monitoring acl sources exec',
+    'checks definitions store docker state publish kv sources requests webhooks|queries|forward|external|events|monitoring acl api exec',
   dns: 'recursion threads',
   proxy: 'routes http|front handover',
   sync: 'consul|kubernetes',

@@ -3,7 +3,7 @@
 import type { AclList } from '../../registry/acl/acl-records.ts';
 import type { AclTable } from '../../registry/acl/acl-table.ts';
 import type { HostAcls } from '../../registry/acl/host-acls.ts';
-import { first, type QueryFields } from '../api/read-query.ts';
+import { first, type QueryFields } from '../requests/read-query.ts';
 import { bindingShape, methodShape, policyShape, roleShape, type Shape, tokenShape } from './acl-shapes.ts';
 
 export interface ListRequest {

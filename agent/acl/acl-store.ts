@@ -11,9 +11,9 @@ import { type AclChange, writeAcls } from '../../registry/acl/acl-writes.ts';
 import type { FollowedAcls } from '../../registry/acl/followed-acls.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
 import { aclModeKey, aclVersionKey } from '../../registry/model/key-kinds.ts';
-import { ChangeQueue } from '../api/change-queue.ts';
-import { asked } from '../api/kv-answers.ts';
 import { Refusal } from '../refusal.ts';
+import { ChangeQueue } from '../requests/change-queue.ts';
+import { asked } from '../requests/kv-answers.ts';
 
 const catchUpMs = 5000;
 /** Each attempt that fails means that another host's change has succeeded. */

@@ -9,24 +9,23 @@ import { toRead } from '../../registry/acl/rights.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { Refusal } from '../refusal.ts';
+import { callerOf } from '../requests/caller.ts';
+import { answerTo, catalogReads, serviceNamesIn, unchangedTest } from '../requests/catalog-reads.ts';
+import { agentMember } from '../requests/consul-shapes.ts';
+import { type CatalogPolls, unsureWaitMs } from '../requests/long-polls.ts';
+import { datacenterIn, otherDatacenter } from '../requests/other-datacenters.ts';
+import { cacheHeaders, first, type ReadQuery, readFilter, readOption, readQuery } from '../requests/read-query.ts';
+import {
+  type Asked,
+  type ReadSource,
+  type ReadState,
+  type RegistrySource,
+  sourceOf,
+} from '../requests/read-sources.ts';
+import type { ReadUse, ReadUses } from '../requests/read-uses.ts';
 import { AnswerCache, type CachedAnswer, compressedOctetsMin } from './answer-cache.ts';
-import { callerOf } from './caller.ts';
-import { answerTo, catalogReads, serviceNamesIn, unchangedTest } from './catalog-reads.ts';
-import { agentMember } from './consul-shapes.ts';
 import type { HotAnswers } from './hot-answers.ts';
-import { type LongPoll, unsureWaitMs } from './long-polls.ts';
-import { datacenterIn, otherDatacenter } from './other-datacenters.ts';
-import { first, type ReadQuery, readFilter, readOption, readQuery } from './read-query.ts';
-import { type Asked, type ReadSource, type ReadState, type RegistrySource, sourceOf } from './read-sources.ts';
-import type { ReadUse, ReadUses } from './read-uses.ts';
 import { checkFilter } from './sample-rows.ts';
-
-export type { RegistrySource };
-
-export interface CatalogPolls {
-  wait(poll: LongPoll): Promise<void>;
-  changed(key: string): void;
-}
 
 /**
  * How long a hot answer outlives changes of other services. The next request then goes the usual
@@ -204,11 +203,6 @@ function useOf(
   const tag = [...new Set(query.tags)].sort().slice(0, countedTagsMax).join();
   const shape = JSON.stringify([read.path, query.passing, query.consistency, tag]);
   return uses.ofService({ query: question, resolution: resolver.resolve(question, false), tag }, shape);
-}
-
-/** For clients that allow cached answers (`?cached`). Every answer comes from our catalog. */
-export function cacheHeaders({ query }: Context, ageMs: number): Record<string, string> {
-  return query.cached === undefined ? {} : { 'X-Cache': 'HIT', Age: String(Math.floor(ageMs / 1000)) };
 }
 
 /** `other`: the datacenter that the client names, unless it is ours. */

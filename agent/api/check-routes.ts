@@ -6,16 +6,17 @@ import { toRead } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { type CheckStatus, checkStatuses } from '../../registry/model/instance.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
+import { requestSource } from '../definitions/consul-registration.ts';
 import { FieldReader, formatProblem, shown } from '../definitions/field-reader.ts';
 import { Refusal } from '../refusal.ts';
-import type { ControlOptions } from './agent-control.ts';
-import { callerOf } from './caller.ts';
-import { requestSource } from './consul-registration.ts';
-import { agentChecks } from './consul-shapes.ts';
-import { readJsonBody } from './json-body.ts';
-import { checkNeeds, localState } from './local-needs.ts';
-import { chosen, first } from './read-query.ts';
-import { answerDone } from './text-answers.ts';
+import type { ControlOptions } from '../requests/agent-control.ts';
+import { localState } from '../requests/agent-control.ts';
+import { callerOf } from '../requests/caller.ts';
+import { agentChecks } from '../requests/consul-shapes.ts';
+import { readJsonBody } from '../requests/json-body.ts';
+import { chosen, first } from '../requests/read-query.ts';
+import { answerDone } from '../requests/text-answers.ts';
+import { checkNeeds } from '../sources/local-needs.ts';
 
 const reportedStatuses: Readonly<Record<string, CheckStatus>> = { pass: 'passing', warn: 'warning', fail: 'critical' };
 

@@ -19,9 +19,9 @@ import { visibleRegistry } from '../../registry/acl/visible-registry.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import type { ListedAddress } from '../../registry/virtual/listed-addresses.ts';
 import { Refusal } from '../refusal.ts';
-import { callerOf } from './caller.ts';
-import { datacenterIn, otherDatacenter } from './other-datacenters.ts';
-import { first } from './read-query.ts';
+import { callerOf } from '../requests/caller.ts';
+import { datacenterIn, otherDatacenter } from '../requests/other-datacenters.ts';
+import { first } from '../requests/read-query.ts';
 
 /** Requests in progress. A command makes up to six at once. */
 const requestsMax = 64;

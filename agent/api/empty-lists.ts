@@ -4,9 +4,9 @@
 
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
-import type { CatalogPolls } from './catalog-routes.ts';
-import { answerJson, setIndex } from './kv-answers.ts';
-import { readQuery } from './read-query.ts';
+import { answerJson, setIndex } from '../requests/kv-answers.ts';
+import type { CatalogPolls } from '../requests/long-polls.ts';
+import { readQuery } from '../requests/read-query.ts';
 
 /** Below `/v1/`. */
 export const emptyLists: readonly string[] = [

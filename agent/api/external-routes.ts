@@ -6,11 +6,12 @@ import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { writes } from '../../registry/acl/route-needs.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
-import { callerOf, type Permit } from './caller.ts';
-import { clientText } from './client-text.ts';
-import { readJsonBody } from './json-body.ts';
-import { type KnownDatacenters, refuseOtherDatacenter } from './other-datacenters.ts';
-import { readQuery } from './read-query.ts';
+import { callerOf } from '../requests/caller.ts';
+import { clientText } from '../requests/client-text.ts';
+import { readJsonBody } from '../requests/json-body.ts';
+import { type KnownDatacenters, refuseOtherDatacenter } from '../requests/other-datacenters.ts';
+import { readQuery } from '../requests/read-query.ts';
+import type { Permit } from '../sources/local-needs.ts';
 
 export interface ExternalRoutesOptions extends KnownDatacenters {
   readonly bodies: BodyReader;

@@ -5,8 +5,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { FilteredRead } from '../../registry/acl/rights-indexes.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
+import type { ReadUse } from '../requests/read-uses.ts';
 import { type CachedAnswer, cachedOctetsMax, compressedOctetsMin } from './answer-cache.ts';
-import type { ReadUse } from './read-uses.ts';
 
 /** Further URLs are not kept. */
 const urlsMax = 1000;

@@ -12,13 +12,13 @@ import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { KvEntries } from '../kv/kv-store.ts';
 import type { KvOperation, KvVerb } from '../kv/run-operations.ts';
 import { Refusal } from '../refusal.ts';
-import { callerOf } from './caller.ts';
-import type { CatalogPolls } from './catalog-routes.ts';
-import { cleanPathOrRedirect } from './clean-path.ts';
-import { readBody } from './json-body.ts';
-import { answerJson, askedKv, clientSignal, KvWaits, setIndex } from './kv-answers.ts';
-import { consulEntry, formatExactJson, keyText } from './kv-shapes.ts';
-import { readQuery } from './read-query.ts';
+import { callerOf } from '../requests/caller.ts';
+import { cleanPathOrRedirect } from '../requests/clean-path.ts';
+import { readBody } from '../requests/json-body.ts';
+import { answerJson, askedKv, clientSignal, KvWaits, setIndex } from '../requests/kv-answers.ts';
+import { consulEntry, formatExactJson, keyText } from '../requests/kv-shapes.ts';
+import type { CatalogPolls } from '../requests/long-polls.ts';
+import { readQuery } from '../requests/read-query.ts';
 
 export interface KvRoutesOptions {
   readonly kv: ConsulKv;

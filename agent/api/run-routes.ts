@@ -3,11 +3,11 @@
 
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
-import type { ControlOptions } from './agent-control.ts';
-import { callerOf } from './caller.ts';
-import { readJsonBody } from './json-body.ts';
-import { type AgentFacts, type RunAnswer, runPath } from './run-messages.ts';
-import { answerDone } from './text-answers.ts';
+import type { ControlOptions } from '../requests/agent-control.ts';
+import { callerOf } from '../requests/caller.ts';
+import { readJsonBody } from '../requests/json-body.ts';
+import { answerDone } from '../requests/text-answers.ts';
+import { type AgentFacts, type RunAnswer, runPath } from '../sources/run-messages.ts';
 
 export function addRunRoutes(router: Routes, { bodies, control }: ControlOptions): void {
   const facts = (): AgentFacts => {

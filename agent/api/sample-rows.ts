@@ -5,8 +5,8 @@ import type { Filter } from '../../common/consul/filter-expression.ts';
 import { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
 import { instanceKey, nodeKey, rollcallLayout } from '../../registry/model/key-layout.ts';
-import { answerTo, type CatalogRead } from './catalog-reads.ts';
-import { readQuery } from './read-query.ts';
+import { answerTo, type CatalogRead } from '../requests/catalog-reads.ts';
+import { readQuery } from '../requests/read-query.ts';
 
 /** The node, the service and the instance have this name. As a state, it stands for all checks. */
 const name = 'any';

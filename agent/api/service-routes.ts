@@ -6,11 +6,10 @@ import { type Need, toRead } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { Refusal, unknownService } from '../refusal.ts';
-import type { LocalService } from '../state/local-service.ts';
-import { nodeSubject } from '../state/maintenance.ts';
-import type { AgentControl, ControlOptions } from './agent-control.ts';
-import { callerOf } from './caller.ts';
-import { clientText } from './client-text.ts';
+import type { AgentControl, ControlOptions } from '../requests/agent-control.ts';
+import { localState } from '../requests/agent-control.ts';
+import { callerOf } from '../requests/caller.ts';
+import { clientText } from '../requests/client-text.ts';
 import {
   type AggregatedStatus,
   agentService,
@@ -18,12 +17,14 @@ import {
   contentHash,
   healthHttpStatus,
   serviceHealth,
-} from './consul-shapes.ts';
-import { readJsonBody } from './json-body.ts';
-import { localState, subjectNeeds } from './local-needs.ts';
-import type { LongPoll } from './long-polls.ts';
-import { chosen, first, readQuery, readSwitch } from './read-query.ts';
-import { answerDone } from './text-answers.ts';
+} from '../requests/consul-shapes.ts';
+import { readJsonBody } from '../requests/json-body.ts';
+import type { LongPoll } from '../requests/long-polls.ts';
+import { chosen, first, readQuery, readSwitch } from '../requests/read-query.ts';
+import { answerDone } from '../requests/text-answers.ts';
+import { subjectNeeds } from '../sources/local-needs.ts';
+import type { LocalService } from '../state/local-service.ts';
+import { nodeSubject } from '../state/maintenance.ts';
 
 export function addServiceRoutes(router: Routes, { control, bodies }: ControlOptions): void {
   const { registrations } = control;

@@ -21,11 +21,11 @@ import {
 } from '../kv/session.ts';
 import type { Sessions } from '../kv/session-store.ts';
 import { Refusal } from '../refusal.ts';
-import { callerOf } from './caller.ts';
-import type { CatalogPolls } from './catalog-routes.ts';
-import { readJsonBody } from './json-body.ts';
-import { answerJson, askedKv, KvWaits, setIndex } from './kv-answers.ts';
-import { readQuery } from './read-query.ts';
+import { callerOf } from '../requests/caller.ts';
+import { readJsonBody } from '../requests/json-body.ts';
+import { answerJson, askedKv, KvWaits, setIndex } from '../requests/kv-answers.ts';
+import type { CatalogPolls } from '../requests/long-polls.ts';
+import { readQuery } from '../requests/read-query.ts';
 
 /** The checks to which sessions can be bound. */
 export interface SessionChecks {

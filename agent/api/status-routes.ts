@@ -7,10 +7,11 @@ import { rollcallHeader } from '../../common/consul/consul-api.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { productVersion } from '../../common/version.ts';
-import { type Member, MemberListRequest, StatusRequest } from '../../common/wire/api/generated/messages.ts';
+import { MemberListRequest, StatusRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
 import { Refusal } from '../refusal.ts';
+import { peerAddress } from '../requests/consul-shapes.ts';
 
 const timeoutMs = 5000;
 
@@ -46,10 +47,6 @@ async function membersOf(cluster: ClusterStatus, linearizable = false): Promise<
   const request = MemberListRequest.create({ linearizable });
   const { members } = await cluster.memberList(request, outgoingCall({ timeoutMs }));
   return new Map(members.map((member) => [member.id, peerAddress(member)]));
-}
-
-export function peerAddress({ peerUrls: [url = ''] }: Member): string {
-  return url.replace(/^\w+:\/\//, '');
 }
 
 async function asked<T>(ask: () => Promise<T>): Promise<T> {

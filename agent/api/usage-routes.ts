@@ -9,8 +9,8 @@ import { UsageIndex } from '../../registry/usage/callers.ts';
 import type { ClusterUsage } from '../../registry/usage/cluster-usage.ts';
 import type { UsageCache } from '../../registry/usage/usage-cache.ts';
 import { Refusal } from '../refusal.ts';
-import { callerOf } from './caller.ts';
-import type { RegistrySource } from './read-sources.ts';
+import { callerOf } from '../requests/caller.ts';
+import type { RegistrySource } from '../requests/read-sources.ts';
 
 export interface UsageRoutesOptions {
   readonly registry: RegistrySource;

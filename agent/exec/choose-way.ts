@@ -1,7 +1,7 @@
 // Decides whether `rollcall run` registers directly in the cluster or through the agent of its
 // host. The choice is made once, before the process starts.
 
-import type { AgentFacts } from '../api/run-messages.ts';
+import type { AgentFacts } from '../sources/run-messages.ts';
 
 /**
  * What the settings of the host show. `secured`: it has joined a cluster, or this user may not read

@@ -5,8 +5,8 @@ import { fetchText } from '../../common/http/send-request.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { jsonIn } from '../../common/runtime/json-in.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
-import { type AgentFacts, type RunAnswer, type RunReport, runPath } from '../api/run-messages.ts';
 import { isMapping } from '../definitions/field-reader.ts';
+import { type AgentFacts, type RunAnswer, type RunReport, runPath } from '../sources/run-messages.ts';
 
 const timeoutMs = 2_000;
 const answerBytesMax = 64 * 1024;

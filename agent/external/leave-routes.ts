@@ -11,11 +11,11 @@ import { toWrite } from '../../registry/acl/rights.ts';
 import { writes } from '../../registry/acl/route-needs.ts';
 import { forgetNode, markAsLeft, wasMember } from '../../registry/forget-node.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
-import { callerOf } from '../api/caller.ts';
-import { clientText } from '../api/client-text.ts';
-import { asked } from '../api/kv-answers.ts';
-import { answerDone } from '../api/text-answers.ts';
 import { Refusal } from '../refusal.ts';
+import { callerOf } from '../requests/caller.ts';
+import { clientText } from '../requests/client-text.ts';
+import { asked } from '../requests/kv-answers.ts';
+import { answerDone } from '../requests/text-answers.ts';
 import type { ExternalNodesOptions } from './external-nodes.ts';
 
 const timeoutMs = 5_000;

@@ -11,12 +11,12 @@ import type { Routes } from '../../common/port/routes/routes.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 import type { HostAcls } from '../../registry/acl/host-acls.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
-import { tokenIn } from '../api/api-access.ts';
-import { cleanPathOrRedirect } from '../api/clean-path.ts';
-import { readBody } from '../api/json-body.ts';
-import { type LongPolls, pollWait } from '../api/long-polls.ts';
-import { first } from '../api/read-query.ts';
 import { Refusal } from '../refusal.ts';
+import { tokenIn } from '../requests/api-access.ts';
+import { cleanPathOrRedirect } from '../requests/clean-path.ts';
+import { readBody } from '../requests/json-body.ts';
+import { type LongPolls, pollWait } from '../requests/long-polls.ts';
+import { first } from '../requests/read-query.ts';
 import type { ConsulUpstream, UpstreamRequest } from './consul-upstream.ts';
 import {
   formatTarget,

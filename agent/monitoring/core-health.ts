@@ -3,7 +3,7 @@
 // A member is healthy if it answers, follows the leader in its term, and is close to the leader's log.
 
 import { type AskedMember, isRefusal } from '../../dashboard/cluster-facts.ts';
-import { peerAddress } from '../api/status-routes.ts';
+import { peerAddress } from '../requests/consul-shapes.ts';
 
 /** Members are asked at slightly different moments, and a busy leader commits many entries in between. */
 const trailingEntriesMax = 5_000;

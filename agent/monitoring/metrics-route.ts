@@ -4,9 +4,9 @@ import type { Audience } from '../../common/metrics/hidden-services.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { toRead } from '../../registry/acl/rights.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
-import type { AgentControl } from '../api/agent-control.ts';
-import { answerJson } from '../api/kv-answers.ts';
-import { first } from '../api/read-query.ts';
+import type { AgentControl } from '../requests/agent-control.ts';
+import { answerJson } from '../requests/kv-answers.ts';
+import { first } from '../requests/read-query.ts';
 import type { ConsulFigures } from './consul-figures.ts';
 
 /** What Prometheus sends in `Accept`. */

@@ -8,8 +8,8 @@ import type { Routes } from '../../common/port/routes/routes.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { toRead } from '../../registry/acl/rights.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
-import { first } from '../api/read-query.ts';
 import { Refusal } from '../refusal.ts';
+import { first } from '../requests/read-query.ts';
 
 const readersMax = 16;
 const unsentBytesMax = 256 * 1024;

@@ -6,9 +6,9 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { askMember } from '../../dashboard/cluster-watch.ts';
 import { toRead } from '../../registry/acl/rights.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
-import { answerJson } from '../api/kv-answers.ts';
-import { readQuery } from '../api/read-query.ts';
 import { Refusal } from '../refusal.ts';
+import { answerJson } from '../requests/kv-answers.ts';
+import { readQuery } from '../requests/read-query.ts';
 import { type CoreHealth, type CoreNode, coreHealth } from './core-health.ts';
 import type { CoreSource } from './core-source.ts';
 

@@ -17,10 +17,10 @@ import {
   readPreparedQuery,
 } from '../../registry/model/prepared-query.ts';
 import { filledIn } from '../../registry/queries/template.ts';
-import type { Caller } from '../api/caller.ts';
-import { askedKv } from '../api/kv-answers.ts';
 import type { SessionStore } from '../kv/session-store.ts';
 import { Refusal } from '../refusal.ts';
+import type { Caller } from '../requests/caller.ts';
+import { askedKv } from '../requests/kv-answers.ts';
 import type { QueryStore } from './query-store.ts';
 
 export interface QueryChangesOptions {

@@ -9,10 +9,10 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isOlder, isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import type { QueryTable } from '../../registry/catalog/query-table.ts';
 import { callTimeoutMs } from '../../registry/kv/kv-reads.ts';
-import { ChangeQueue } from '../api/change-queue.ts';
-import { asked } from '../api/kv-answers.ts';
 import { Refusal } from '../refusal.ts';
 import type { RegistryReader } from '../registry-reader.ts';
+import { ChangeQueue } from '../requests/change-queue.ts';
+import { asked } from '../requests/kv-answers.ts';
 
 const catchUp = { attemptsMax: 50, waitMs: 100 } as const;
 /** Each attempt that fails means that another host's change has succeeded. */

@@ -4,10 +4,10 @@
 import { hash } from 'node:crypto';
 import type { Context } from 'koa';
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { CatalogPolls } from '../api/catalog-routes.ts';
-import { clientSignal } from '../api/kv-answers.ts';
-import { readQuery } from '../api/read-query.ts';
 import type { RegistryReader } from '../registry-reader.ts';
+import { clientSignal } from '../requests/kv-answers.ts';
+import type { CatalogPolls } from '../requests/long-polls.ts';
+import { readQuery } from '../requests/read-query.ts';
 
 /** Beyond this, the oldest gets a new index, which costs its clients one answer. */
 const rememberedMax = 20_000;

@@ -7,14 +7,11 @@ import type { ChangeNote } from '../../registry/model/change-note.ts';
 import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { JoinedAccess } from '../../registry/start-roles.ts';
-import type { Registrations } from '../api/agent-control.ts';
-import type { Permit } from '../api/caller.ts';
-import { type ConsulRegistration, readConsulRegistration } from '../api/consul-registration.ts';
-import { IgnoredFields } from '../api/ignored-fields.ts';
-import { checkNeeds, type LocalState, registrationNeeds, stateOf, subjectNeeds } from '../api/local-needs.ts';
-import { readRegisteredCheck } from '../api/registered-check.ts';
+import { type ConsulRegistration, readConsulRegistration } from '../definitions/consul-registration.ts';
 import { formatProblem, isMapping, type Problem } from '../definitions/field-reader.ts';
+import { IgnoredFields } from '../definitions/ignored-fields.ts';
 import { withoutRecoveredCheck } from '../definitions/recovered-fields.ts';
+import { readRegisteredCheck } from '../definitions/registered-check.ts';
 import type { DefinitionDefaults, DefinitionFields, ServiceDefinition } from '../definitions/service-definition.ts';
 import { Refusal, unknownCheck } from '../refusal.ts';
 import { maintenanceSubject, nodeSubject } from '../state/maintenance.ts';
@@ -22,6 +19,7 @@ import type { ServiceTable } from '../state/service-table.ts';
 import { editable } from '../state/transition.ts';
 import { checkName } from '../store/check-states.ts';
 import { entryKey, type RegistrationStore } from '../store/registration-store.ts';
+import { checkNeeds, type LocalState, type Permit, registrationNeeds, stateOf, subjectNeeds } from './local-needs.ts';
 
 const unknownLoggedMax = 5;
 
@@ -33,7 +31,14 @@ export interface ApiSourceOptions {
   readonly joined?: JoinedAccess | undefined;
 }
 
-export class ApiSource implements Registrations {
+export interface RegisterOptions {
+  /** Earlier checks that the body does not name are removed. */
+  readonly replacesChecks: boolean;
+  readonly permit?: Permit;
+}
+
+/** Changes by clients. Bodies are parsed JSON, not otherwise validated. */
+export class ApiSource {
   readonly #options: ApiSourceOptions;
   readonly #table: ServiceTable;
   readonly #ignored: IgnoredFields;
@@ -46,7 +51,7 @@ export class ApiSource implements Registrations {
     this.#ignored = new IgnoredFields(options.log);
   }
 
-  async register(body: unknown, { permit, replacesChecks }: Parameters<Registrations['register']>[1]): Promise<void> {
+  async register(body: unknown, { permit, replacesChecks }: RegisterOptions): Promise<void> {
     const earlierOf = (id: string) =>
       replacesChecks ? undefined : withoutRecoveredCheck(this.#table.row(id).api?.fields ?? {});
     const registration = readConsulRegistration(body, this.#options.defaults, earlierOf);
@@ -64,6 +69,7 @@ export class ApiSource implements Registrations {
     await Promise.all([saving, saved(ofTags)]);
   }
 
+  /** `note`: who wants it and why, for the journal of the registry. */
   async deregister(id: string, note: ChangeNote): Promise<void> {
     await saved(this.#table.submit(id, { kind: 'deregister', note }));
   }
@@ -123,6 +129,7 @@ export class ApiSource implements Registrations {
     if (saving.length > 0) await saved(saving);
   }
 
+  /** Begins the maintenance of a service, or of the node if the id is empty. Without a reason, ends it. */
   async setMaintenance(subject: string, reason: string | undefined): Promise<void> {
     await saved(this.#table.submit(subject, { kind: 'maintenance', reason }));
   }

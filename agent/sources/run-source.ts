@@ -5,10 +5,7 @@
 import { formatDuration } from '../../common/runtime/units.ts';
 import { holderText } from '../../registry/model/holder-text.ts';
 import { checkStatuses } from '../../registry/model/instance.ts';
-import type { Permit } from '../api/caller.ts';
-import { requestSource } from '../api/consul-registration.ts';
-import { registrationNeeds, stateOf, subjectNeeds } from '../api/local-needs.ts';
-import type { RunReport } from '../api/run-messages.ts';
+import { requestSource } from '../definitions/consul-registration.ts';
 import { FieldReader, formatProblem, isMapping } from '../definitions/field-reader.ts';
 import { readService } from '../definitions/read-service.ts';
 import { deregisterAfterMinMs, type ServiceDefinition } from '../definitions/service-definition.ts';
@@ -18,6 +15,8 @@ import { Refusal } from '../refusal.ts';
 import type { Registered } from '../state/row.ts';
 import type { ServiceTable } from '../state/service-table.ts';
 import type { ApiSource } from './api-source.ts';
+import { type Permit, registrationNeeds, stateOf, subjectNeeds } from './local-needs.ts';
+import type { RunReport } from './run-messages.ts';
 
 const drainReason = 'rollcall run is stopping the process';
 const wrapperPattern = /^[a-z0-9]{1,64}$/;

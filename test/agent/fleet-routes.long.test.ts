@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { get } from 'node:https';
 import test from 'ava';
-import { missingRoutes } from '../../agent/api/not-offered.ts';
+import { missingRoutes } from '../../agent/requests/not-offered.ts';
 import { certificates } from '../harness/certificates.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';

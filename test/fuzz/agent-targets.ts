@@ -3,12 +3,10 @@
 
 import assert from 'node:assert/strict';
 import { parse as parseQuery } from 'node:querystring';
-import { readConsulRegistration } from '../../agent/api/consul-registration.ts';
-import { parseJsonBody } from '../../agent/api/json-body.ts';
-import { readQuery } from '../../agent/api/read-query.ts';
-import { readRegisteredCheck } from '../../agent/api/registered-check.ts';
 import { bodyMessage } from '../../agent/checks/body-message.ts';
 import { probeOutput } from '../../agent/checks/probe.ts';
+import { readConsulRegistration } from '../../agent/definitions/consul-registration.ts';
+import { readRegisteredCheck } from '../../agent/definitions/registered-check.ts';
 import { containerServices } from '../../agent/docker/container-services.ts';
 import { inspectedContainer } from '../../agent/docker/inspected-container.ts';
 import { debuggerPorts, parseSocketTable } from '../../agent/exec/listening-sockets.ts';
@@ -17,6 +15,8 @@ import { readExternalRegistration, readExternalRemoval } from '../../agent/exter
 import { readOperation } from '../../agent/external/txn-routes.ts';
 import { readSettings } from '../../agent/kv/session.ts';
 import { Refusal } from '../../agent/refusal.ts';
+import { parseJsonBody } from '../../agent/requests/json-body.ts';
+import { readQuery } from '../../agent/requests/read-query.ts';
 import { parseFilter } from '../../common/consul/filter-expression.ts';
 import { FieldProblem, JsonFields } from '../../common/consul/json-fields.ts';
 import { FilterProblem } from '../../common/consul/linear-pattern.ts';

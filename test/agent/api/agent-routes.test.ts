@@ -1,8 +1,8 @@
 import { request } from 'node:http';
 import { connect } from 'node:net';
 import test from 'ava';
-import { requestBytesMax } from '../../../agent/api/json-body.ts';
 import { probeResult } from '../../../agent/checks/probe.ts';
+import { requestBytesMax } from '../../../agent/requests/json-body.ts';
 import { AccessTokens, readTokenLines } from '../../../common/port/serve/access-tokens.ts';
 import { eventually } from '../../harness/eventually.ts';
 

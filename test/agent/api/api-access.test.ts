@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import test from 'ava';
-import { ApiAccess } from '../../../agent/api/api-access.ts';
+import { ApiAccess } from '../../../agent/requests/api-access.ts';
 import { AccessTokens, readTokenLines } from '../../../common/port/serve/access-tokens.ts';
 
 const writer = 'a-token-that-writes';

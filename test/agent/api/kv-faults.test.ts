@@ -1,9 +1,9 @@
 // Keys and sessions through the agent's API while the cluster is restored, or has no majority.
 
 import test, { type ExecutionContext } from 'ava';
-import { KvWaits } from '../../../agent/api/kv-answers.ts';
-import { LongPolls } from '../../../agent/api/long-polls.ts';
 import type { KvEntries } from '../../../agent/kv/kv-store.ts';
+import { KvWaits } from '../../../agent/requests/kv-answers.ts';
+import { LongPolls } from '../../../agent/requests/long-polls.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import type { Call } from '../../../common/wire/api/call.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { LongPolls } from '../../../agent/api/long-polls.ts';
+import { LongPolls } from '../../../agent/requests/long-polls.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { readConsulRegistration } from '../../../agent/api/consul-registration.ts';
+import { readConsulRegistration } from '../../../agent/definitions/consul-registration.ts';
 import { formatProblem } from '../../../agent/definitions/field-reader.ts';
 import { parseDefinitions } from '../../../agent/definitions/parse-definitions.ts';
 import { recoveredFields } from '../../../agent/definitions/recovered-fields.ts';

@@ -2,7 +2,7 @@ import { copyFile, mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { readConsulRegistration } from '../../../agent/api/consul-registration.ts';
+import { readConsulRegistration } from '../../../agent/definitions/consul-registration.ts';
 import type { ServiceDefinition } from '../../../agent/definitions/service-definition.ts';
 import { restore } from '../../../agent/state/restore.ts';
 import type { Registered } from '../../../agent/state/row.ts';

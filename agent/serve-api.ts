@@ -23,12 +23,9 @@ import type { Agent } from './agent.ts';
 import { agentDashboard, commandAccess } from './agent-dashboard.ts';
 import { agentRequestListener } from './agent-routes.ts';
 import type { AgentSettings } from './agent-settings.ts';
-import { ApiAccess } from './api/api-access.ts';
 import { addCommandRoutes } from './api/command-routes.ts';
-import { IgnoredFields } from './api/ignored-fields.ts';
-import { requestBytesMax } from './api/json-body.ts';
-import { ReadUses } from './api/read-uses.ts';
 import { addUsageRoutes } from './api/usage-routes.ts';
+import { IgnoredFields } from './definitions/ignored-fields.ts';
 import type { Recipient } from './events/event-record.ts';
 import { addEventRoutes } from './events/event-routes.ts';
 import { ExternalNodes } from './external/external-nodes.ts';
@@ -44,6 +41,9 @@ import { addOperatorRoutes } from './monitoring/operator-routes.ts';
 import type { AgentValues } from './options.ts';
 import { addQueryRoutes } from './queries/query-routes.ts';
 import type { RegistryReader } from './registry-reader.ts';
+import { ApiAccess } from './requests/api-access.ts';
+import { requestBytesMax } from './requests/json-body.ts';
+import { ReadUses } from './requests/read-uses.ts';
 import { ownChecks, sessionChecks } from './session-checks.ts';
 
 /** How long a stopping agent waits for the cluster to renew its sessions. */
@@ -74,7 +74,7 @@ export interface AgentApi {
   close(options: { readonly hasSuccessor: boolean }): Promise<void>;
 }
 
-export function openApi(parts: ApiParts): AgentApi {
+export function serveApi(parts: ApiParts): AgentApi {
   const { acls, agent, client, clock, datacenter, listeners, log, random, registry, values } = parts;
   const { node } = parts.identity;
   const access = openAccess(parts);

@@ -1,11 +1,11 @@
-// Reads the body of PUT /v1/agent/service/register. definitions/consul-service.ts knows Consul's
+// Reads the body of PUT /v1/agent/service/register. consul-service.ts knows Consul's
 // format; this file decides which checks of the earlier registration stay.
 
-import type { TranslatedCheck } from '../definitions/consul-check.ts';
-import { translateService } from '../definitions/consul-service.ts';
-import { FieldReader, isMapping, type Problem } from '../definitions/field-reader.ts';
-import { readService } from '../definitions/read-service.ts';
-import type { DefinitionDefaults, DefinitionFields, ServiceDefinition } from '../definitions/service-definition.ts';
+import type { TranslatedCheck } from './consul-check.ts';
+import { translateService } from './consul-service.ts';
+import { FieldReader, isMapping, type Problem } from './field-reader.ts';
+import { readService } from './read-service.ts';
+import type { DefinitionDefaults, DefinitionFields, ServiceDefinition } from './service-definition.ts';
 
 export interface ConsulRegistration {
   /** Only what the client sent, to be stored on disk. */

@@ -13,9 +13,8 @@ import { TooManySessionsError } from '../kv/session-store.ts';
 import type { AcceptedAge, Aged, StaleReads } from '../kv/stale-reads.ts';
 import { asRefusal, Refusal } from '../refusal.ts';
 import { callerOf } from './caller.ts';
-import type { CatalogPolls } from './catalog-routes.ts';
 import { formatExactJson } from './kv-shapes.ts';
-import { unsureWaitMs } from './long-polls.ts';
+import { type CatalogPolls, unsureWaitMs } from './long-polls.ts';
 import { first, readQuery } from './read-query.ts';
 
 export interface Indexed<T> extends Aged<T> {

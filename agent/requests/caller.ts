@@ -9,13 +9,11 @@ import { type Need, needText, Rights, toRead } from '../../registry/acl/rights.t
 import type { FilteredRead, RightsStamp } from '../../registry/acl/rights-indexes.ts';
 import { idOf, seesEverything } from '../../registry/acl/sight.ts';
 import { Refusal } from '../refusal.ts';
+import type { Permit } from '../sources/local-needs.ts';
 
 /** Clients look for this text. */
 export const unknownToken = 'ACL not found';
 export const filteredHeader = 'X-Consul-Results-Filtered-By-ACLs';
-
-/** Throws a Refusal unless all needs are met. */
-export type Permit = (...needs: readonly Need[]) => void;
 
 export interface CallerOptions {
   /** Undefined for a port without ACLs. */

@@ -2,6 +2,7 @@
 // narrows the answer. A parameter that we do not know is ignored, as in Consul; one that we know
 // but cannot honor is refused, because the answer would be wrong (parameters.ts).
 
+import type { Context } from 'koa';
 import { type Filter, parseFilter } from '../../common/consul/filter-expression.ts';
 import { parseSwitch } from '../../common/consul/switch-text.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
@@ -137,4 +138,9 @@ function readPair(text: string): readonly [string, string] {
 
 function quote(text: string): string {
   return JSON.stringify(text.slice(0, 100));
+}
+
+/** For clients that allow cached answers (`?cached`). Every answer comes from our catalog. */
+export function cacheHeaders({ query }: Context, ageMs: number): Record<string, string> {
+  return query.cached === undefined ? {} : { 'X-Cache': 'HIT', Age: String(Math.floor(ageMs / 1000)) };
 }

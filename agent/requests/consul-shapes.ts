@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
+import type { Member } from '../../common/wire/api/generated/messages.ts';
 import type { TaggedAddresses } from '../../registry/model/consul-details.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { Locality } from '../../registry/model/locality.ts';
@@ -226,4 +227,9 @@ export function agentMember(
 ): Record<string, unknown> {
   const Tags = { build: `${apiVersion}:`, dc: datacenter, id, role: 'node', segment: '' };
   return { Name: name, Addr: address, Port: 0, Tags, Status: isFailed ? 4 : 1, ...gossipVersions };
+}
+
+/** `host:port` of a member, which Consul's routes give as the address of a server. */
+export function peerAddress({ peerUrls: [url = ''] }: Member): string {
+  return url.replace(/^\w+:\/\//, '');
 }

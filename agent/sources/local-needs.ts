@@ -6,7 +6,9 @@ import type { LocalService } from '../state/local-service.ts';
 import { maintenanceSubject, nodeSubject } from '../state/maintenance.ts';
 import type { LocalCheck } from '../state/running-checks.ts';
 import type { ServiceTable } from '../state/service-table.ts';
-import type { AgentControl } from './agent-control.ts';
+
+/** Throws a Refusal unless the client has all that is needed. */
+export type Permit = (...needs: readonly Need[]) => void;
 
 export interface LocalState {
   readonly node: string;
@@ -16,10 +18,6 @@ export interface LocalState {
 
 export function stateOf(table: ServiceTable, node: string): LocalState {
   return { node, service: (id) => table.get(id), checks: (id) => table.checks(id) };
-}
-
-export function localState(control: AgentControl): LocalState {
-  return { node: control.self().node, service: (id) => control.service(id), checks: (id) => control.checks(id) };
 }
 
 /** None for an id that nothing has. */

@@ -1,14 +1,14 @@
 // Reads the body of PUT /v1/agent/check/register: one check, for the node or for a service.
 
 import type { CheckDefinition } from '../checks/check-definition.ts';
-import { translateCheck } from '../definitions/consul-check.ts';
-import { FieldReader, type Problem } from '../definitions/field-reader.ts';
-import { warnOfSeparateCheck } from '../definitions/idle-fields.ts';
-import { separateField } from '../definitions/read-check.ts';
-import { readNodeCheck } from '../definitions/read-node-check.ts';
-import { readService } from '../definitions/read-service.ts';
-import type { DefinitionDefaults, DefinitionFields } from '../definitions/service-definition.ts';
+import { translateCheck } from './consul-check.ts';
 import { type ConsulRegistration, requestSource } from './consul-registration.ts';
+import { FieldReader, type Problem } from './field-reader.ts';
+import { warnOfSeparateCheck } from './idle-fields.ts';
+import { separateField } from './read-check.ts';
+import { readNodeCheck } from './read-node-check.ts';
+import { readService } from './read-service.ts';
+import type { DefinitionDefaults, DefinitionFields } from './service-definition.ts';
 
 export interface RegisteredCheck {
   readonly fields: DefinitionFields;

@@ -3,31 +3,13 @@
 import type { Sight } from '../../common/metrics/hidden-services.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
-import type { ChangeNote } from '../../registry/model/change-note.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
-import type { Standing } from '../publish/standing.ts';
+import type { ApiSource } from '../sources/api-source.ts';
+import type { LocalState } from '../sources/local-needs.ts';
+import type { RunSource } from '../sources/run-source.ts';
 import type { LocalService } from '../state/local-service.ts';
 import type { LocalCheck } from '../state/running-checks.ts';
-import type { Permit } from './caller.ts';
 import type { NodeHealth, SelfDescription } from './consul-shapes.ts';
 import type { LongPolls } from './long-polls.ts';
-
-/** Changes by clients. Bodies are parsed JSON, not otherwise validated. */
-export interface Registrations {
-  /** With `replacesChecks`, earlier checks that the body does not name are removed. */
-  register(body: unknown, options: { readonly replacesChecks: boolean; readonly permit?: Permit }): Promise<void>;
-  /** `note`: who wants it and why, for the journal of the registry. */
-  deregister(id: string, note: ChangeNote): Promise<void>;
-  registerCheck(body: unknown, permit?: Permit): Promise<void>;
-  deregisterCheck(id: string): Promise<void>;
-  /** A process reports to a TTL check. */
-  report(id: string, status: CheckStatus, note: string): Promise<void>;
-  /**
-   * Begins the maintenance of a service, or of the node if the id is empty. Without a reason, ends
-   * it.
-   */
-  setMaintenance(id: string, reason: string | undefined): Promise<void>;
-}
 
 /**
  * The part of the agent that the routes use. Methods reject with a Refusal if the request is wrong.
@@ -39,11 +21,8 @@ export interface AgentControl {
   /** The checks of services and of the node with this id, which services may share. */
   checks(id: string): readonly LocalCheck[];
   readonly nodeHealth: NodeHealth;
-  readonly registrations: Registrations;
-  readonly runs: {
-    report(wrapper: string, body: unknown, permit?: Permit): Promise<Standing>;
-    end(wrapper: string, permit?: Permit): Promise<void>;
-  };
+  readonly registrations: Pick<ApiSource, keyof ApiSource>;
+  readonly runs: Pick<RunSource, 'report' | 'end'>;
   /** The polls whose key is the id of a service end when it changes. */
   readonly polls: LongPolls;
   reload(): Promise<void>;
@@ -55,4 +34,8 @@ export interface AgentControl {
 export interface ControlOptions {
   readonly control: AgentControl;
   readonly bodies: BodyReader;
+}
+
+export function localState(control: AgentControl): LocalState {
+  return { node: control.self().node, service: (id) => control.service(id), checks: (id) => control.checks(id) };
 }

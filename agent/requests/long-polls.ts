@@ -27,6 +27,9 @@ export interface LongPoll {
   readonly signal: AbortSignal;
 }
 
+/** The part of `LongPolls` that routes use. */
+export type CatalogPolls = Pick<LongPolls, 'wait' | 'changed'>;
+
 interface WaitingPoll extends LongPoll {
   readonly end: () => void;
 }

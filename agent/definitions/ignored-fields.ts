@@ -2,7 +2,7 @@
 // again, so each line is written once.
 
 import type { Logger } from '../../common/log.ts';
-import type { Problem } from '../definitions/field-reader.ts';
+import type { Problem } from './field-reader.ts';
 
 const fieldsShownMax = 10;
 const fieldCharsMax = 100;
