@@ -5,8 +5,10 @@ import type { HostAddress } from '../common/client/host-address.ts';
 import type { Sight } from '../common/metrics/hidden-services.ts';
 import type { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { MetricsPage } from '../common/port/operations/metrics-page.ts';
+import type { TaskList } from '../common/runtime/task-list.ts';
 import type { MaybePromise } from '../common/wire/api/call.ts';
 import type { NodeDetails } from '../registry/model/node.ts';
+import { ProblemList } from '../registry/model/problem-list.ts';
 import type { JoinedAccess } from '../registry/start-roles.ts';
 import { registerAgentMetrics } from './agent-metrics.ts';
 import type { ContainerService } from './docker/containers.ts';
@@ -33,6 +35,9 @@ export interface AgentOptions
   readonly store: RegistrationStore;
   readonly self: Omit<SelfDescription, 'address'>;
   readonly metrics: MetricsRegistry;
+  readonly tasks?: TaskList | undefined;
+  /** The list of the process; default: one of its own. */
+  readonly problems?: ProblemList;
 }
 
 export class Agent implements AgentControl {
@@ -41,6 +46,7 @@ export class Agent implements AgentControl {
   readonly registrations: ApiSource;
   readonly runs: RunSource;
   readonly publisher: Publisher;
+  readonly problems: ProblemList;
   readonly polls: LongPolls;
   /** Reads the definition directory again. */
   reload: () => Promise<void> = async () => {};
@@ -50,8 +56,9 @@ export class Agent implements AgentControl {
 
   /** Starts the checks of what the store has. */
   constructor(options: AgentOptions) {
-    const { clock, hostAddress, log, node, random } = options;
+    const { clock, hostAddress, log, node, problems = new ProblemList(options.tasks), random } = options;
     this.#options = options;
+    this.problems = problems;
     this.polls = new LongPolls(clock, random);
     const table = new ServiceTable({
       ...options,
@@ -60,10 +67,10 @@ export class Agent implements AgentControl {
       onService: (id) => this.polls.changed(id),
       onRemoval: (key, note) => publisher.registrar?.explainDeletion(key, note),
     });
-    const publisher: Publisher = new Publisher({ ...options, table });
+    const publisher: Publisher = new Publisher({ ...options, problems, table });
     this.table = table;
     this.publisher = publisher;
-    this.files = new FileSource({ ...options, table, onProblems: (all) => publisher.setProblems('files', all) });
+    this.files = new FileSource({ ...options, table, onProblems: (all) => problems.set('files', all) });
     this.registrations = new ApiSource({ ...options, table, defaults: { node } });
     this.runs = new RunSource({ table, registrations: this.registrations, publisher, node });
     const services = (): readonly LocalService[] => table.list();
@@ -82,7 +89,7 @@ export class Agent implements AgentControl {
       table.hostMoved();
       publisher.changed();
     });
-    followStore({ ...options, table, onProblems: (all) => publisher.setProblems('registrations', all) });
+    followStore({ ...options, table, onProblems: (all) => problems.set('registrations', all) });
   }
 
   /** Replaces the services of containers, and reports the results of their HEALTHCHECKs. */

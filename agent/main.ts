@@ -22,6 +22,7 @@ import { readClientTls } from '../common/tls/client-tls.ts';
 import { productVersion } from '../common/version.ts';
 import type { HostAcls } from '../registry/acl/host-acls.ts';
 import { registryDefaults } from '../registry/catalog/registry-options.ts';
+import type { ProblemList } from '../registry/model/problem-list.ts';
 import type { JoinedAccess } from '../registry/start-roles.ts';
 import { type PreparedRole, startRoles } from '../registry/start-roles.ts';
 import { registerDiskMetrics, registerProbeMetrics } from './agent-metrics.ts';
@@ -66,6 +67,7 @@ interface Setup extends RoleEnvironment, AgentSettings {
   readonly closers: Closers;
   readonly acls: HostAcls | undefined;
   readonly pace: Pace;
+  readonly problems: ProblemList;
   readonly onLease: ((leaseId: bigint | undefined) => void) | undefined;
 }
 
@@ -91,7 +93,7 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
   const known = { ...environment, ...settings, details, values, data, figures, sockets };
   const onCallEnd = (hasFailed: boolean): void => figures.countCall(hasFailed);
   return {
-    name: `agent on ${settings.identity.node}`,
+    reporter: { role: 'agent', node: settings.identity.node },
     clientOptions: { sockets, onCallEnd, ...(data.memory === undefined ? {} : { memory: data.memory }) },
     enforcesAcls: true,
     forwardsToConsul: settings.upstream !== undefined,
@@ -106,7 +108,8 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
         registry: new RegistryReader(registry, environment.clock),
         closers: new Closers(),
         pace: registry.pace,
-        onLease: registry.offerLease(values.leaseTtl),
+        problems: registry.status.problems,
+        onLease: registry.status.offerLease(values.leaseTtl),
       }),
   };
 }
@@ -262,7 +265,7 @@ function startReports(setup: Setup, { agent }: OpenedAgent): void {
       ...setup,
       endpoints: () => client.endpoints,
       ask: (endpoint) => serverFacts(endpoint, tls),
-      onResult: (problem) => agent.publisher.setProblems('clock', problem === undefined ? [] : [problem]),
+      onResult: (problem) => agent.problems.set('clock', problem === undefined ? [] : [problem]),
     }),
   );
 }

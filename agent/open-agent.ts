@@ -3,10 +3,8 @@
 
 import { atMost } from '../common/runtime/at-most.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
-import type { TaskEnvironment } from '../common/runtime/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { agentHolder, type HolderPlace } from '../registry/model/lease-record.ts';
-import { taskProblems } from '../registry/model/task-problems.ts';
 import { deniedProblems } from '../registry/publish/denied-key.ts';
 import { Registrar } from '../registry/publish/registrar.ts';
 import type { RegistrarOptions } from '../registry/publish/registrar-options.ts';
@@ -23,9 +21,7 @@ const handOverTimeoutMs = 2000;
 /** How long it waits for the disk. */
 const saveTimeoutMs = 1000;
 
-export interface OpenAgentOptions
-  extends Pick<TaskEnvironment, 'tasks'>,
-    Omit<AgentOptions, 'store' | 'recall' | 'recallService' | 'onMemory'> {
+export interface OpenAgentOptions extends Omit<AgentOptions, 'store' | 'recall' | 'recallService' | 'onMemory'> {
   readonly service: Service;
   readonly data: DataDirectory;
   readonly leaseTtlMs: number;
@@ -69,10 +65,9 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
     onMemory: () => states.changed(),
   });
   const memory = new AgentMemory(options);
-  options.tasks?.onChange(() => agent.publisher.setProblems('tasks', taskProblems(options.tasks)));
   if (options.hasFiles) agent.files.recall(fileVersions.last);
   if (files !== undefined) {
-    files.onProblems = () => agent.publisher.setProblems('disk', files.problems);
+    files.onProblems = () => agent.problems.set('disk', files.problems);
     files.onProblems();
   }
   let registrar: Registrar | undefined;
@@ -103,7 +98,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
     begin(sourcesRead) {
       const place = (): HolderPlace => ({ ...options.machine, address: options.hostAddress.current });
       const holder = { node, name: agentHolder, dropExpired, place };
-      const onDenied = (keys: readonly string[]): void => agent.publisher.setProblems('rights', deniedProblems(keys));
+      const onDenied = (keys: readonly string[]): void => agent.problems.set('rights', deniedProblems(keys));
       const started = new Registrar({
         ...options,
         leaseTtlSeconds: Math.ceil(leaseTtlMs / 1000),

@@ -77,6 +77,7 @@ export interface AgentApi {
 export function serveApi(parts: ApiParts): AgentApi {
   const { acls, agent, client, clock, datacenter, listeners, log, random, registry, values } = parts;
   const { node } = parts.identity;
+  const { polls, problems } = agent;
   const access = openAccess(parts);
   const reviews = reviewReaders(access, parts);
   const bodies = new BodyReader(clock, requestBytesMax);
@@ -107,17 +108,8 @@ export function serveApi(parts: ApiParts): AgentApi {
     acls,
     audience: parts.metrics.audience,
     addManagement(router) {
-      const onProblems = (problems: readonly string[]): void => agent.publisher.setProblems('logins', problems);
-      if (acls) addAclRoutes(router, { ...parts, acls, bodies, node, onProblems, polls: agent.polls, service: client });
-      addQueryRoutes(router, {
-        ...parts,
-        bodies,
-        node,
-        polls: agent.polls,
-        service: client,
-        sessions: kv.sessions,
-        uses,
-      });
+      if (acls) addAclRoutes(router, { ...parts, acls, bodies, node, problems, polls, service: client });
+      addQueryRoutes(router, { ...parts, bodies, node, polls, service: client, sessions: kv.sessions, uses });
       addUsageRoutes(router, { registry, usage: new UsageCache({ clock, service: client }) });
       addCommandRoutes(router, {
         ...parts,

@@ -134,7 +134,11 @@ export async function start(
       return { ...role, routes: Object.fromEntries(routes) };
     };
     // The rights of a joined host are for its node, also without an agent.
-    return { ...prepared, name: joined === undefined ? prepared.name.replace(name, 'host') : `host on ${node}`, start };
+    return {
+      ...prepared,
+      reporter: { role: 'host', node: joined === undefined ? prepared.reporter.node : node },
+      start,
+    };
   });
   // `--drop-expired` is the agent's: it is about the services of this host.
   const edge = { values: { ...values, dropExpired: false }, roles, joined, virtualRange: virtualRangeOf(values) };

@@ -71,7 +71,8 @@ export async function start(values: DnsValues, environment: RoleEnvironment): Pr
 
 export function prepare(values: DnsValues, environment: RoleEnvironment): PreparedRole {
   refuseOwnAddress(readSettings(values), hostNetwork.addresses());
-  return { name: `dns on ${ownNodeName()}`, enforcesAcls: true, start: (parts) => serve(parts, values, environment) };
+  const reporter = { role: 'dns', node: ownNodeName() };
+  return { reporter, enforcesAcls: true, start: (parts) => serve(parts, values, environment) };
 }
 
 export async function serve(
@@ -117,9 +118,9 @@ export async function serve(
     acls &&
     new DnsRights(acls, clock, (lack) => {
       resolver.outdate();
-      registry.setDnsLack(lack);
+      registry.status.setDnsLack(lack);
     });
-  const endReports = acls?.rules.onReport((report) => registry.setAcls(report));
+  const endReports = acls?.rules.onReport((report) => registry.status.setAcls(report));
   const view = {
     rights,
     zone,

@@ -105,7 +105,7 @@ export function prepare(values: ProxyValues, environment: RoleEnvironment, plan:
   let onAttached: (() => void) | undefined;
   const name = proxyName(mode.listen[0]!, environment);
   return {
-    name: `proxy on ${ownNodeName()}`,
+    reporter: { role: 'proxy', node: ownNodeName() },
     clientOptions: {
       ...mode.upstream,
       keepAliveMs,
@@ -117,7 +117,7 @@ export function prepare(values: ProxyValues, environment: RoleEnvironment, plan:
     usesRegistry,
     forwardsCalls: true,
     beforeStart({ registry }) {
-      if (handover?.readerKey !== undefined) onAttached = registry.inheritRecord(handover.readerKey);
+      if (handover?.readerKey !== undefined) onAttached = registry.status.inheritRecord(handover.readerKey);
     },
     start: (parts) => serve(parts, { name, mode, values, usesRegistry, handover, onAttached }, environment),
   };

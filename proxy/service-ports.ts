@@ -98,7 +98,7 @@ export async function openServicePorts(
     if (handover?.isDue) {
       const isBusy = (): boolean => [table, virtual, sides].some((part) => part?.isBusy);
       await Promise.all([untilQuiet(clock, graceMs, isBusy), sides?.closeHttp2(graceMs), rest]);
-      handover.readerKey = keepsRecord ? registry.readerKey : undefined;
+      handover.readerKey = keepsRecord ? registry.status.readerKey : undefined;
       handover.pass(sides?.depart() ?? []);
     }
     const leftMs = handover?.isDue ? 0 : graceMs;

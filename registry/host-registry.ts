@@ -1,5 +1,5 @@
 // The registry as one process has it: its datacenters, the resolver on top of them, one candidacy
-// for the keeper, and one record for drains. Agent, DNS responder and proxy get it as an argument,
+// for the keeper, and one status report. Agent, DNS responder and proxy get it as an argument,
 // so in one process they share it, and cannot disagree.
 
 import { Pace } from '../common/client/pace.ts';
@@ -20,18 +20,13 @@ import {
 import type { RemoteLinkOptions } from './follow/remote-link.ts';
 import type { Keeper } from './keeper/keeper.ts';
 import type { Probes } from './keeper/probe-queue.ts';
-import type { AclReport } from './model/acl-report.ts';
 import type { KeyLayout } from './model/key-layout.ts';
-import type { Complaint } from './model/proxy-reports.ts';
-import type { DnsLack, OpenTraffic, ReaderState } from './model/reader-record.ts';
-import { openField } from './model/reader-record.ts';
-import { taskProblems } from './model/task-problems.ts';
-import { reporterNamed } from './model/usage-keys.ts';
-import { ReaderPresence } from './presence/reader-presence.ts';
+import { type Reporter, reporterName } from './model/usage-keys.ts';
 import { Resolver } from './resolve/resolver.ts';
 import type { AccessFiles } from './sites/remote-access.ts';
 import { remoteAccess } from './sites/remote-access.ts';
 import { homeOf } from './sites/site-options.ts';
+import { type Answering, StatusReport } from './status-report.ts';
 import type { HostUsage } from './usage/host-usage.ts';
 import { TrafficReporter } from './usage/traffic-reporter.ts';
 import { UsageReporter } from './usage/usage-reporter.ts';
@@ -39,8 +34,7 @@ import { UsageReporter } from './usage/usage-reporter.ts';
 export interface HostRegistryOptions extends RoleEnvironment {
   readonly service: Service & CopySource;
   readonly values: RegistryValues & RegistryCopyOptions['values'];
-  /** Who this process is, for operators: `dns on host-a`. */
-  readonly name: string;
+  readonly reporter: Reporter;
   /** Default: over the network, with the files in --datacenter-dir. */
   readonly access?: RemoteLinkOptions['access'];
   /** For the keeper. Default: over the network. */
@@ -49,19 +43,10 @@ export interface HostRegistryOptions extends RoleEnvironment {
   readonly medium?: CopyMedium;
 }
 
-/** What a role adds to the record for drains. */
-export interface Answering {
-  /** How long its clients may go on using an answer. */
-  readonly ttlSeconds?: number;
-  readonly openTraffic?: () => readonly OpenTraffic[];
-  readonly complaints?: () => readonly Complaint[];
-  /** Whether the next process takes over its open traffic, so that drains must go on waiting. */
-  readonly isHandingOver?: () => boolean;
-}
-
 export class HostRegistry {
   readonly resolver: Resolver;
   readonly home: Datacenter;
+  readonly status: StatusReport;
   /** For all bulk work of this process in its own cluster. */
   readonly pace: Pace;
   readonly datacenters: Datacenters;
@@ -76,21 +61,13 @@ export class HostRegistry {
   readonly #options: HostRegistryOptions;
   readonly #reporter: UsageReporter | undefined;
   readonly #keeper: Keeper;
-  readonly #presence: ReaderPresence;
   readonly #own: OwnInstances;
   readonly #listeners = new Set<() => void>();
-  readonly #answering: Answering[] = [];
   /** The datacenters and services that are followed for good. */
   readonly #kept = new Set<string>();
-  /** What the keeper and the record for drains have been told. */
+  /** What the keeper has been told. */
   #toldKeeper: boolean | undefined;
-  #toldPosition: Readonly<Record<'followed' | 'marks', readonly number[]>> = { followed: [0], marks: [0] };
   #isReading = false;
-  /** An agent shows the tasks that fail in the record of its node. */
-  #hasAgent = false;
-  #problems: readonly string[] = [];
-  #dnsLack: DnsLack | undefined;
-  #acls: AclReport | undefined;
   #leaving: Promise<unknown> | undefined;
 
   /** Throws a UsageError for invalid prefixes. Nothing is read from the cluster or written yet. */
@@ -124,7 +101,7 @@ export class HostRegistry {
       ...options,
       sources: this.datacenters,
       zone,
-      node: options.name.split(' on ')[1],
+      node: options.reporter.node,
       usedServices: () => this.home.subscriptions.services().map(({ service }) => service),
       onChange: () => this.#tell(),
     });
@@ -132,13 +109,11 @@ export class HostRegistry {
     const onVacant = (names: readonly string[]): void => {
       this.vacant = names;
     };
-    this.#keeper = createKeeper({ ...options, prefix, onVacant }, options.probes);
-    const storage = options.values.dataDir === '' ? ({ lacksDataDir: true } as const) : {};
-    this.#presence = new ReaderPresence({ ...options, prefix, state: () => ({ ...this.#readerState(), ...storage }) });
-    const reporter = reporterNamed(options.name);
-    options.tasks?.onChange(() => this.#setProblems(this.#hasAgent ? [] : taskProblems(options.tasks)));
+    const named = { ...options, name: reporterName(options.reporter), prefix };
+    this.#keeper = createKeeper({ ...named, onVacant }, options.probes);
+    this.status = new StatusReport({ ...named, home: this.home, datacenters: this.datacenters });
     this.#reporter = values.reportUsage
-      ? new UsageReporter({ ...options, prefix, reporter, datacenter: name, jitterMs: () => this.jitterMs })
+      ? new UsageReporter({ ...options, prefix, datacenter: name, jitterMs: () => this.jitterMs })
       : undefined;
     this.usage = this.#reporter?.usage;
   }
@@ -180,29 +155,12 @@ export class HostRegistry {
   /** Like `read`, for a role whose clients a drain must wait for. */
   answer(role: Answering): void {
     this.read();
-    if (this.#answering.push(role) === 1) this.#presence.start();
-    else this.#presence.changed();
-    if (this.#options.values.follow === 'used') this.#presence.adds();
-  }
-
-  /** See `ReaderPresence.inherit`. */
-  inheritRecord(key: string): () => void {
-    return this.#presence.inherit(key);
-  }
-
-  /** The key of the record for drains. */
-  get readerKey(): string | undefined {
-    return this.#presence.key;
+    this.status.add(role);
   }
 
   /** Over which time the hosts of this fleet spread their reports. */
   get jitterMs(): number {
     return this.home.jitterMs;
-  }
-
-  /** A role's `complaints` have changed. */
-  complain(): void {
-    this.#presence.report();
   }
 
   /** Starts writing what `usage` counts. */
@@ -212,28 +170,7 @@ export class HostRegistry {
 
   /** The caller closes it. Undefined with `--report-usage=false`. */
   reportTraffic(): TrafficReporter | undefined {
-    const { name, values } = this.#options;
-    const prefix = withSlash(values.prefix);
-    return this.usage && new TrafficReporter({ ...this.#options, prefix, reporter: reporterNamed(name) });
-  }
-
-  /** For operators, who read it in the record of this process. */
-  setDnsLack(lack: DnsLack | undefined): void {
-    if (lack === this.#dnsLack) return;
-    this.#dnsLack = lack;
-    this.#presence.changed();
-  }
-
-  /** The same for the ACLs that it enforces. */
-  setAcls(report: AclReport): void {
-    this.#acls = report;
-    if (!this.#hasAgent) this.#presence.changed();
-  }
-
-  /** See `ReaderPresence.offerLease`. */
-  offerLease(ttlMs: number): ((leaseId: bigint | undefined) => void) | undefined {
-    this.#hasAgent = true;
-    return this.#presence.offerLease(ttlMs);
+    return this.usage && new TrafficReporter({ ...this.#options, prefix: withSlash(this.#options.values.prefix) });
   }
 
   /** The agent of this process wants these changes in the cluster. */
@@ -265,7 +202,7 @@ export class HostRegistry {
     this.#leaving ??= Promise.all([
       this.datacenters.saveLast(),
       this.#keeper.close(),
-      this.#presence.close({ keepsRecord: this.#answering.some((role) => role.isHandingOver?.()) }),
+      this.status.close(),
       this.#reporter?.close(),
     ]);
     await this.#leaving;
@@ -291,53 +228,10 @@ export class HostRegistry {
       this.#toldKeeper = hasKeeper;
       this.#keeper.see(hasKeeper);
     }
-    this.#confirmDrains();
-  }
-
-  /** Many readers see a mark at the same time, but not a change of what this process follows. */
-  #confirmDrains(): void {
-    const all = [this.home, ...this.datacenters.remotes.values()];
-    const told = this.#toldPosition;
-    const marks = all.map(({ catalog }) => catalog.drains.version);
-    const followed = all.map(({ positionVersion }, i) => positionVersion - marks[i]!);
-    this.#toldPosition = { followed, marks };
-    if (followed.join() !== told.followed.join()) {
-      const rest = (position: typeof told): string => `${position.followed.slice(1)} ${position.marks}`;
-      const isAddition = !this.isWhole && rest(this.#toldPosition) === rest(told);
-      if (isAddition) this.#presence.adds();
-      else this.#presence.changed();
-      return;
-    }
-    const spreads = all.filter((_, i) => marks[i] !== told.marks[i]).map(({ catalog }) => catalog.drains.spreadMs);
-    if (spreads.length > 0) this.#presence.marked(Math.min(...spreads));
-  }
-
-  #setProblems(problems: readonly string[]): void {
-    if (problems.join() !== this.#problems.join()) this.#presence.changed();
-    this.#problems = problems;
+    this.status.confirmDrains();
   }
 
   #tell(): void {
     for (const listener of this.#listeners) listener();
-  }
-
-  #readerState(): ReaderState {
-    const open = this.#answering.flatMap(({ openTraffic }) => openTraffic?.() ?? []);
-    const openIn = (name: string | undefined) => openField(open.filter(({ datacenter }) => datacenter === name));
-    const complaints = this.#answering.flatMap((role) => role.complaints?.() ?? []);
-    return {
-      ...this.home.position,
-      ...(this.#problems.length > 0 && { problems: this.#problems }),
-      ...(complaints.length > 0 && { complaints }),
-      ...openIn(undefined),
-      ...(this.#dnsLack && { [this.#dnsLack]: true }),
-      ...(this.#acls && !this.#hasAgent && { acls: this.#acls }),
-      ttlSeconds: Math.max(0, ...this.#answering.map(({ ttlSeconds = 0 }) => ttlSeconds)),
-      remotes: Array.from(this.datacenters.links, ([name, { clusterId, datacenter }]) => ({
-        clusterId,
-        ...datacenter.position,
-        ...openIn(name),
-      })),
-    };
   }
 }

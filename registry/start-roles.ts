@@ -20,6 +20,7 @@ import { type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { HostRegistry } from './host-registry.ts';
 import { MemberAnnouncements } from './member-announcements.ts';
 import { withFormatGuard } from './model/format-guard.ts';
+import type { Reporter } from './model/usage-keys.ts';
 import { registerRegistryMetrics } from './resolve/registry-metrics.ts';
 import { registerSiteMetrics } from './resolve/site-metrics.ts';
 import { homeOf } from './sites/site-options.ts';
@@ -61,8 +62,8 @@ export interface SharedParts {
 
 /** A role that has checked its settings, and has not used the cluster yet. */
 export interface PreparedRole {
-  /** For operators: `dns on host-a`. The first role names the process. */
-  readonly name: string;
+  /** The first role names the process. */
+  readonly reporter: Reporter;
   readonly clientOptions?: Partial<ClientOptions>;
   /** False for a role that only forwards calls. */
   readonly usesRegistry?: boolean;
@@ -134,7 +135,7 @@ export async function startRoles({
         )
       : own;
     const guarded = withFormatGuard(closers.own(joined)?.over(own) ?? own, { ...options, prefix });
-    const { name } = prepared[0]!;
+    const { reporter } = prepared[0]!;
     const usesRegistry = prepared.some((role) => role.usesRegistry ?? true);
     // A proxy enforces none, but its metrics and its status name services.
     const enforcesAcls = prepared.some((role) => role.enforcesAcls);
@@ -142,7 +143,7 @@ export async function startRoles({
       acls = closers.own(
         new HostAcls({
           ...options,
-          name,
+          reporter,
           service: guarded,
           datacenter: homeOf(values).datacenter,
           dataDir: values.dataDir,
@@ -155,7 +156,7 @@ export async function startRoles({
       await acls.rules.start();
     }
     const client = enforcesAcls ? acls!.rules.before(guarded) : guarded;
-    const registry = closers.own(new HostRegistry({ ...options, name, service: client }));
+    const registry = closers.own(new HostRegistry({ ...options, reporter, service: client }));
     const metrics = new MetricsRegistry();
     if (acls) metrics.audience = audienceOf(acls, () => registry.home.catalog);
     if (usesRegistry) registerRegistryMetrics(metrics, registry.home);

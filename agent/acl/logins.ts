@@ -14,6 +14,7 @@ import type { BoundLinks } from '../../registry/login/binding.ts';
 import { LoginJudge } from '../../registry/login/judge-login.ts';
 import { jwtCharsMax } from '../../registry/login/jwt-verifier.ts';
 import type { LoginRefusal } from '../../registry/login/login-refusal.ts';
+import type { ProblemList } from '../../registry/model/problem-list.ts';
 import type { ConsulUpstream } from '../forward/consul-upstream.ts';
 import { Refusal } from '../refusal.ts';
 import { unknownToken } from '../requests/caller.ts';
@@ -34,8 +35,7 @@ export interface LoginsOptions extends RoleEnvironment {
   readonly store: AclStore;
   readonly datacenter: string;
   readonly upstream?: ConsulUpstream | undefined;
-  /** Gets what `doctor` should say about this host. */
-  readonly onProblems: (problems: readonly string[]) => void;
+  readonly problems: ProblemList;
 }
 
 /** Its methods reject with a Refusal or a FieldProblem. */
@@ -45,8 +45,6 @@ export class Logins {
   /** By the name of the method, in lower case. */
   readonly #running = new Map<string, number>();
   readonly #logged: TokenBucket;
-  /** Why a change could not be saved, until the next login has been. */
-  #diskProblem: string | undefined;
 
   constructor(options: LoginsOptions) {
     const { acls, clock } = options;
@@ -73,7 +71,7 @@ export class Logins {
       const token = this.#tokenOf(ids, judgement, request.description);
       this.#refuseIfFull();
       await this.#saved(acls.logins.add(token));
-      this.#diskProblem = undefined;
+      this.#options.problems.set('login file', []);
       this.#options.log.info('a client has logged in', { method: judgement.method.name, accessor: token.id, by });
       this.#report();
       return { ...tokenShape(token, acls.rules.table), SecretID: ids.secret };
@@ -137,9 +135,11 @@ export class Logins {
 
   async #saved(change: Promise<void>): Promise<void> {
     await change.catch((error: unknown) => {
-      this.#diskProblem = codeOf(error) || messageOf(error);
+      const reason = codeOf(error) || messageOf(error);
+      // Only the next login that is saved ends this problem.
+      this.#options.problems.set('login file', [`--data-dir: cannot save logins (${reason}), so it refuses them`]);
       this.#report();
-      throw new Refusal(500, `nothing was changed, because this host cannot save it: ${this.#diskProblem}`);
+      throw new Refusal(500, `nothing was changed, because this host cannot save it: ${reason}`);
     });
   }
 
@@ -193,15 +193,13 @@ export class Logins {
   }
 
   #report(): void {
-    const { acls, onProblems } = this.#options;
+    const { acls, problems } = this.#options;
     const isCrowded =
       acls.logins.size >= warnFrom && acls.logins.all().filter((it) => !acls.isOver(it)).length >= warnFrom;
-    onProblems([
-      ...(isCrowded ? [`logins: has over ${warnFrom} tokens, and refuses logins at ${loginsMax}`] : []),
-      ...(this.#diskProblem === undefined
-        ? []
-        : [`--data-dir: cannot save logins (${this.#diskProblem}), so it refuses them`]),
-    ]);
+    problems.set(
+      'logins',
+      isCrowded ? [`logins: has over ${warnFrom} tokens, and refuses logins at ${loginsMax}`] : [],
+    );
   }
 }
 

@@ -6,6 +6,7 @@ import { parseUnixUrl } from '../../common/config/unix-url.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { ProblemList } from '../../registry/model/problem-list.ts';
 import type { HostUsage } from '../../registry/usage/host-usage.ts';
 import type { DataFiles } from '../store/data-files.ts';
 import { openContainerMemory } from './container-memory.ts';
@@ -59,7 +60,7 @@ export interface ContainerParts extends TaskEnvironment {
   readonly usage?: Pick<HostUsage, 'containers'> | undefined;
   readonly agent: {
     setContainers(services: readonly ContainerService[]): void;
-    readonly publisher: { setProblems(subject: 'containers', problems: readonly string[]): void };
+    readonly problems: ProblemList;
   };
 }
 
@@ -86,7 +87,7 @@ export async function startContainers(
         [...services].map(([address, service]) => [address, { service, evidence: 'container' }]),
       );
     },
-    onProblems: (problems) => agent.publisher.setProblems('containers', problems),
+    onProblems: (problems) => agent.problems.set('containers', problems),
   });
   hostAddress.onChange(() => containers.hostMoved());
   await atMost(clock, firstListingMs, containers.firstListing);

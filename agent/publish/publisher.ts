@@ -5,6 +5,7 @@ import type { HostAddress } from '../../common/client/host-address.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { AclReport } from '../../registry/model/acl-report.ts';
 import type { NodeDetails } from '../../registry/model/node.ts';
+import type { ProblemList } from '../../registry/model/problem-list.ts';
 import type { RecordChanges } from '../../registry/publish/desired-record.ts';
 import type { Registrar } from '../../registry/publish/registrar.ts';
 import type { JoinedAccess } from '../../registry/start-roles.ts';
@@ -19,18 +20,9 @@ import { notYetRegistered, type Standing } from './standing.ts';
  */
 const firstResultsWaitMs = 1000;
 
-export type ProblemSubject =
-  | 'clock'
-  | 'containers'
-  | 'disk'
-  | 'files'
-  | 'logins'
-  | 'registrations'
-  | 'rights'
-  | 'tasks';
-
 export interface PublisherOptions {
   readonly table: ServiceTable;
+  readonly problems: ProblemList;
   readonly node: string;
   readonly details?: NodeDetails;
   readonly joined?: JoinedAccess | undefined;
@@ -44,7 +36,6 @@ export class Publisher {
   /** Called with the records that have changed, also before `begin`, which needs the cluster. */
   onRecords: (records: RecordChanges) => void = () => {};
   readonly #options: PublisherOptions;
-  readonly #problems = new Map<ProblemSubject, readonly string[]>();
   #details: NodeDetails | undefined;
   #acls: AclReport | undefined;
   #registrar: Registrar | undefined;
@@ -57,6 +48,7 @@ export class Publisher {
   constructor(options: PublisherOptions) {
     this.#options = options;
     this.#details = options.details;
+    options.problems.onChange(() => this.changed());
   }
 
   get details(): NodeDetails | undefined {
@@ -72,13 +64,6 @@ export class Publisher {
   begin(registrar: Registrar): void {
     this.#registrar = registrar;
     this.#publish();
-  }
-
-  /** What operators should correct on this host. Other hosts learn of it, too. */
-  setProblems(subject: ProblemSubject, problems: readonly string[]): void {
-    if (JSON.stringify(this.#problems.get(subject) ?? []) === JSON.stringify(problems)) return;
-    this.#problems.set(subject, problems);
-    this.changed();
   }
 
   setNodeId(id: string): void {
@@ -184,11 +169,12 @@ export class Publisher {
 
   /** Problems of files come last, because they can be many and the record takes only the first. */
   #allProblems(): readonly string[] {
+    const { bySubject } = this.#options.problems;
     const lost = this.#options.table.rows().flatMap(({ api, id }) => (api && isRecovered(api.fields) ? id : []));
     return [
-      ...[...this.#problems].flatMap(([subject, problems]) => (subject === 'files' ? [] : problems)),
+      ...[...bySubject].flatMap(([subject, problems]) => (subject === 'files' ? [] : problems)),
       ...(lost.length === 0 ? [] : [`lost the definitions of ${lost.join(', ')}: register them again`]),
-      ...(this.#problems.get('files') ?? []),
+      ...(bySubject.get('files') ?? []),
     ];
   }
 }

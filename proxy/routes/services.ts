@@ -41,7 +41,7 @@ export function followServices(
       random,
       isAvailable,
       jitterMs: () => registry.jitterMs,
-      onChange: () => registry.complain(),
+      onChange: () => registry.status.complain(),
     });
   const traffic = registry.reportTraffic();
   const observe = metrics && registerInstanceMetrics(metrics, () => balancer.services());

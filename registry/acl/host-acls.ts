@@ -7,6 +7,7 @@ import type { Disk } from '../../common/runtime/disk.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { type Reporter, reporterKey } from '../model/usage-keys.ts';
 import { anonymousToken, digestOf, isQueryMark, type Token } from './acl-records.ts';
 import type { Stored } from './acl-table.ts';
 import { FollowedAcls } from './followed-acls.ts';
@@ -44,8 +45,7 @@ export interface HostAclsOptions extends RoleEnvironment {
   /** False for a process whose user may not write the use of tokens. */
   readonly reportsUse?: boolean;
   readonly datacenter: string;
-  /** Who this process is, for operators: `dns on host-a`. */
-  readonly name: string;
+  readonly reporter: Reporter;
 }
 
 export class HostAcls {
@@ -61,10 +61,9 @@ export class HostAcls {
   #expiry: { readonly atMs: number; readonly timer: Timer } | undefined;
 
   constructor(options: HostAclsOptions) {
-    const [role, node] = options.name.split(' on ');
     this.#options = options;
     this.#defaults = options.readDefaults();
-    this.#reports = new UseReports({ ...options, reporter: `${node}~${role}` });
+    this.#reports = new UseReports({ ...options, reporter: reporterKey(options.reporter) });
     if (options.reportsUse === false) this.#reports.close();
     const isExpected = this.secretFor('dns') !== undefined;
     this.rules = new FollowedAcls({

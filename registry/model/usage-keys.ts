@@ -8,10 +8,9 @@ export interface Reporter {
   readonly role: string;
 }
 
-/** `dns on host-a` -> `{ role: 'dns', node: 'host-a' }` */
-export function reporterNamed(name: string): Reporter {
-  const [role = '', node = ''] = name.split(' on ');
-  return { node, role };
+/** Names a process for operators: `dns on host-a`. */
+export function reporterName({ node, role }: Reporter): string {
+  return `${role} on ${node}`;
 }
 
 /** `host-a~dns` */

@@ -87,7 +87,7 @@ export class BusySite {
     const registry = new HostRegistry({
       ...parts,
       probes,
-      name: 'host on a',
+      reporter: { role: 'host', node },
       values: { ...registryDefaults, endpoints: ['core:2379'], discoverySrv: '', dataDir: '/data' },
       medium: { ...disk, compress: (texts) => buffer(texts), decompress: async (bytes) => bytes },
     });
@@ -97,7 +97,8 @@ export class BusySite {
       node,
       data,
       leaseTtlMs: 15_000,
-      onLease: registry.offerLease(15_000),
+      problems: registry.status.problems,
+      onLease: registry.status.offerLease(15_000),
       dropExpired: false,
       hasFiles: true,
       gate: new ProbeGate({ clock }),

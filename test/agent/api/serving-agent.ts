@@ -75,7 +75,7 @@ export async function serving(
       random,
       log: silentLogger,
       values: { ...registryDefaults, datacenter, discoverySrv: '', endpoints: [] },
-      name: 'agent on host-a',
+      reporter: { role: 'agent', node: 'host-a' },
     }),
     clock,
   );

@@ -8,7 +8,7 @@ import type { DnsValues } from '../../../dns/options.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
 
 export async function startOn(service: Service, values: DnsValues, environment: RoleEnvironment): Promise<RunningDns> {
-  const registry = new HostRegistry({ ...environment, service, values, name: 'dns on test' });
+  const registry = new HostRegistry({ ...environment, service, values, reporter: { role: 'dns', node: 'test' } });
   const parts = { client: service, registry, metrics: new MetricsRegistry(), isStarting: () => false };
   const role = await serve(parts, values, environment).catch((error: unknown) =>
     registry.close().then(() => Promise.reject(error)),

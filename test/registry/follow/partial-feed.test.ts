@@ -259,7 +259,7 @@ test('after a wipe of the cluster, answers and revisions are those of the new on
 
 test('a drain waits for the readers of its service only', async (t) => {
   const { world, reader, clock, etcd } = await started();
-  const other = world.reader('used', { name: 'dns on b' });
+  const other = world.reader('used', { node: 'b' });
   await clock.runFor(100);
   await Promise.all([reader.ask('web'), other.ask('db')]);
   // They have listed their services by then.

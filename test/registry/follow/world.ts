@@ -36,7 +36,7 @@ export class World {
     return keeper;
   }
 
-  reader(follow: 'all' | 'used' | 'auto', { delayMsMax = 0, name = 'dns on a', followServices = [] as string[] } = {}) {
+  reader(follow: 'all' | 'used' | 'auto', { delayMsMax = 0, node = 'a', followServices = [] as string[] } = {}) {
     const { clock, etcd, random } = this;
     const calls = { reads: 0, events: 0 };
     const counted = <T>(answer: T): T => {
@@ -63,7 +63,16 @@ export class World {
       },
     };
     const values = { ...registryDefaults, follow, followServices, endpoints: [], discoverySrv: '' };
-    const registry = new HostRegistry({ service, values, name, clock, random, log: silentLogger, probes: this.probes });
+    const reporter = { role: 'dns', node };
+    const registry = new HostRegistry({
+      service,
+      values,
+      reporter,
+      clock,
+      random,
+      log: silentLogger,
+      probes: this.probes,
+    });
     registry.answer({});
     const { home, resolver } = registry;
     const { catalog } = home;

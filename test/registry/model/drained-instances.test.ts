@@ -19,7 +19,7 @@ function reading(openTraffic: () => OpenTraffic[] = () => []) {
   const etcd = new ModelEtcd(clock);
   const options = { service: etcd.service, clock, random: seededRandom(1), log: silentLogger };
   const values = { ...registryDefaults, endpoints: [], discoverySrv: '' };
-  const registry = new HostRegistry({ ...options, values, name: 'dns on a' });
+  const registry = new HostRegistry({ ...options, values, reporter: { role: 'dns', node: 'a' } });
   const { catalog } = registry.home;
   const statuses = () => [...(catalog.service('web')?.whole().members() ?? [])].map(({ instance }) => instance.status);
   const start = async () => {

@@ -49,7 +49,7 @@ export class ThreeSites {
     this.registry = new HostRegistry({
       ...parts,
       service: this.etcd.dc1.service,
-      name: 'host',
+      reporter: { role: 'host', node: 'reader' },
       values: {
         ...registryDefaults,
         follow,

@@ -78,7 +78,7 @@ export class UsageWorld {
     const unreachable = Object.assign(new ModelEtcd(clock), { down: new TransportError('connection refused', true) });
     const registry = new HostRegistry({
       ...parts,
-      name: `host on ${node}`,
+      reporter: { role: 'host', node },
       access: () => ({ fingerprint: '', open: () => ({ ...unreachable.service, close: async () => {} }) as never }),
       values: { ...registryDefaults, endpoints: [], discoverySrv: '', ...values },
     });

@@ -77,14 +77,14 @@ export class SimReader extends Machine {
     const values = { ...registryDefaults, follow: this.follow, dataDir: '/data', endpoints: this.endpoints };
     const service = this.connect(life);
     const defaults = this.hasDefaultToken ? { default: secret } : {};
-    const place = { name: `dns on ${this.name}`, datacenter: 'dc1', dataDir: '/data' };
+    const place = { reporter: { role: 'dns', node: this.name }, datacenter: 'dc1', dataDir: '/data' };
     const acls = new HostAcls({ ...life, ...place, service, readDefaults: () => defaults, reportsUse: false });
     this.acls = undefined;
     await acls.rules.start();
     this.acls = acls;
     const registry = new HostRegistry({
       ...life,
-      name: this.name,
+      reporter: place.reporter,
       probes: this.probes(life),
       service: acls.rules.before(service),
       values: { ...values, discoverySrv: '' },
@@ -108,7 +108,7 @@ export class SimReader extends Machine {
         this.hasStarted = true;
       }),
     );
-    acls.rules.onReport((report) => registry.setAcls(report));
+    acls.rules.onReport((report) => registry.status.setAcls(report));
     return () => Promise.all([registry.close(), acls.close()]);
   }
 

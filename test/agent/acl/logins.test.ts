@@ -1,0 +1,51 @@
+// What logins add to the problems of their host. login.long.test.ts has logins on real hosts.
+
+import test from 'ava';
+import { AclStore } from '../../../agent/acl/acl-store.ts';
+import { Logins } from '../../../agent/acl/logins.ts';
+import { silentLogger } from '../../../common/log.ts';
+import type { Disk } from '../../../common/runtime/disk.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
+import { realDisk } from '../../../common/runtime/real-disk.ts';
+import { aclKey } from '../../../registry/acl/acl-records.ts';
+import { HostAcls } from '../../../registry/acl/host-acls.ts';
+import { ProblemList } from '../../../registry/model/problem-list.ts';
+import { memoryDirectory } from '../../harness/rollcall.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
+import { pemOf, rsaKey, sign } from '../../registry/login/issuer.ts';
+import { DistantCluster } from '../publish/distant-cluster.ts';
+
+test('a full disk refuses a login, and is a problem of the host until a login is saved', async (t) => {
+  let isFull = true;
+  const refuse = () => Promise.reject(Object.assign(new Error('no space'), { code: 'ENOSPC' }));
+  const disk: Disk = { ...realDisk, makeDirectory: (path) => (isFull ? refuse() : realDisk.makeDirectory(path)) };
+  const [clock, key, problems] = [new SimulatedClock(), rsaKey(), new ProblemList(undefined)];
+  const { service } = new DistantCluster(clock);
+  const parts = { clock, service, random: seededRandom(1), log: silentLogger, datacenter: 'dc1' };
+  const reporter = { role: 'agent', node: 'a' };
+  const acls = new HostAcls({ ...parts, disk, reporter, dataDir: memoryDirectory(t), readDefaults: () => ({}) });
+  t.teardown(() => acls.logins.close());
+  const config = { JWTValidationPubKeys: pemOf(key) };
+  for (const [list, fields] of [
+    ['methods', { name: 'ci', displayName: '', locality: '', tokenLifeMs: 0, config }],
+    ['bindings', { method: 'ci', selector: '', bindType: 'service', bindName: 'web' }],
+  ] as const) {
+    const row = { key: aclKey(list, 'ci'), value: JSON.stringify({ id: 'ci', description: '', ...fields }) };
+    acls.rules.table.apply(row.key, { ...row, createRevision: 1, modRevision: 1 });
+  }
+  const logins = new Logins({ ...parts, acls, problems, store: new AclStore({ ...parts, rules: acls.rules }) });
+  const body = { AuthMethod: 'ci', BearerToken: await sign(key, { iat: Math.floor(clock.wallMs() / 1000) }) };
+  const shown = () => [...problems.bySubject.values()].flat();
+  const problem = '--data-dir: cannot save logins (ENOSPC), so it refuses them';
+
+  const refusal = await t.throwsAsync(logins.logIn(body, 'a client'));
+
+  t.like(refusal, { status: 500, message: 'nothing was changed, because this host cannot save it: ENOSPC' });
+  t.deepEqual([shown(), acls.logins.size], [[problem], 0]);
+
+  isFull = false;
+  await t.throwsAsync(logins.logIn({ ...body, BearerToken: 'forged' }, 'a client'));
+  t.deepEqual(shown(), [problem]);
+  await logins.logIn(body, 'a client');
+  t.deepEqual([shown(), acls.logins.size], [[], 1]);
+});
