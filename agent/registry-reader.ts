@@ -3,6 +3,7 @@
 // or without a cluster, clients get the reason, and the agent goes on registering.
 
 import type { Clock } from '../common/runtime/clock.ts';
+import { type Changes, waitUntil } from '../common/runtime/wait.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { RegistryView } from '../dashboard/dashboard.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
@@ -25,8 +26,6 @@ export class RegistryReader implements RegistryView {
   readonly accessFiles: HostRegistry['accessFiles'];
   readonly foreignLayouts: HostRegistry['foreignLayouts'];
   readonly #registry: HostRegistry;
-  /** Requests that wait for the next change of the catalog. */
-  readonly #waiting = new Set<() => void>();
   /** The changes of this agent; undefined until it registers. */
   #own: WrittenChanges | undefined;
 
@@ -38,9 +37,6 @@ export class RegistryReader implements RegistryView {
     this.accessFiles = registry.accessFiles;
     this.foreignLayouts = registry.foreignLayouts;
     this.catalog = registry.resolver.status.catalog;
-    registry.onChange(() => {
-      for (const done of this.#waiting) done();
-    });
   }
 
   /** For how long the cluster has been unavailable; 0 while it is not. */
@@ -95,11 +91,11 @@ export class RegistryReader implements RegistryView {
     if (need === 'routing') return;
     if (this.resolver.status.freshness === 'loading') await this.#listed('routing');
     const deadlineMs = this.#clock.monotonicMs() + ownWaitMs;
-    if (this.#own?.isPending === true) await this.#ownWritten();
+    if (this.#own?.isPending === true) await this.#written(this.#own);
     if (this.lostForMs > 0 || this.#hasOwn(need)) return;
     // The keeper's lists may not have a service that was just registered.
     await this.#listed(isService(need) ? { ...need, exists: true } : need);
-    await this.#until(() => this.#hasOwn(need), deadlineMs);
+    await this.when(() => this.#hasOwn(need), deadlineMs - this.#clock.monotonicMs());
   }
 
   /** Rejects with a Refusal if the registry cannot be read, or not yet. */
@@ -135,17 +131,14 @@ export class RegistryReader implements RegistryView {
   }
 
   /** Resolves when a change of the registry has made `isDone` true, or after `waitMs`. */
-  when(isDone: () => boolean, waitMs: number): Promise<void> {
-    return this.#until(isDone, this.#clock.monotonicMs() + waitMs);
+  async when(isDone: () => boolean, waitMs: number): Promise<void> {
+    // It looks when the registry has applied the whole change.
+    const changes: Changes = (look) => this.#registry.onChange(() => queueMicrotask(look));
+    if (waitMs > 0) await waitUntil(this.#clock, { isMet: isDone, changes, timeoutMs: waitMs });
   }
 
   #listed(need: Need): Promise<Listing | Unavailable> {
     return settled((mayWait) => this.resolver.list(need, undefined, mayWait));
-  }
-
-  async #until(isDone: () => boolean, deadlineMs: number): Promise<void> {
-    while (!isDone() && this.#clock.monotonicMs() < deadlineMs)
-      await this.#changes(deadlineMs - this.#clock.monotonicMs());
   }
 
   #hasOwn(need: Need): boolean {
@@ -156,36 +149,10 @@ export class RegistryReader implements RegistryView {
     return !isService(need) || this.#registry.revisionOf(need.service) >= own.revisionOf(need.service);
   }
 
-  async #ownWritten(): Promise<void> {
-    const own = this.#own!;
+  async #written(own: WrittenChanges): Promise<void> {
     const { latest } = own;
-    await new Promise<void>((resolve) => {
-      const look = (): void => {
-        if (!own.includes(latest)) return;
-        end();
-      };
-      const end = (): void => {
-        timer.cancel();
-        forget();
-        resolve();
-      };
-      const timer = this.#clock.after(ownWaitMs, end);
-      const forget = own.onPass(look);
-      look();
-    });
-  }
-
-  /** Resolves when the registry has changed, or after `waitMs`. */
-  #changes(waitMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const done = (): void => {
-        timer.cancel();
-        this.#waiting.delete(done);
-        resolve();
-      };
-      const timer = this.#clock.after(waitMs, done);
-      this.#waiting.add(done);
-    });
+    const changes: Changes = (look) => own.onPass(look);
+    await waitUntil(this.#clock, { isMet: () => own.includes(latest), changes, timeoutMs: ownWaitMs });
   }
 }
 

@@ -13,6 +13,7 @@ import { hostNetwork } from '../common/host/host-network.ts';
 import { silentLogger } from '../common/log.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
+import { toldTo } from '../common/runtime/wait.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
@@ -104,7 +105,7 @@ function agentTarget(
   first: AgentFacts | undefined,
 ): RunTarget {
   const { log } = environment;
-  const listeners: (() => void)[] = [];
+  const listeners = new Set<() => void>();
   let current = identity.address;
   let hasWarned = false;
   const onFacts = ({ address, node }: AgentFacts): void => {
@@ -125,7 +126,7 @@ function agentTarget(
         return current;
       },
       problem: undefined,
-      onChange: (listener) => void listeners.push(listener),
+      onChange: toldTo(listeners),
       close: () => {},
     },
     seeksAddress: false,

@@ -6,6 +6,7 @@ import { readTokenText } from '../common/join/join-options.ts';
 import { MachineFiles } from '../common/join/machine-files.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RoleEnvironment, StartError } from '../common/runtime/role.ts';
+import { sleep } from '../common/runtime/wait.ts';
 import type { HostValues } from './host-options.ts';
 
 /** Less than systemd waits for a start. */
@@ -34,6 +35,6 @@ export async function withFounderToken(values: HostValues, environment: RoleEnvi
         );
       }
     }
-    await new Promise<void>((resolve) => clock.after(lookEveryMs, resolve));
+    await sleep(clock, lookEveryMs);
   }
 }

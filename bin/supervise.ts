@@ -3,7 +3,7 @@
 // one line, exit code 1. A role that has finished its work (RoleOver) ends with 0.
 
 import type { Logger } from '../common/log.ts';
-import { atMost } from '../common/runtime/at-most.ts';
+import { atMost, withDeadline } from '../common/runtime/at-most.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { createNotifier, type Notifier } from '../common/runtime/notify.ts';
@@ -154,21 +154,15 @@ function reload(role: RunningRole, log: Logger): void {
 }
 
 async function stopInTime(stop: () => Promise<void>, clock: Clock, log: Logger): Promise<boolean> {
-  return new Promise((resolve) => {
-    const timer = clock.after(stopMsMax, () => {
-      log.error('did not stop in time', { waitedMs: stopMsMax });
-      resolve(false);
-    });
-    const done = (ok: boolean): void => {
-      timer.cancel();
-      resolve(ok);
-    };
-    stop().then(
-      () => done(true),
-      (error: unknown) => {
-        log.error('stopping failed', { error: messageOf(error) });
-        done(false);
-      },
-    );
+  const stopped = stop().then(
+    () => true,
+    (error: unknown) => {
+      log.error('stopping failed', { error: messageOf(error) });
+      return false;
+    },
+  );
+  return withDeadline(clock, stopMsMax, stopped, () => {
+    log.error('did not stop in time', { waitedMs: stopMsMax });
+    return false;
   });
 }

@@ -4,6 +4,7 @@
 
 import type { Timer } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import { type Changes, waitUntil } from '../common/runtime/wait.ts';
 import { apiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import type { Rights } from '../registry/acl/rights.ts';
@@ -76,18 +77,9 @@ export class DashboardViews {
   async loaded(wanted: WantedView): Promise<Dashboard> {
     const dashboard = await this.of(wanted);
     const { registry } = dashboard;
-    const isLoading = (): boolean => registry.freshness === 'loading';
-    if (dashboard === this.home || !isLoading()) return dashboard;
-    await new Promise<void>((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        unfollow();
-        resolve();
-      };
-      const timer = this.#options.clock.after(loadingMaxMs, end);
-      const unfollow = registry.follow(() => isLoading() || end());
-    });
-    if (!isLoading()) return dashboard;
+    const isMet = (): boolean => dashboard === this.home || registry.freshness !== 'loading';
+    const changes: Changes = (look) => registry.follow(look);
+    if (await waitUntil(this.#options.clock, { isMet, changes, timeoutMs: loadingMaxMs })) return dashboard;
     throw new ApiError(Status.UNAVAILABLE, registry.problem ?? 'the registry has not been read yet');
   }
 

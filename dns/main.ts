@@ -13,6 +13,7 @@ import { hasInherited } from '../common/port/listener/kept-sockets.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
 import { seededRandom } from '../common/runtime/random.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
+import { waitUntil } from '../common/runtime/wait.ts';
 import { readServerTls } from '../common/tls/server-tls.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
@@ -101,15 +102,10 @@ export async function serve(
     forwarder === undefined ? lookUpHost : withRecursors(lookUpHost, (asked) => forwarder.askUncached(asked));
   const hosts = new HostAddresses({ isOwn, lookup, clock, log });
   let threads: AnsweringThreads | undefined;
-  let registryWasRead = (): void => {};
-  const registryRead = new Promise<void>((resolve) => {
-    registryWasRead = resolve;
-  });
   const follow = (): void => {
     stats.unreadableValues = registry.unreadableValues;
     hosts.follow(resolver.hostNames);
     threads?.update();
-    if (status.freshness !== 'loading') registryWasRead();
   };
   const unfollow = registry.onChange(follow);
   follow();
@@ -164,9 +160,8 @@ export async function serve(
   members.start();
   forwarder?.start();
   if (hasInherited() || (await registry.hasCopy)) {
-    const timer = clock.after(registryMsMax, registryWasRead);
-    await registryRead;
-    timer.cancel();
+    const isMet = (): boolean => status.freshness !== 'loading';
+    await waitUntil(clock, { isMet, changes: (look) => registry.onChange(look), timeoutMs: registryMsMax });
   }
   const listeners = await openListeners([...listen, ...settings.tlsListen], {
     responder,

@@ -4,6 +4,8 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
 import { openKept } from '../common/port/listener/kept-sockets.ts';
+import { realClock } from '../common/runtime/real-clock.ts';
+import { toldTo, waitUntil } from '../common/runtime/wait.ts';
 import type { DatagramBatches } from './datagram-batches.ts';
 import type { Responder } from './responder.ts';
 import type { DnsStats } from './stats.ts';
@@ -51,7 +53,7 @@ export class UdpListener {
   #late = 0;
   /** Those of them that have become ready together. */
   #ready: LateResponse[] = [];
-  #whenAnswered = (): void => {};
+  readonly #stopping = new Set<() => void>();
   /** Answers datagrams that wait in the socket. */
   #answerWaiting = (): void => {};
   #isStopped = false;
@@ -109,15 +111,8 @@ export class UdpListener {
 
   /** Resolves when the socket is closed. Queries are answered until no response is outstanding. */
   async stop(): Promise<void> {
-    if (this.#late > 0) {
-      await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, lateMsMax);
-        this.#whenAnswered = () => {
-          clearTimeout(timer);
-          resolve();
-        };
-      });
-    }
+    const isMet = (): boolean => this.#late === 0;
+    if (!isMet()) await waitUntil(realClock, { isMet, changes: toldTo(this.#stopping), timeoutMs: lateMsMax });
     this.#answerWaiting();
     this.#isStopped = true;
     await new Promise<void>((resolve) => void this.#socket.close(resolve));
@@ -169,7 +164,7 @@ export class UdpListener {
     }
     batches?.flush(this.#fd!, this.#send);
     this.#late -= ready.length;
-    if (this.#late === 0) this.#whenAnswered();
+    if (this.#late === 0) for (const look of this.#stopping) look();
   };
 
   readonly #send = (response: Buffer, port: number, address: string): void => {

@@ -1,8 +1,9 @@
 // The ACLs for those who manage them through this host. It reads the host's own table, once that has
 // caught up with the cluster, so a change is in force here when its client gets the answer.
 
-import { withDeadline } from '../../common/runtime/at-most.ts';
+import { noAnswer } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { waitUntil } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { lostAdvice } from '../../registry/acl/acl-problems.ts';
@@ -68,14 +69,12 @@ export class AclStore {
 
   async #reached(revision: number): Promise<AclTable> {
     const { clock, rules } = this.#options;
-    let forget = (): void => {};
-    const reached = new Promise<void>((resolve) => {
-      const look = (): void => void (rules.table.revision >= revision && resolve());
-      forget = rules.onChange(look);
-      look();
+    const isReached = await waitUntil(clock, {
+      isMet: () => rules.table.revision >= revision,
+      changes: (look) => rules.onChange(look),
+      timeoutMs: catchUpMs,
     });
-    await withDeadline(clock, catchUpMs, reached).finally(forget);
-    return rules.table;
+    return isReached ? rules.table : noAnswer(catchUpMs);
   }
 }
 

@@ -11,6 +11,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
+import { sleep, toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import type { ContainerMemory } from './container-memory.ts';
@@ -170,7 +171,7 @@ export class Containers {
           await this.#wakeup.after(listAtMs - clock.monotonicMs());
           continue;
         }
-        await this.#wakeup.pause(roundPauseMs);
+        await sleep(clock, roundPauseMs);
       }
     } finally {
       events.close();
@@ -315,8 +316,8 @@ function servicesByAddress(known: readonly Known[]): Map<string, string> {
 /** A pause that an event can end early. */
 class Wakeup {
   readonly #clock: Clock;
+  readonly #waiting = new Set<() => void>();
   #isDue = false;
-  #wake: () => void = () => {};
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -325,24 +326,12 @@ class Wakeup {
   /** Ends the current call of `after`, or the next one. */
   wake(): void {
     this.#isDue = true;
-    this.#wake();
+    for (const look of this.#waiting) look();
   }
 
   async after(delayMs: number): Promise<void> {
-    if (!this.#isDue) {
-      await new Promise<void>((resolve) => {
-        const timer = this.#clock.after(Math.max(0, delayMs), resolve);
-        this.#wake = () => {
-          timer.cancel();
-          resolve();
-        };
-      });
-    }
+    const timeoutMs = Math.max(0, delayMs);
+    await waitUntil(this.#clock, { isMet: () => this.#isDue, changes: toldTo(this.#waiting), timeoutMs });
     this.#isDue = false;
-  }
-
-  /** Waits for the whole time; a call of `wake` counts afterwards. */
-  pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.#clock.after(delayMs, resolve));
   }
 }

@@ -6,9 +6,9 @@
 
 import { createMirror, type Mirror } from '../../common/client/mirror.ts';
 import { silentLogger } from '../../common/log.ts';
-import { atMost } from '../../common/runtime/at-most.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import { EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { eventsPrefix } from '../../registry/model/key-kinds.ts';
@@ -61,15 +61,8 @@ export class FollowedEvents {
 
   /** The same for a later revision, but at once if no client asks. */
   async reached(revision: number): Promise<void> {
-    let look = (): void => {};
-    const reached = new Promise<void>((resolve) => {
-      look = () =>
-        void ((this.#problem !== undefined || (this.#mirror?.revision ?? revision) >= revision) && resolve());
-    });
-    this.#waiting.add(look);
-    look();
-    await atMost(this.#options.clock, readWithinMs, reached);
-    this.#waiting.delete(look);
+    const isMet = (): boolean => this.#problem !== undefined || (this.#mirror?.revision ?? revision) >= revision;
+    await waitUntil(this.#options.clock, { isMet, changes: toldTo(this.#waiting), timeoutMs: readWithinMs });
   }
 
   close(): void {

@@ -3,6 +3,7 @@
 
 import { type Mark, signalMarked } from '../../common/host/marked-processes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 
 /** They may have got the signal from the command, and be about to end. */
 const pauseMs = 500;
@@ -21,12 +22,11 @@ export interface Leftovers {
 
 /** Resolves once none is left. */
 export async function endLeftovers({ clock, mark, signal, patienceMs = defaultPatienceMs }: Leftovers): Promise<void> {
-  const pause = (ms: number): Promise<void> => new Promise((resolve) => clock.after(ms, resolve));
   if (signalMarked(mark, 0) === 0) return;
-  await pause(pauseMs);
+  await sleep(clock, pauseMs);
   const deadlineMs = clock.monotonicMs() + patienceMs;
   for (let left = signalMarked(mark, signal); left > 0; left = signalMarked(mark, 0)) {
     if (clock.monotonicMs() > deadlineMs) signalMarked(mark, 'SIGKILL');
-    await pause(lookEveryMs);
+    await sleep(clock, lookEveryMs);
   }
 }

@@ -2,6 +2,7 @@
 // serves. The service is then that process, and goes on until it ends.
 
 import type { Clock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import type { ListeningSocket } from './listening-sockets.ts';
 
 const lookEveryMs = 500;
@@ -32,6 +33,6 @@ export async function waitForDaemon(options: DaemonOptions): Promise<void> {
     // Another process may go on when the server has ended, but it is not the service.
     isServer ||= sockets().some((socket) => known === undefined || socket.port === known);
     if (!isServer && clock.monotonicMs() >= deadlineMs) return;
-    await new Promise<void>((resolve) => clock.after(lookEveryMs, resolve));
+    await sleep(clock, lookEveryMs);
   }
 }

@@ -4,6 +4,7 @@
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -76,7 +77,7 @@ async function forceLeave(name: string, options: LeaveRoutesOptions): Promise<vo
     if (isLive && (await markAsLeft(service, listed.name, call).catch(refuse))) return;
     const isLast = look === looks.count;
     if (isLast && (await wasMember(service, name, { call, wallMs: clock.wallMs() }))) return;
-    if (!isLast) await new Promise<void>((resolve) => clock.after(looks.pauseMs, resolve));
+    if (!isLast) await sleep(clock, looks.pauseMs);
   }
   throw new Refusal(404, `No node found with name ${quoted(name)}`);
 }

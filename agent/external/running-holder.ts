@@ -4,6 +4,7 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import { LeaseTimeToLiveRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { holderText } from '../../registry/model/holder-text.ts';
@@ -90,6 +91,6 @@ async function stateOf(
     if (ttl < 0 || overdueInSeconds <= 0) return 'ended';
     if (overdueInSeconds > waitSecondsMax || clock.monotonicMs() >= deadlineMs) return { overdueInSeconds };
     last = ttl;
-    await new Promise<void>((resolve) => clock.after(pollMs, resolve));
+    await sleep(clock, pollMs);
   }
 }

@@ -7,6 +7,7 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { type Compare, type RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -121,7 +122,7 @@ export class KvStore {
       const outcome = await this.attempt(operations, noParts, reading);
       if (outcome !== undefined) return outcome;
       // Agents that wait for each other must not meet again.
-      await new Promise<void>((resolve) => clock.after(random.next() * Math.min(attempt, pauseMsMax), resolve));
+      await sleep(clock, random.next() * Math.min(attempt, pauseMsMax));
     }
     throw new KvLimitError('other clients write these keys all the time; nothing was changed');
   }

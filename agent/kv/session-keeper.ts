@@ -63,7 +63,7 @@ export class SessionKeeper {
   /**
    * Resolves when the sessions that the agent keeps have a whole TTL again, or after a few seconds.
    */
-  renew(): Promise<void> {
+  renew(): Promise<unknown> {
     const { clock, service } = this.#options;
     const leases = [...this.#sessions.values()].filter(isKeptByAgent).map(({ lease }) => lease);
     return renewLeases(service, leases, { clock, timeoutMs: renewTimeoutMs });

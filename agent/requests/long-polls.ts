@@ -4,6 +4,7 @@
 
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { waitUntil } from '../../common/runtime/wait.ts';
 import { Refusal } from '../refusal.ts';
 
 /** Half of the connections of the API; the rest is for other requests. */
@@ -30,14 +31,11 @@ export interface LongPoll {
 /** The part of `LongPolls` that routes use. */
 export type CatalogPolls = Pick<LongPolls, 'wait' | 'changed'>;
 
-interface WaitingPoll extends LongPoll {
-  readonly end: () => void;
-}
-
 export class LongPolls {
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #polls = new Map<string, Set<WaitingPoll>>();
+  /** By key: what makes each poll look at its answer. */
+  readonly #polls = new Map<string, Set<() => void>>();
   #count = 0;
   #isClosed = false;
   #hasSuccessor = false;
@@ -59,7 +57,7 @@ export class LongPolls {
   close({ hasSuccessor }: { readonly hasSuccessor: boolean }): void {
     this.#isClosed = true;
     this.#hasSuccessor = hasSuccessor;
-    for (const polls of [...this.#polls.values()]) for (const poll of [...polls]) poll.end();
+    this.allChanged();
   }
 
   /**
@@ -76,20 +74,11 @@ export class LongPolls {
   async #untilOver(poll: LongPoll): Promise<void> {
     if (!poll.isKnown() || poll.signal.aborted) return;
     if (this.#count >= pollsMax) throw new Refusal(429, `${pollsMax} requests are already waiting for changes`);
-    await new Promise<void>((resolve) => {
-      const waitMs = Math.min(poll.waitMs, pollWait.maxMs) * (1 + this.#random.next() * jitterPart);
-      const waiting: WaitingPoll = {
-        ...poll,
-        end: () => {
-          timer.cancel();
-          poll.signal.removeEventListener('abort', waiting.end);
-          this.#remove(waiting);
-          resolve();
-        },
-      };
-      const timer = this.#clock.after(waitMs, waiting.end);
-      poll.signal.addEventListener('abort', waiting.end, { once: true });
-      this.#add(waiting);
+    await waitUntil(this.#clock, {
+      isMet: () => this.#isClosed || !poll.isKnown(),
+      changes: (look) => this.#add(poll.key, look),
+      timeoutMs: Math.min(poll.waitMs, pollWait.maxMs) * (1 + this.#random.next() * jitterPart),
+      signal: poll.signal,
     });
   }
 
@@ -97,7 +86,7 @@ export class LongPolls {
    * The subject of these polls has changed, though possibly not in a way that affects their answer.
    */
   changed(key: string): void {
-    for (const poll of this.#polls.get(key) ?? []) if (!poll.isKnown()) poll.end();
+    for (const look of this.#polls.get(key) ?? []) look();
   }
 
   /** Something has changed that any answer may depend on. */
@@ -105,16 +94,15 @@ export class LongPolls {
     for (const key of this.keys()) this.changed(key);
   }
 
-  #add(poll: WaitingPoll): void {
-    const others = this.#polls.get(poll.key);
-    if (others === undefined) this.#polls.set(poll.key, new Set([poll]));
-    else others.add(poll);
+  /** Counts a poll, until the result is called. */
+  #add(key: string, look: () => void): () => void {
+    const polls = this.#polls.get(key) ?? new Set();
+    this.#polls.set(key, polls.add(look));
     this.#count++;
-  }
-
-  #remove(poll: WaitingPoll): void {
-    const polls = this.#polls.get(poll.key);
-    if (polls?.delete(poll)) this.#count--;
-    if (polls?.size === 0) this.#polls.delete(poll.key);
+    return () => {
+      polls.delete(look);
+      this.#count--;
+      if (polls.size === 0) this.#polls.delete(key);
+    };
   }
 }

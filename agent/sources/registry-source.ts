@@ -8,6 +8,7 @@ import type { HostAddress } from '../../common/client/host-address.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Instance } from '../../registry/model/instance.ts';
@@ -138,7 +139,7 @@ async function followHeld(
     if (isStopped()) return;
     const held = await find();
     if (!isStopped()) recover(held);
-    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+    await sleep(clock, pauseMs);
   }
 }
 
@@ -155,7 +156,7 @@ async function answered<T>(options: RecoveryOptions, ask: () => Promise<T>): Pro
         return undefined;
       }
     }
-    await new Promise<void>((resolve) => clock.after(retryMs, resolve));
+    await sleep(clock, retryMs);
   }
   return undefined;
 }

@@ -3,6 +3,7 @@
 // entries are added once somebody has corrected its owner. `unsaved` is for the next agent, which
 // would otherwise believe an old file.
 
+import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { DurableMap } from '../../common/runtime/durable-map.ts';
 import type { Random } from '../../common/runtime/random.ts';
@@ -150,16 +151,10 @@ export class SavedEntries implements RegistrationStore {
     this.#early?.add(key);
     this.#outdated.delete(key);
     this.#changes.set(key, { text, state, isRefused: this.isUnsaved(key) });
-    const isSaved = await new Promise<boolean>((resolve) => {
-      const timer = clock.after(patienceMs, () => {
-        files.failed(registrationsFile, 'write', 'the disk does not answer');
-        this.#refuse(key);
-        resolve(false);
-      });
-      void this.#save([key]).then((saved) => {
-        timer.cancel();
-        resolve(saved);
-      });
+    const isSaved = await withDeadline(clock, patienceMs, this.#save([key]), () => {
+      files.failed(registrationsFile, 'write', 'the disk does not answer');
+      this.#refuse(key);
+      return false;
     });
     if (!isSaved) await this.onUnsaved();
     return isSaved;

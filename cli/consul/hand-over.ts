@@ -3,6 +3,7 @@
 
 import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
 import { orExit } from '../exit-error.ts';
@@ -84,7 +85,7 @@ async function awaitCopies(bridge: Bridge, host: string, timeoutMs: number): Pro
       const message = `the bridge has not copied these within ${formatDuration(timeoutMs)}; keep both agents, and see "rollcall doctor"`;
       throw refusal(bridge.session, message, missing);
     }
-    await new Promise<void>((resolve) => clock.after(Math.min(pauseMs, leftMs), resolve));
+    await sleep(clock, Math.min(pauseMs, leftMs));
   }
 }
 

@@ -2,6 +2,7 @@
 // The cluster goes on if this command is interrupted.
 
 import { digestOf } from '../../common/join/authority.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import { PutRequest } from '../../common/wire/api/generated/messages.ts';
 import type { KnownRecords } from '../../registry/identity/known-records.ts';
 import { rotationReport } from '../../registry/identity/rotation-report.ts';
@@ -35,7 +36,7 @@ export const certRotate = defineVerb({
     await orExit(session.client.put(PutRequest.create({ key: Buffer.from(rotationKey) }), session.call()));
     const endMs = clock.monotonicMs() + patienceMs;
     for (let shown = '', lastLooks = 0; clock.monotonicMs() < endMs; ) {
-      await new Promise<void>((resolve) => clock.after(lookEveryMs, resolve));
+      await sleep(clock, lookEveryMs);
       const records = await readJoinRecords(session);
       const { lineage, trusted } = records.authority;
       if (digestOf(lineage[0]!) === digestOf(before.authority.lineage[0]!)) continue;

@@ -1,6 +1,7 @@
 // Reads what the cluster knows about its ACLs, and about the processes that must enforce them.
 
 import { isDenied } from '../../common/client/is-denied.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import { AuthStatusRequest } from '../../common/wire/api/generated/messages.ts';
 import { type AclProblem, type AclReporter, aclProblems } from '../../registry/acl/acl-problems.ts';
 import { AclTable, aclRowOf } from '../../registry/acl/acl-table.ts';
@@ -33,7 +34,7 @@ export async function readAclState(session: Session): Promise<AclState> {
   for (let reads = 1; ; reads++) {
     const state = await readOnce(session);
     if (reads === settling.readsMax || !state.problems.some(({ mayPass }) => mayPass)) return state;
-    await new Promise<void>((resolve) => session.clock.after(settling.pauseMs, resolve));
+    await sleep(session.clock, settling.pauseMs);
   }
 }
 

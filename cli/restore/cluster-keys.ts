@@ -4,6 +4,7 @@
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { type KeyValue, RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -71,7 +72,7 @@ export class ClusterKeys {
       } catch (error) {
         if (!this.#hasAnswered || !isTemporary(error) || failures + 1 === attemptsMax) throw error;
       }
-      await new Promise<void>((resolve) => clock.after(backoffMs(failures, { ...pauses, random }), resolve));
+      await sleep(clock, backoffMs(failures, { ...pauses, random }));
     }
   }
 }

@@ -4,6 +4,7 @@
 // Meanwhile it says on stderr what it waits for.
 
 import { printableLine } from '../../common/printable-text.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import type { BridgeProgress } from '../../registry/presence/bridge-progress.ts';
 import { bridgeProgress, concernedBridges } from '../../registry/presence/bridge-progress.ts';
 import {
@@ -91,7 +92,7 @@ async function poll(
       reported = { text, atMs: nowMs };
     }
     const pauseMs = Math.max(pollMs, Math.min(pollMaxMs, pausesPerLook * (nowMs - askedMs)));
-    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+    await sleep(clock, pauseMs);
   }
 }
 

@@ -2,6 +2,7 @@
 // report only while this runs.
 
 import { formatDuration } from '../../common/runtime/units.ts';
+import { polled, waitUntil } from '../../common/runtime/wait.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { reportedKey } from '../../registry/model/proxy-reports.ts';
@@ -55,12 +56,9 @@ export const serviceTraffic = defineVerb({
     session.onInterrupt(() => {
       isInterrupted = true;
     });
-    const wait = async (ms: number): Promise<void> => {
-      const untilMs = clock.monotonicMs() + ms;
-      while (!isInterrupted && !look.problem?.isDenied && clock.monotonicMs() < untilMs) {
-        await new Promise<void>((resolve) => clock.after(pollMs, resolve));
-      }
-    };
+    const isMet = (): boolean => isInterrupted || look.problem?.isDenied === true;
+    const wait = (timeoutMs: number): Promise<boolean> =>
+      waitUntil(clock, { isMet, changes: polled(clock, pollMs), timeoutMs });
     try {
       const isOnce = values.duration > 0;
       await wait(Math.max(values.duration, look.periodMs) + delayMs);

@@ -3,6 +3,7 @@
 import { isLasting } from '../../common/client/stream-errors.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { problemOf, verdictOf } from '../../registry/model/verdict.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
@@ -84,6 +85,6 @@ async function awaited(session: Session, { service, isWanted, count, timeoutMs }
       if (isLasting((error as Error).cause as Error | undefined) || clock.monotonicMs() >= endMs) throw error;
     }
     const leftMs = Math.max(0, endMs - clock.monotonicMs());
-    await new Promise<void>((resolve) => clock.after(Math.min(pause, leftMs), resolve));
+    await sleep(clock, Math.min(pause, leftMs));
   }
 }

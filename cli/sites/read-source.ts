@@ -2,6 +2,7 @@
 // resolver takes it in the place of a datacenter that a host follows.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import { Catalog, type CatalogOptions } from '../../registry/catalog/catalog.ts';
 import type { Freshness, Obstacle, Source } from '../../registry/catalog/source.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
@@ -54,7 +55,7 @@ export class ReadSource implements Source {
     const { datacenter, enter, service } = this.#options;
     if (!this.catalog.silent!.names.has(labelOfService(service))) return undefined;
     const readLater = async (session: Session): Promise<void> => {
-      await new Promise<void>((resolve) => session.clock.after(againMs, resolve));
+      await sleep(session.clock, againMs);
       await this.#load(session);
     };
     return { cause: 'undecided', datacenter, wait: () => this.#awaited(() => enter(readLater)) };

@@ -3,6 +3,7 @@
 
 import { printableLine } from '../../common/printable-text.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { type Member, MemberListRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { orExit } from '../exit-error.ts';
@@ -29,7 +30,7 @@ export const clusterHealth = defineVerb({
       const healthy = await checkAll(session, members);
       if (!values.forever) return healthy ? 0 : notHealthyCode;
       session.out.write('\nnext check after 10 second...\n\n');
-      await new Promise<void>((resolve) => session.clock.after(repeatMs, resolve));
+      await sleep(session.clock, repeatMs);
     }
   },
 });

@@ -2,6 +2,7 @@
 // exit code it returns.
 
 import { signalMarked } from '../../common/host/marked-processes.ts';
+import { polled, waitUntil } from '../../common/runtime/wait.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { type RunningCommand, startCommand } from '../child-command.ts';
 import { showHolder } from '../concurrency/contender.ts';
@@ -120,15 +121,13 @@ async function stopCommand(command: RunningCommand, { session, key, graceMs }: S
     signalMarked(others, signal);
   };
   signalAll('SIGTERM');
-  const deadlineMs = session.clock.monotonicMs() + graceMs;
   let hasEnded = false;
   void command.ended.then(() => {
     hasEnded = true;
   });
-  while (session.clock.monotonicMs() < deadlineMs) {
-    await new Promise<void>((resolve) => session.clock.after(lookEveryMs, resolve));
-    if (hasEnded && signalMarked(others, 0) === 0) return;
-  }
+  const isMet = (): boolean => hasEnded && signalMarked(others, 0) === 0;
+  if (await waitUntil(session.clock, { isMet, changes: polled(session.clock, lookEveryMs), timeoutMs: graceMs }))
+    return;
   signalAll('SIGKILL');
   await command.ended;
 }

@@ -6,6 +6,7 @@
 
 import type { LogFields, Logger } from '../log.ts';
 import type { Clock } from '../runtime/clock.ts';
+import { toldTo, waitUntil } from '../runtime/wait.ts';
 import { StatusRequest, type StatusResponse } from '../wire/api/generated/messages.ts';
 import { methods } from '../wire/api/generated/service.ts';
 import { isProxyLoop } from '../wire/api/proxy-path.ts';
@@ -167,20 +168,9 @@ export class ClusterGuard {
   /**
    * Resolves when the condition holds, or after `waitMs`. Checks it whenever an endpoint changes.
    */
-  #until(condition: () => boolean, waitMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const done = (): void => {
-        timer.cancel();
-        this.#waiting.delete(look);
-        resolve();
-      };
-      const look = (): void => {
-        if (this.#closed || condition()) done();
-      };
-      const timer = this.#options.clock.after(waitMs, done);
-      this.#waiting.add(look);
-      look();
-    });
+  async #until(condition: () => boolean, timeoutMs: number): Promise<void> {
+    const isMet = (): boolean => this.#closed || condition();
+    await waitUntil(this.#options.clock, { isMet, changes: toldTo(this.#waiting), timeoutMs });
   }
 
   #judge(endpoint: Endpoint, clusterId: bigint): Error | undefined {

@@ -5,9 +5,11 @@
 
 import { type AddressFinding, findAddress, type MemberUrls } from '../host/find-address.ts';
 import type { HostNetwork } from '../host/host-network.ts';
+import { withDeadline } from '../runtime/at-most.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import type { TaskEnvironment } from '../runtime/task.ts';
 import { Task } from '../runtime/task.ts';
+import { toldTo, waitUntil } from '../runtime/wait.ts';
 import { MemberListRequest } from '../wire/api/generated/messages.ts';
 import { ApiError, Status } from '../wire/api/status.ts';
 import type { ClusterClient } from './cluster-client.ts';
@@ -23,27 +25,21 @@ export interface HostAddress {
   readonly problem: string | undefined;
   /**
    * Called when the address (or that there is none) is known for the first time, and whenever it
-   * changes.
+   * changes, until the result is called.
    */
-  onChange(listener: () => void): void;
+  onChange(listener: () => void): () => void;
   close(): void;
 }
 
 /** An address that the user chose; it never changes. */
 export function chosenAddress(address: string): HostAddress {
-  return { current: address, problem: undefined, onChange: () => {}, close: () => {} };
+  return { current: address, problem: undefined, onChange: () => () => {}, close: () => {} };
 }
 
 /** Resolves when it is known whether there is an address, but after `waitMs` at the latest. */
-export function addressDecided(host: HostAddress, clock: Clock, waitMs: number): Promise<void> {
-  if (host.current !== undefined || host.problem !== undefined) return Promise.resolve();
-  return new Promise((resolve) => {
-    const patience = clock.after(waitMs, resolve);
-    host.onChange(() => {
-      patience.cancel();
-      resolve();
-    });
-  });
+export function addressDecided(host: HostAddress, clock: Clock, waitMs: number): Promise<boolean> {
+  const isMet = (): boolean => host.current !== undefined || host.problem !== undefined;
+  return waitUntil(clock, { isMet, changes: (look) => host.onChange(look), timeoutMs: waitMs });
 }
 
 export interface HostAddressOptions extends TaskEnvironment {
@@ -75,7 +71,7 @@ class FollowedAddress implements HostAddress {
   readonly #asking: Task;
   readonly #deciding: Task;
   readonly #looking: Timer;
-  readonly #listeners: (() => void)[] = [];
+  readonly #listeners = new Set<() => void>();
   /** Undefined until the cluster has answered. */
   #members: readonly MemberUrls[] | undefined;
   /** The endpoints that answered last. */
@@ -101,8 +97,8 @@ class FollowedAddress implements HostAddress {
     return this.#found === undefined || this.#found.address !== undefined ? undefined : this.#found.reason;
   }
 
-  onChange(listener: () => void): void {
-    this.#listeners.push(listener);
+  onChange(listener: () => void): () => void {
+    return toldTo(this.#listeners)(listener);
   }
 
   close(): void {
@@ -167,14 +163,7 @@ function withPatience(network: HostNetwork, clock: Clock): HostNetwork {
   return {
     addresses: () => network.addresses(),
     sourceTo: (destination) => network.sourceTo(destination),
-    lookup: (name) =>
-      new Promise((resolve) => {
-        const patience = clock.after(lookupMs, () => resolve([]));
-        void network.lookup(name).then((addresses) => {
-          patience.cancel();
-          resolve(addresses);
-        });
-      }),
+    lookup: (name) => withDeadline(clock, lookupMs, network.lookup(name), () => []),
   };
 }
 

@@ -7,6 +7,7 @@ import type { Logger } from '../log.ts';
 import { type Backoff, createBackoff } from '../runtime/backoff.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
+import { sleep } from '../runtime/wait.ts';
 import { isApiError } from '../wire/api/errors.ts';
 import {
   LeaseGrantRequest,
@@ -309,7 +310,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
         if (isApiError(error, 'leaseNotFound')) return;
         const pauseMs = this.#backoff.nextMs();
         if (clock.monotonicMs() + pauseMs >= deadlineMs) throw error;
-        await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+        await sleep(clock, pauseMs);
       }
     }
   }

@@ -4,8 +4,9 @@
 // calls that do not ask here (keepalives, changes of health, watches) go first, on etcd too.
 
 import { backoffMs } from '../runtime/backoff.ts';
-import type { Clock, Timer } from '../runtime/clock.ts';
+import type { Clock } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
+import { sleep } from '../runtime/wait.ts';
 import { RangeRequest } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
 import { isDenied } from './is-denied.ts';
@@ -36,10 +37,9 @@ export interface PaceOptions {
 
 export class Pace {
   readonly #options: PaceOptions;
+  readonly #closing = new AbortController();
   #waiting: Promise<void> | undefined;
   #validUntilMs = Number.NEGATIVE_INFINITY;
-  #pause: { readonly timer: Timer; readonly end: () => void } | undefined;
-  #isClosed = false;
 
   constructor(options: PaceOptions) {
     this.#options = options;
@@ -58,16 +58,15 @@ export class Pace {
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#pause?.timer.cancel();
-    this.#pause?.end();
+    this.#closing.abort();
   }
 
   async #wait(key: Buffer): Promise<void> {
     const { clock, distanceMsMax = 0, random } = this.#options;
+    const { signal } = this.#closing;
     const begunMs = clock.monotonicMs();
     let quickestMs = Number.POSITIVE_INFINITY;
-    for (let attempts = 0; !this.#isClosed; attempts++) {
+    for (let attempts = 0; !signal.aborted; attempts++) {
       const sentMs = clock.monotonicMs();
       await this.#read(key);
       // More means that this process was frozen, which says nothing about the cluster.
@@ -75,13 +74,11 @@ export class Pace {
       quickestMs = Math.min(quickestMs, tookMs);
       const waitedMs = sentMs - begunMs;
       const excusedMs = Math.min(quickestMs, distanceMsMax + patienceMs(waitedMs));
-      if (this.#isClosed || tookMs <= promptMs + excusedMs) break;
+      if (signal.aborted || tookMs <= promptMs + excusedMs) break;
       // All reads in a long queue are answered together. The longer it was, the more hosts must spread.
       const maxMs = Math.min(pauses.maxMs, Math.max(pauses.usualMaxMs, waitedMs * pauses.shareOfWait));
       const pauseMs = backoffMs(attempts, { minMs: pauses.minMs, maxMs, random }) + 2 * tookMs * random.next();
-      await new Promise<void>((end) => {
-        this.#pause = { timer: clock.after(pauseMs, end), end };
-      });
+      await sleep(clock, pauseMs, signal);
     }
     this.#validUntilMs = clock.monotonicMs() + validMs;
   }

@@ -1,6 +1,7 @@
 // One unary call of a client: how long it waits for a connection, how often it is tried, and when it
 // leaves a member that keeps it waiting. retry-policy.ts decides whether it may be sent again.
 
+import { atMost } from '../runtime/at-most.ts';
 import { type Backoff, createBackoff } from '../runtime/backoff.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
@@ -176,12 +177,6 @@ export class UnaryAttempts {
   }
 
   #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#context.clock.after(ms, resolve);
-      this.#call.onCancel(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    return atMost(this.#context.clock, ms, new Promise<void>((resolve) => this.#call.onCancel(resolve)));
   }
 }

@@ -8,6 +8,7 @@ import type { Clock, Timer } from '../runtime/clock.ts';
 import { codeOf } from '../runtime/error-text.ts';
 import { realClock } from '../runtime/real-clock.ts';
 import { formatDuration } from '../runtime/units.ts';
+import { sleep } from '../runtime/wait.ts';
 import type { ClientTls } from '../tls/client-tls.ts';
 import { connectTls, publicTls } from '../tls/client-tls.ts';
 import { HttpTimeout } from './http-error.ts';
@@ -120,15 +121,7 @@ export async function sendPatiently(options: OutgoingRequest, repeats = repeatsM
   const pauseMs = response.status === 429 && repeats > 0 ? response.retryAfterMs : 0;
   if (pauseMs === 0 || pauseMs > shortPauseMsMax || pauseMs >= timeoutMs) return response;
   response.body.destroy();
-  await new Promise<void>((resolve) => {
-    const end = (): void => {
-      timer.cancel();
-      signal?.removeEventListener('abort', end);
-      resolve();
-    };
-    const timer = clock.after(pauseMs, end);
-    signal?.addEventListener('abort', end);
-  });
+  await sleep(clock, pauseMs, signal);
   return sendPatiently({ ...options, timeoutMs: timeoutMs - pauseMs }, repeats - 1);
 }
 

@@ -7,6 +7,7 @@ import { createBackoff } from '../runtime/backoff.ts';
 import { codeOf, messageOf } from '../runtime/error-text.ts';
 import { StartError } from '../runtime/role.ts';
 import { formatDuration } from '../runtime/units.ts';
+import { sleep } from '../runtime/wait.ts';
 import { digestsIn, provedBy } from './authority.ts';
 import type { JoinEnvironment } from './join-exchange.ts';
 import { exchange, type Reply } from './join-exchange.ts';
@@ -100,7 +101,7 @@ export async function askUntilDecided<Answer>(question: Question, environment: J
       if (reason !== logged) log.warn('cannot join yet; trying again', { reason });
       logged = reason;
       if (error instanceof NoAnswer) silences++;
-      await new Promise<void>((resolve) => clock.after(backoff.nextMs(), resolve));
+      await sleep(clock, backoff.nextMs());
     }
   }
 }

@@ -1,4 +1,4 @@
-// Waiting with a time limit.
+// Waiting for a promise with a time limit. wait.ts waits for a condition.
 
 import type { Clock } from './clock.ts';
 
@@ -14,10 +14,26 @@ export function atMost(clock: Clock, ms: number, done: Promise<unknown>): Promis
   });
 }
 
-/** Settles like `done`, but rejects after `ms`. */
-export function withDeadline(clock: Clock, ms: number, done: Promise<void>): Promise<void> {
+/** Settles like `done`, or after `ms` with what `onLate` returns or throws. By default, it then rejects. */
+export function withDeadline<T>(
+  clock: Clock,
+  ms: number,
+  done: Promise<T>,
+  onLate: () => T = () => noAnswer(ms),
+): Promise<T> {
   return new Promise((resolve, reject) => {
-    const timer = clock.after(ms, () => reject(new Error(`no answer from the cluster within ${ms} ms`)));
+    const timer = clock.after(ms, () => {
+      try {
+        resolve(onLate());
+      } catch (error) {
+        reject(error);
+      }
+    });
     done.then(resolve, reject).finally(() => timer.cancel());
   });
+}
+
+/** Throws the error for a cluster that has not answered in time. */
+export function noAnswer(ms: number): never {
+  throw new Error(`no answer from the cluster within ${ms} ms`);
 }

@@ -2,6 +2,7 @@
 // or with one query for all clients that ask the same at the same time. It never blocks the
 // answers about our own names.
 
+import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { Name } from '../name.ts';
@@ -134,13 +135,7 @@ export class Forwarder {
 
   /** The reply, or undefined if it takes too long. */
   #soon(asking: Promise<Reply | undefined>): Promise<Reply | undefined> {
-    return new Promise((resolve) => {
-      const timer = this.#clock.after(patienceMs, () => resolve(undefined));
-      void asking.then((reply) => {
-        timer.cancel();
-        resolve(reply);
-      });
-    });
+    return withDeadline(this.#clock, patienceMs, asking, () => undefined);
   }
 
   #ask(key: string, name: Name, question: ForeignQuestion): Asking | undefined {

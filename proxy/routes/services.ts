@@ -6,6 +6,7 @@ import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { waitUntil } from '../../common/runtime/wait.ts';
 import type { HostRegistry } from '../../registry/host-registry.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { HostAddresses } from '../../registry/resolve/host-addresses.ts';
@@ -76,18 +77,7 @@ export function followServices(
   };
 }
 
-function loaded(registry: HostRegistry, timeoutMs: number, clock: Clock): Promise<void> {
-  const isLoaded = (): boolean => registry.resolver.status.freshness !== 'loading';
-  if (isLoaded()) return Promise.resolve();
-  return new Promise((resolve) => {
-    const done = (): void => {
-      timer.cancel();
-      unfollow();
-      resolve();
-    };
-    const timer = clock.after(timeoutMs, done);
-    const unfollow = registry.onChange(() => {
-      if (isLoaded()) done();
-    });
-  });
+async function loaded(registry: HostRegistry, timeoutMs: number, clock: Clock): Promise<void> {
+  const isMet = (): boolean => registry.resolver.status.freshness !== 'loading';
+  await waitUntil(clock, { isMet, changes: (look) => registry.onChange(look), timeoutMs });
 }

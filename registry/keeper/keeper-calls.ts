@@ -8,6 +8,7 @@ import { requireLeader } from '../../common/client/watcher.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
 import type { TaskEnvironment, TaskOptions } from '../../common/runtime/task.ts';
 import { Task, untilDone } from '../../common/runtime/task.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Term } from './election.ts';
@@ -34,8 +35,8 @@ export function duringTerm<T>(context: TermContext, name: string, step: () => Pr
 }
 
 /** `failures`: the number of failures before the last one. */
-export function pauseAfter(failures: number, { clock, random }: TaskEnvironment): Promise<void> {
-  return new Promise((resolve) => clock.after(backoffMs(failures, { ...retryPauses, random }), resolve));
+export function pauseAfter(failures: number, { clock, random }: TaskEnvironment): Promise<unknown> {
+  return sleep(clock, backoffMs(failures, { ...retryPauses, random }));
 }
 
 export function keeperCall(): ReturnType<typeof outgoingCall> {

@@ -1,9 +1,10 @@
 // Renews leases once, for their whole TTL. This is for leases that pass from one agent process to
 // the next; common/client/lease-keeper.ts keeps the current lease alive.
 
-import { consumeStream, type StreamHandle } from '../../common/client/service-stream.ts';
+import { consumeStream } from '../../common/client/service-stream.ts';
 import { requireLeader } from '../../common/client/watcher.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { type Changes, waitUntil } from '../../common/runtime/wait.ts';
 import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 
@@ -15,29 +16,20 @@ export function renewLeases(
   service: Service,
   leaseIds: readonly bigint[],
   { clock, timeoutMs }: { readonly clock: Clock; readonly timeoutMs: number },
-): Promise<void> {
-  if (leaseIds.length === 0) return Promise.resolve();
-  return new Promise((resolve) => {
-    const unanswered = new Set(leaseIds);
-    let stream: StreamHandle<LeaseKeepAliveRequest> | undefined;
-    let timer: Timer | undefined;
-    const finish = (): void => {
-      timer?.cancel();
-      stream?.cancel();
-      resolve();
+): Promise<unknown> {
+  const unanswered = new Set(leaseIds);
+  const changes: Changes = (look) => {
+    const answered = (ids: readonly bigint[]): void => {
+      for (const id of ids) unanswered.delete(id);
+      look();
     };
-    timer = clock.after(timeoutMs, finish);
-    stream = consumeStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
+    const stream = consumeStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
       (call, out) => service.leaseKeepAlive(call, out),
       { metadata: requireLeader },
-      {
-        message: ({ id }) => {
-          unanswered.delete(id);
-          if (unanswered.size === 0) finish();
-        },
-        end: finish,
-      },
+      { message: ({ id }) => answered([id]), end: () => answered(leaseIds) },
     );
     for (const id of leaseIds) stream.send(LeaseKeepAliveRequest.create({ id }));
-  });
+    return () => stream.cancel();
+  };
+  return waitUntil(clock, { isMet: () => unanswered.size === 0, changes, timeoutMs });
 }

@@ -3,6 +3,7 @@
 import { hash } from 'node:crypto';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import { addressOf } from '../../common/wire/api/caller-path.ts';
@@ -43,7 +44,7 @@ export class LoginLanes {
         if (!isApiError(error, 'authFailed')) throw error;
         // Without the user: people type their password there.
         this.#refusals.warn('refused a login without a certificate: wrong user or password', { peer: call.peer });
-        await new Promise<void>((resolve) => this.#clock.after(wrongPasswordMs, resolve));
+        await sleep(this.#clock, wrongPasswordMs);
         throw error;
       });
     // The caller gets the error; the lane only needs to know when the attempt is over.

@@ -5,6 +5,7 @@ import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { StartError } from '../../common/runtime/role.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import type { HttpExchange } from './http-exchange.ts';
 import type { NameResolver } from './name-resolver.ts';
 
@@ -19,22 +20,12 @@ export interface BootstrapEnvironment {
 }
 
 /** Waits; rejects with a StartError if the start is aborted meanwhile. */
-export function pause({ clock, signal }: Pick<BootstrapEnvironment, 'clock' | 'signal'>, ms: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    if (signal?.aborted) {
-      reject(givenUp());
-      return;
-    }
-    const onAbort = (): void => {
-      timer.cancel();
-      reject(givenUp());
-    };
-    const timer = clock.after(ms, () => {
-      signal?.removeEventListener('abort', onAbort);
-      resolve();
-    });
-    signal?.addEventListener('abort', onAbort, { once: true });
-  });
+export async function pause(
+  { clock, signal }: Pick<BootstrapEnvironment, 'clock' | 'signal'>,
+  ms: number,
+): Promise<void> {
+  await sleep(clock, ms, signal);
+  if (signal?.aborted) throw givenUp();
 }
 
 export function refuseWhenGivenUp({ signal }: Pick<BootstrapEnvironment, 'signal'>): void {

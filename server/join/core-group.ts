@@ -11,6 +11,7 @@ import { joinPaths } from '../../common/join/join-routes.ts';
 import type { JoinToken } from '../../common/join/join-token.ts';
 import { pemOf } from '../../common/join/machine-files.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import type { ListenUrl } from '../options/server-config.ts';
 import type { GivenAuthority } from './first-secrets.ts';
 import { type WaitingCertificate, whileWaiting } from './waiting-port.ts';
@@ -52,7 +53,7 @@ export function awaitGroup(group: CoreGroup, key: KeyObject): Promise<'found' | 
         : 'this node has no data; it waits until another core node runs';
       if (line !== logged) log.info(line);
       logged = line;
-      await new Promise<void>((resolve) => clock.after(askEveryMs, resolve));
+      await sleep(clock, askEveryMs);
     }
   });
 }

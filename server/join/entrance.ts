@@ -6,6 +6,7 @@ import { keyDigest } from '../../common/join/authority.ts';
 import type { Reply } from '../../common/join/join-exchange.ts';
 import type { AuthoritiesAnswer, RefusalBody } from '../../common/join/join-routes.ts';
 import { JoinDelayed, JoinRefused, joinPaths, UnknownSecret } from '../../common/join/join-routes.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import { ApiError } from '../../common/wire/api/status.ts';
 import type { Received } from '../../registry/identity/host-case.ts';
@@ -83,8 +84,7 @@ export class Entrance {
       if (error instanceof ApiError) return { status: 503, body: { error: error.message } satisfies RefusalBody };
       if (!(error instanceof JoinRefused)) throw error;
       if (error.kind !== 'new-key') this.#refusals.warn(`refused a machine: ${error.message}`, { peer: from });
-      if (error instanceof UnknownSecret)
-        await new Promise<void>((resolve) => this.#parts.clock.after(wrongSecretDelayMs, resolve));
+      if (error instanceof UnknownSecret) await sleep(this.#parts.clock, wrongSecretDelayMs);
       return { status: 403, body: { error: error.message, kind: error.kind } satisfies RefusalBody };
     }
   }

@@ -2,6 +2,7 @@
 
 import { createServer, type Server } from 'node:net';
 import { listenFailure } from '../../common/port/listener/listen-failure.ts';
+import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { startsTls } from '../../common/tls/tls-acceptor.ts';
@@ -36,8 +37,7 @@ export async function listenForCallers(
         server.listen({ host: url.host || undefined, port: url.port }, resolve);
       });
     }
-    const timer = clock.after(ms, () => heard(undefined));
-    return await caller.finally(() => timer.cancel());
+    return await withDeadline(clock, ms, caller, () => undefined);
   } finally {
     over.abort();
     await Promise.all(servers.map((server) => new Promise((closed) => server.close(closed))));

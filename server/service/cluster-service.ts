@@ -2,6 +2,7 @@
 // leader.
 
 import type { Clock } from '../../common/runtime/clock.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import type {
   Member,
@@ -120,7 +121,7 @@ export class ClusterService implements Pick<Service, ClusterCalls> {
     if (refusal !== undefined) throw apiError('timeoutDueToLeaderFail');
     replica.wake();
     for (let round = 0; round < transferRoundsMax && raft.leader !== request.targetId; round++) {
-      await new Promise<void>((resolve) => clock.after(transferPollMs, resolve));
+      await sleep(clock, transferPollMs);
     }
     if (raft.leader !== request.targetId) throw apiError('timeoutDueToLeaderFail');
     return { header: headers.now() };

@@ -3,6 +3,7 @@
 
 import { type Sight, withHiddenServices } from '../../metrics/hidden-services.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import { sleep } from '../../runtime/wait.ts';
 import type { MaybePromise } from '../../wire/api/call.ts';
 
 /** The shortest time between two texts. */
@@ -25,7 +26,7 @@ export class MetricsPage {
   text(): MaybePromise<Buffer> {
     const waitMs = this.#printedAtMs + textIntervalMs - this.#clock.monotonicMs();
     if (this.#next === undefined && waitMs <= 0) return this.#print();
-    this.#next ??= new Promise<void>((resolve) => this.#clock.after(waitMs, resolve)).then(() => {
+    this.#next ??= sleep(this.#clock, waitMs).then(() => {
       this.#next = undefined;
       return this.#print();
     });

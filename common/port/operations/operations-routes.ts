@@ -4,6 +4,7 @@
 
 import type { Context } from 'koa';
 import type { Counter, Family, Gauge, MetricsRegistry } from '../../metrics/metrics.ts';
+import { withDeadline } from '../../runtime/at-most.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { messageOf } from '../../runtime/error-text.ts';
 import type { MaybePromise } from '../../wire/api/call.ts';
@@ -209,12 +210,9 @@ async function runChecks(
 }
 
 function read({ health, clock }: OperationsOptions, serializable: boolean): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const timer = clock.after(checkTimeoutMs, () => reject(deadlineExceeded()));
-    Promise.resolve()
-      .then(() => health.read(serializable))
-      .then(resolve, reject)
-      .finally(() => timer.cancel());
+  const answer = Promise.resolve().then(() => health.read(serializable));
+  return withDeadline(clock, checkTimeoutMs, answer, () => {
+    throw deadlineExceeded();
   });
 }
 
