@@ -1,29 +1,25 @@
 // Keeps the desired records in the cluster, under one lease, while this process runs. Afterwards it
 // removes them, unless another process will take over. Only one pass runs at a time:
-// it checks the keys if necessary (audit.ts), plans (reconcile.ts), makes the calls and remembers
+// it checks the keys if necessary (audits.ts), plans (reconcile.ts), makes the calls and remembers
 // the results (published-keys.ts). A pass starts when the desired records change, a new lease is
 // granted, a delayed put is due, the audit timer fires, or a back-off ends. The owner (an agent,
-// `run`, a sync) determines the desired records; the lease keeper keeps the lease alive.
+// `run`, a sync) determines the desired records; own-lease.ts has the lease.
 
 import { isDenied } from '../../common/client/is-denied.ts';
-import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
 import { Pace } from '../../common/client/pace.ts';
-import { atMost, withDeadline } from '../../common/runtime/at-most.ts';
+import { atMost } from '../../common/runtime/at-most.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { Task } from '../../common/runtime/task.ts';
 import type { ChangeNote } from '../model/change-note.ts';
-import { sayGoodbye } from '../model/lease-announcement.ts';
-import { AuditSchedule } from './audit-schedule.ts';
+import { Audits } from './audits.ts';
 import { allAtOnce } from './call-order.ts';
 import { deniedKeyText } from './denied-key.ts';
 import type { DesiredRecords, RecordChanges } from './desired-record.ts';
-import { heldLeases } from './held-leases.ts';
 import { LeaseRecordWriter } from './lease-record-writer.ts';
+import { OwnLease } from './own-lease.ts';
 import { PublishedKeys } from './published-keys.ts';
 import { reconcile } from './reconcile.ts';
 import type { RegistrarCounters, RegistrarOptions } from './registrar-options.ts';
-import { renewLeases } from './renew-leases.ts';
-import { noLeaseJournal, RetiredLeases } from './retired-leases.ts';
 import { WantedRecords, within } from './wanted-records.ts';
 import { WrittenChanges } from './written-changes.ts';
 
@@ -36,8 +32,6 @@ const wordingDelayMs = 60_000;
 const journalPatienceMs = 1000;
 /** Fewer puts cost the cluster hardly more than the question whether it has room. */
 const pacedPutsMin = 5;
-const unregisteredPatienceMs = 500;
-const renewTimeoutMs = 2000;
 
 export class Registrar {
   readonly counters: RegistrarCounters = {
@@ -51,19 +45,14 @@ export class Registrar {
   };
   readonly #options: RegistrarOptions;
   readonly #task: Task;
-  readonly #keeper: LeaseKeeper;
-  readonly #retired: RetiredLeases;
+  readonly #lease: OwnLease;
   readonly #published: PublishedKeys;
   readonly #leaseRecord: LeaseRecordWriter;
   readonly #pace: Pace;
-  readonly #audits: AuditSchedule;
+  readonly #audits: Audits;
   readonly #wantedRecords = new WantedRecords();
-  #leaseId: bigint | undefined;
   /** The records are about to be put for the first time, or again after their lease expired. */
   #awaitsRoom = false;
-  #auditDue = false;
-  /** The connection was lost, so a restored snapshot may have brought back leases that have ended. */
-  #looksForFormer = true;
   /** The present problem, if it is that the cluster refuses this user. */
   #refusal: string | undefined;
   /** Starts the pass for records of which only the text has changed (reconcile.ts). */
@@ -71,25 +60,32 @@ export class Registrar {
   readonly #written = new WrittenChanges();
 
   constructor(options: RegistrarOptions) {
-    const { clock, log, random, service } = options;
+    const { clock, log, random } = options;
     this.#options = options;
     this.#pace = options.pace ?? new Pace(options);
-    const leaseTtlSeconds = options.attentionSeconds ?? options.leaseTtlSeconds;
-    this.#audits = new AuditSchedule({ clock, log, random, leaseTtlSeconds, onDue: () => void this.#auditAside() });
     this.#delayed = new Task({ clock, log, random }, { name: 'put delayed records', run: async () => this.#wantAll() });
-    this.#retired = new RetiredLeases(options.journal ?? noLeaseJournal);
+    this.#lease = new OwnLease(options);
     this.#published = new PublishedKeys({
       ...options,
       known: options.inherited?.publications,
-      retired: this.#retired,
+      retired: this.#lease.retired,
       written: this.#written,
       counters: this.counters,
-      onChanged: () => this.#wantAudit(),
+      onChanged: () => this.#audits.want(),
       onDoubt: () => this.#audits.hasten(),
       onStray: () => {
         this.#audits.hasten();
-        this.#wantAudit();
+        this.#audits.want();
       },
+    });
+    this.#audits = new Audits({
+      ...options,
+      lease: this.#lease,
+      published: this.#published,
+      wanted: this.#wantedRecords,
+      counters: this.counters,
+      isIdle: () => this.#task.isIdle,
+      onPassNeeded: () => this.#wantAll(),
     });
     this.#leaseRecord = new LeaseRecordWriter({
       ...options,
@@ -100,23 +96,29 @@ export class Registrar {
     });
     this.#task = new Task(options, {
       name: 'register the instances',
-      isReady: () => this.#leaseId !== undefined && this.#wantedRecords.all !== undefined,
+      isReady: () => this.#lease.id !== undefined && this.#wantedRecords.all !== undefined,
       run: () => this.#run(),
       isReported: (error) => this.#noteRefusal(error),
     });
-    this.#keeper = createLeaseKeeper(service, {
-      clock,
-      random,
-      log,
-      ttlSeconds: options.leaseTtlSeconds,
-      resumes: true,
-      leaseId: options.inherited?.leaseId,
-      renewsAsForSeconds: options.attentionSeconds,
-      onGranted: (leaseId, ttlSeconds) => this.#granted(leaseId, ttlSeconds),
-      onLost: () => this.#lost(),
+    this.#lease.start({
+      onNew: (leaseId, { isUrgent, ttlSeconds }) => {
+        this.#leaseRecord.granted({ leaseId, ttlSeconds, since: clock.wallMs() });
+        this.counters.leasesGranted++;
+        this.#awaitsRoom = !isUrgent;
+      },
+      onHeld: (leaseId) => {
+        this.#audits.leaseHeld();
+        this.#task.resetPauses();
+        this.#wantAll();
+        options.onLease?.(leaseId);
+      },
+      onLost: () => {
+        this.counters.leasesLost++;
+        this.#written.stalled();
+        options.onLease?.(undefined);
+      },
       onTrouble: (error) => {
         this.#audits.hasten();
-        this.#looksForFormer = true;
         this.#task.failed(error);
       },
     });
@@ -124,7 +126,7 @@ export class Registrar {
 
   /** The current lease; undefined while there is none. */
   get leaseId(): bigint | undefined {
-    return this.#leaseId;
+    return this.#lease.id;
   }
 
   /** The state of a desired key. */
@@ -132,7 +134,7 @@ export class Registrar {
     const known = this.#published.all.get(key);
     if (known?.kind === 'yielded') return 'yielded';
     const wanted = this.#wantedRecords.all?.get(key);
-    return known !== undefined && known.leaseId === this.#leaseId && known.essence === wanted?.essence
+    return known !== undefined && known.leaseId === this.#lease.id && known.essence === wanted?.essence
       ? 'registered'
       : 'pending';
   }
@@ -140,7 +142,7 @@ export class Registrar {
   /** Why the cluster refuses this key, or all keys of this user; undefined if it does not. */
   refusalOf(key: string | undefined): string | undefined {
     if (key !== undefined && this.#published.isDenied(key)) return deniedKeyText(key);
-    return this.#leaseId === undefined ? this.#refusal : undefined;
+    return this.#lease.id === undefined ? this.#refusal : undefined;
   }
 
   /** Replaces all desired records. Takes effect as soon as there is a lease. */
@@ -190,19 +192,7 @@ export class Registrar {
   async stop(timeoutMs: number): Promise<void> {
     if (this.#task.isStopped) return;
     this.#halt();
-    // Without a lease, there is almost nothing to remove: only a grant whose response has not
-    // arrived yet.
-    const patienceMs = this.#leaseId === undefined ? Math.min(timeoutMs, unregisteredPatienceMs) : timeoutMs;
-    const { clock, service } = this.#options;
-    const retired = atMost(
-      clock,
-      timeoutMs,
-      this.#retired.revokeAll(service, (id) => this.#goodbye(id)),
-    );
-    if (this.#leaseId !== undefined) await this.#goodbye(this.#leaseId);
-    // The keeper first waits for a grant in progress, which may take longer than the caller can
-    // wait.
-    await withDeadline(clock, patienceMs, this.#keeper.revoke(patienceMs)).finally(() => retired);
+    await this.#lease.revoke(timeoutMs);
   }
 
   /**
@@ -211,20 +201,18 @@ export class Registrar {
    * latest.
    */
   async handOver(timeoutMs: number): Promise<void> {
-    const { clock, service } = this.#options;
     if (this.#task.isStopped) return;
     // Without this, a service that was just deregistered would stay for another TTL.
-    if (this.#leaseId !== undefined) await atMost(clock, timeoutMs / 2, this.idle());
+    if (this.#lease.id !== undefined) await atMost(this.#options.clock, timeoutMs / 2, this.idle());
     this.#halt();
-    // Also if this process had no time for a lease of its own: the leases of the last one go on.
-    await renewLeases(service, [...this.#retired.all()], { clock, timeoutMs: timeoutMs / 2 });
-    this.#keeper.close();
+    await this.#lease.renewAll(timeoutMs / 2);
+    this.#lease.close();
   }
 
   /** Stops at once, without another call. The records stay until the lease expires. */
   abandon(): void {
     this.#halt();
-    this.#keeper.close();
+    this.#lease.close();
   }
 
   #halt(): void {
@@ -234,68 +222,6 @@ export class Registrar {
     this.#published.close();
     this.#audits.close();
     void this.#delayed.stop();
-  }
-
-  async #goodbye(leaseId: bigint): Promise<void> {
-    const { holder, service } = this.#options;
-    if (holder !== undefined) await sayGoodbye(service, holder.node, leaseId);
-  }
-
-  #granted(leaseId: bigint, ttlSeconds: number): void {
-    const { clock, log } = this.#options;
-    const fields = { lease: leaseId.toString(16) };
-    this.#leaseId = leaseId;
-    if (leaseId === this.#retired.current) {
-      log.info('the lease still exists', fields);
-    } else {
-      log.info('lease granted', fields);
-      this.#leaseRecord.granted({ leaseId, ttlSeconds, since: clock.wallMs() });
-      this.counters.leasesGranted++;
-      // The records of the last process must be moved before its leases expire.
-      this.#awaitsRoom = this.#retired.current !== undefined || this.#retired.all().size === 0;
-      this.#retired.granted(leaseId);
-    }
-    this.#renewRetired(leaseId);
-    // After a lost lease, another process may have claimed a key. The first claim of this process
-    // needs no check.
-    this.#auditDue = this.#published.all.size > 0;
-    this.#task.resetPauses();
-    this.#wantAll();
-    this.#options.onLease?.(leaseId);
-  }
-
-  /**
-   * Keys under the leases of the last process must live until they have been moved to the current
-   * lease.
-   */
-  #renewRetired(leaseId: bigint): void {
-    const { clock, service } = this.#options;
-    const others = [...this.#retired.all()].filter((id) => id !== leaseId);
-    void renewLeases(service, others, { clock, timeoutMs: renewTimeoutMs });
-  }
-
-  /** The keeper has already logged the loss. */
-  #lost(): void {
-    this.counters.leasesLost++;
-    this.#leaseId = undefined;
-    this.#written.stalled();
-    this.#options.onLease?.(undefined);
-  }
-
-  /** The cluster may keep a routine audit waiting, so no change must wait for it. */
-  async #auditAside(): Promise<void> {
-    const isRoutine = this.#task.isIdle && !this.#audits.wantsSweep && !this.#looksForFormer;
-    if (isRoutine && (await this.#published.seemIntact())) {
-      this.counters.audits++;
-      this.#audits.plan(this.#published.all);
-      // A key that was denied gets another attempt.
-      this.#wantAll();
-    } else this.#wantAudit();
-  }
-
-  #wantAudit(): void {
-    this.#auditDue = true;
-    this.#wantAll();
   }
 
   #wantAll(): void {
@@ -321,7 +247,7 @@ export class Registrar {
   async #run(): Promise<void> {
     const finish = this.#written.begin();
     try {
-      await this.#pass(this.#leaseId!, this.#wantedRecords.all!);
+      await this.#pass(this.#lease.id!, this.#wantedRecords.all!);
     } catch (error) {
       finish(false);
       this.counters.failures++;
@@ -338,21 +264,20 @@ export class Registrar {
    * must not prevent others.
    */
   async #pass(leaseId: bigint, desired: DesiredRecords): Promise<void> {
-    const { clock, order = allAtOnce, service } = this.#options;
+    const { clock, order = allAtOnce } = this.#options;
     if (this.#awaitsRoom && desired.size >= pacedPutsMin) {
       await this.#pace.room(Buffer.from(desired.keys().next().value!));
       if (this.#task.isStopped) return;
       // The lease or the records may have been replaced meanwhile, so begin again.
       this.#awaitsRoom = false;
-      if (this.#leaseId !== undefined) await this.#pass(this.#leaseId, this.#wantedRecords.all!);
+      if (this.#lease.id !== undefined) await this.#pass(this.#lease.id, this.#wantedRecords.all!);
       return;
     }
     this.#awaitsRoom = false;
     const scope = this.#wantedRecords.takeScope();
     if (scope === undefined) this.#leaseRecord.refresh();
-    if (this.#looksForFormer) await this.#findFormer();
-    const auditFailure = this.#auditDue ? await this.#audit().catch((error: unknown) => error) : undefined;
-    this.#auditDue ||= auditFailure !== undefined;
+    if (this.#lease.looksForFormer) await this.#lease.findFormer();
+    const auditFailure = this.#audits.isDue ? await this.#audits.run() : undefined;
     const plan = reconcile({
       desired: within(scope, desired),
       published: within(scope, this.#published.all),
@@ -362,7 +287,7 @@ export class Registrar {
       deletesRetired: this.#options.deletesRetired,
     });
     const puts = new Map(plan.puts.map((key) => [key, desired.get(key)!]));
-    await atMost(clock, journalPatienceMs, this.#retired.recorded);
+    await atMost(clock, journalPatienceMs, this.#lease.retired.recorded);
     this.#published.forget(plan.forgotten);
     if (plan.nextDueMs !== undefined) this.#delayed.want(plan.nextDueMs);
     const leaseKey = this.#wantedRecords.leaseKey;
@@ -389,38 +314,10 @@ export class Registrar {
       failure = error;
     });
     // If there is a new lease by now, one of these is the old one, which still has the records.
-    if (mayPut && this.#leaseId === leaseId) await this.#retired.revokeAll(service, (id) => this.#goodbye(id));
+    if (mayPut && this.#lease.id === leaseId) await this.#lease.revokeRetired();
     if (failure !== undefined) throw failure;
     if (this.#leaseRecord.checkComplete((key) => this.stateOf(key) === 'registered')) this.#wantAll();
-    this.#audits.plan(this.#published.all);
-  }
-
-  /** A snapshot brings back leases that have ended, with the registrations of that time. */
-  async #findFormer(): Promise<void> {
-    const { holder, service } = this.#options;
-    this.#looksForFormer = false;
-    if (holder === undefined || !this.#retired.hasFormer) return;
-    try {
-      const { clusterId, leases } = await heldLeases(service, { node: holder.node, holder: holder.name });
-      this.#retired.clusterIs(clusterId);
-      this.#retired.exist(leases.map(({ leaseId }) => leaseId));
-    } catch {
-      this.#looksForFormer = true;
-    }
-  }
-
-  async #audit(): Promise<void> {
-    // A change from now on needs another one.
-    this.#auditDue = false;
-    const isYielding = await this.#published.audit();
-    // The audit has forgotten damaged keys. They are put again, and must not be missing in between.
-    const isWanted = (key: string): boolean => this.#wantedRecords.all?.has(key) === true;
-    // Without a lease, this is left to the audit that follows when the lease turns out to exist.
-    if (this.#audits.wantsSweep && this.#leaseId !== undefined) {
-      await this.#published.deleteStrays(this.#leaseId, isWanted);
-      this.#audits.swept();
-    }
-    if (isYielding) this.#audits.plan(this.#published.all, true);
+    this.#audits.plan();
   }
 }
 
