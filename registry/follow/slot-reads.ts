@@ -1,5 +1,5 @@
 // Reads everything about some slots of a service at one revision: the instance, its held record, its
-// mark, and whether its lease has expired. followed-service.ts decides when, and what follows from it.
+// mark, and whether its lease has expired. slot-doubts.ts decides when, and what follows from it.
 
 import { copyOfKeyValue } from '../../common/client/event-copy.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
