@@ -8,9 +8,9 @@ export interface Reporter {
   readonly role: string;
 }
 
-/** Names a process for operators: `dns on host-a`. */
+/** Names a process for operators: `dns on host-a`, or only its role if it has no node. */
 export function reporterName({ node, role }: Reporter): string {
-  return `${role} on ${node}`;
+  return node === '' ? role : `${role} on ${node}`;
 }
 
 /** `host-a~dns` */

@@ -49,7 +49,7 @@ export class ThreeSites {
     this.registry = new HostRegistry({
       ...parts,
       service: this.etcd.dc1.service,
-      reporter: { role: 'host', node: 'reader' },
+      reporter: { role: 'host', node: '' },
       values: {
         ...registryDefaults,
         follow,

@@ -73,7 +73,7 @@ export class BorderHost extends Machine {
     const follow = this.site.random.below(2) === 0 ? 'all' : 'used';
     const registry = new HostRegistry({
       ...life,
-      reporter: { role: 'dns', node: this.name },
+      reporter: { role: this.name, node: '' },
       probes: this.probes(life),
       service: this.connect(life),
       values: { ...registryDefaults, follow, endpoints: this.endpoints, discoverySrv: '' },

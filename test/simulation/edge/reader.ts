@@ -84,7 +84,7 @@ export class SimReader extends Machine {
     this.acls = acls;
     const registry = new HostRegistry({
       ...life,
-      reporter: place.reporter,
+      reporter: { role: this.name, node: '' },
       probes: this.probes(life),
       service: acls.rules.before(service),
       values: { ...values, discoverySrv: '' },
