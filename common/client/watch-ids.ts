@@ -4,6 +4,7 @@
 // on. Otherwise watches are created one at a time, and each takes its id from its confirmation.
 
 import type { Call, Inbound, Outbound } from '../wire/api/call.ts';
+import { withSend } from '../wire/api/call.ts';
 import { ResponseHeader, WatchRequest, type WatchResponse } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
 import { ApiError, Status } from '../wire/api/status.ts';
@@ -40,15 +41,9 @@ class WatchIds implements Inbound<WatchRequest> {
   constructor(service: Pick<Service, 'watch'>, call: Call, out: Outbound<WatchResponse>, onProxy: () => void) {
     this.#out = out;
     this.#onProxy = onProxy;
-    this.#upstream = service.watch(call, {
-      send: (response) => (this.#chooser === 'client' ? out.send(response) : this.#received(response)),
-      get writable() {
-        return out.writable;
-      },
-      onDrain: (listener) => out.onDrain(listener),
-      end: () => out.end(),
-      fail: (error) => out.fail(error),
-    });
+    const send = (response: WatchResponse): boolean =>
+      this.#chooser === 'client' ? out.send(response) : this.#received(response);
+    this.#upstream = service.watch(call, withSend(out, send));
   }
 
   message(request: WatchRequest): void {

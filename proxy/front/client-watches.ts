@@ -10,19 +10,13 @@ import {
   WatchResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import { ClientWatch } from './client-watch.ts';
+import { ClientWatchIds, invalidWatchId } from './client-watch-ids.ts';
 import { OwnWatches } from './own-watches.ts';
 import type { EventBatch } from './recent-events.ts';
 import type { SeenRevisions } from './seen-revisions.ts';
 import type { Follower } from './shared-watch.ts';
 import type { WatchGroup } from './watch-group.ts';
 import type { RelayContext } from './watch-relay.ts';
-
-/** How many watches one stream may have; further create requests are refused. */
-const watchesPerStreamMax = 100_000;
-/** etcd's id for a watch that does not exist. */
-const invalidWatchId = -1;
-/** etcd's text (server/storage/mvcc/watcher.go). */
-const duplicateId = 'mvcc: duplicate watch ID provided on the WatchStream';
 
 export interface ClientWatchesOptions {
   readonly context: RelayContext;
@@ -40,7 +34,7 @@ export class ClientWatches implements Inbound<WatchRequest> {
   readonly #byId = new Map<number, ClientWatch>();
   readonly #followers = new Map<ClientWatch, Follower>();
   readonly #own: OwnWatches;
-  #nextId = 0;
+  readonly #ids = new ClientWatchIds();
   /** The client does not read: nothing is sent until it does. */
   #isBlocked = false;
   /** Watches that missed events of their shared watch in the meantime. */
@@ -97,31 +91,15 @@ export class ClientWatches implements Inbound<WatchRequest> {
   }
 
   #create(request: WatchCreateRequest): void {
-    const id = this.#idFor(request.watchId);
-    if (id === undefined) {
-      this.#refuse(duplicateId);
-    } else if (this.#byId.size >= watchesPerStreamMax) {
-      this.#refuse(`rollcall proxy: more than ${watchesPerStreamMax} watches on one stream`);
+    const id = this.#ids.take(request.watchId, this.#byId);
+    if (typeof id === 'string') {
+      this.#tell({ watchId: invalidWatchId, created: true, canceled: true, cancelReason: id });
     } else {
       const watch = new ClientWatch(id, request);
       this.#byId.set(id, watch);
       this.#options.context.metrics.watches.add(1);
       this.#place(watch);
     }
-  }
-
-  /**
-   * 0 requests an id: counts up from 0 and skips ids in use. Returns undefined if the requested id
-   * is taken.
-   */
-  #idFor(asked: number): number | undefined {
-    if (asked !== 0) return this.#byId.has(asked) ? undefined : asked;
-    while (this.#byId.has(this.#nextId)) this.#nextId++;
-    return this.#nextId++;
-  }
-
-  #refuse(cancelReason: string): void {
-    this.#tell({ watchId: invalidWatchId, created: true, canceled: true, cancelReason });
   }
 
   /** As in etcd, an unknown id is ignored silently. */
@@ -261,8 +239,7 @@ export class ClientWatches implements Inbound<WatchRequest> {
     if (this.#byId.get(watch.id) !== watch) return;
     this.#forget(watch);
     const isRefused = response.watchId === invalidWatchId;
-    // As in etcd, a refused watch does not use up its id: the next one gets it.
-    if (isRefused && !watch.announced && watch.request.watchId === 0 && watch.id === this.#nextId - 1) this.#nextId--;
+    if (isRefused && !watch.announced) this.#ids.giveBack(watch.id, watch.request);
     if (watch.announced) this.#send({ ...response, created: false, watchId: watch.id });
     else this.#send({ ...response, watchId: isRefused ? invalidWatchId : watch.id });
   }

@@ -3,7 +3,7 @@
 // about the whole cluster (members, maintenance, users and roles, leases) pass unchanged.
 
 import type { OpenStream } from '../../common/client/service-stream.ts';
-import { type Inbound, type Outbound, when } from '../../common/wire/api/call.ts';
+import { when, withChange, withSend } from '../../common/wire/api/call.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { NamespaceKeys } from './namespace-keys.ts';
 
@@ -69,20 +69,7 @@ function translated<Request, Response>(
   { request, response }: Translation<Request, Response>,
 ): OpenStream<Request, Response> {
   return (call, out) => {
-    const translatedOut: Outbound<Response> = {
-      send: (message) => out.send(response(message)),
-      get writable() {
-        return out.writable;
-      },
-      onDrain: (listener) => out.onDrain(listener),
-      end: () => out.end(),
-      fail: (error) => out.fail(error),
-    };
-    const inbound: Inbound<Request> = open(call, translatedOut);
-    return {
-      message: (message) => inbound.message(request(message)),
-      end: () => inbound.end(),
-      cancel: (error) => inbound.cancel(error),
-    };
+    const translatedOut = withSend(out, (message) => out.send(response(message)));
+    return withChange(open(call, translatedOut), request);
   };
 }

@@ -3,7 +3,8 @@
 // linearizable answer.
 
 import type { OpenStream } from '../../common/client/service-stream.ts';
-import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import { withChange, withSend } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type {
   RangeRequest,
@@ -67,24 +68,13 @@ export function steadyRangeStream(
   seen: SeenRevisions,
 ): OpenStream<RangeRequest, RangeStreamResponse> {
   return (call, out) => {
-    const noting: Outbound<RangeStreamResponse> = {
-      send: (response) => {
-        const revision = response.rangeResponse?.header?.revision;
-        if (revision !== undefined) seen.saw(call.peer, revision);
-        return out.send(response);
-      },
-      get writable() {
-        return out.writable;
-      },
-      onDrain: (listener) => out.onDrain(listener),
-      end: () => out.end(),
-      fail: (error) => out.fail(error),
-    };
-    const inbound: Inbound<RangeRequest> = forward(call, noting);
-    return {
-      message: (request) => inbound.message(seen.of(call.peer) > 0 ? { ...request, serializable: false } : request),
-      end: () => inbound.end(),
-      cancel: (error) => inbound.cancel(error),
-    };
+    const noting = withSend(out, (response) => {
+      const revision = response.rangeResponse?.header?.revision;
+      if (revision !== undefined) seen.saw(call.peer, revision);
+      return out.send(response);
+    });
+    return withChange(forward(call, noting), (request) =>
+      seen.of(call.peer) > 0 ? { ...request, serializable: false } : request,
+    );
   };
 }

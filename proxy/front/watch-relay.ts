@@ -8,9 +8,7 @@ import { createReopeningStream, type ReopeningStream } from '../../common/client
 import { cancelReasonError, isLasting } from '../../common/client/stream-errors.ts';
 import { isTokenRefusal } from '../../common/client/token-keeper.ts';
 import { watchWithIds } from '../../common/client/watch-ids.ts';
-import type { Logger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import {
@@ -22,24 +20,16 @@ import {
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { forwardedMetadata } from '../forwarded-call.ts';
 import type { ProxyMetrics } from '../proxy-metrics.ts';
+import { ClientWatchIds, invalidWatchId } from './client-watch-ids.ts';
 import { createLeaderGrace, type LeaderGrace } from './leader-grace.ts';
 import { RelayedWatch } from './relayed-watch.ts';
 
-/** How many watches one stream may have; further create requests are refused. */
-const watchesPerStreamMax = 100_000;
 const historyCheckTimeoutMs = 5_000;
-/** etcd's id for a watch that does not exist. */
-const invalidWatchId = -1;
-/** etcd's text (server/storage/mvcc/watcher.go). */
-const duplicateId = 'mvcc: duplicate watch ID provided on the WatchStream';
 
-export interface RelayContext {
+export interface RelayContext extends TaskEnvironment {
   /** The name of this proxy in the path of a call (common/wire/api/proxy-path.ts). */
   readonly name: string;
   readonly upstream: Service;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly metrics: ProxyMetrics;
 }
 
@@ -57,7 +47,7 @@ export class WatchRelay implements Inbound<WatchRequest> {
    */
   #unconfirmed = new Set<RelayedWatch>();
   #lastUpstreamId = 0;
-  #nextClientId = 0;
+  readonly #ids = new ClientWatchIds();
   #progressWanted = false;
   /** The latest header seen. After a loss, the cluster must not be behind it. */
   #furthest: ResponseHeader | undefined;
@@ -107,11 +97,9 @@ export class WatchRelay implements Inbound<WatchRequest> {
   }
 
   #create(request: WatchCreateRequest): void {
-    const clientId = this.#clientIdFor(request.watchId);
-    if (clientId === undefined) {
-      this.#refuse(duplicateId);
-    } else if (this.#byClientId.size >= watchesPerStreamMax) {
-      this.#refuse(`rollcall proxy: more than ${watchesPerStreamMax} watches on one stream`);
+    const clientId = this.#ids.take(request.watchId, this.#byClientId);
+    if (typeof clientId === 'string') {
+      this.#tell({ watchId: invalidWatchId, created: true, canceled: true, cancelReason: clientId });
     } else {
       const watch = new RelayedWatch({ clientId, upstreamId: ++this.#lastUpstreamId }, request);
       this.#byClientId.set(watch.clientId, watch);
@@ -120,20 +108,6 @@ export class WatchRelay implements Inbound<WatchRequest> {
       if (this.#stream.isOpen) this.#openWatch(watch);
       else this.#stream.open();
     }
-  }
-
-  /**
-   * 0 requests an id: counts up from 0 and skips ids in use. Returns undefined if the requested id
-   * is taken.
-   */
-  #clientIdFor(asked: number): number | undefined {
-    if (asked !== 0) return this.#byClientId.has(asked) ? undefined : asked;
-    while (this.#byClientId.has(this.#nextClientId)) this.#nextClientId++;
-    return this.#nextClientId++;
-  }
-
-  #refuse(cancelReason: string): void {
-    this.#tell({ watchId: invalidWatchId, created: true, canceled: true, cancelReason });
   }
 
   /** As in etcd, an unknown id is ignored silently. */
@@ -229,9 +203,7 @@ export class WatchRelay implements Inbound<WatchRequest> {
       return;
     }
     this.#forget(watch);
-    // As in etcd, a refused watch does not use up its id: the next one gets it.
-    const refused = !watch.announced && response.watchId === invalidWatchId;
-    if (refused && watch.request.watchId === 0 && watch.clientId === this.#nextClientId - 1) this.#nextClientId--;
+    if (!watch.announced && response.watchId === invalidWatchId) this.#ids.giveBack(watch.clientId, watch.request);
     if (watch.announced) this.#send({ ...response, created: false, watchId: watch.clientId });
     else this.#send({ ...response, watchId: response.watchId === invalidWatchId ? invalidWatchId : watch.clientId });
   }

@@ -8,6 +8,7 @@
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
+import { withChange, withSend } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { methods, type Service } from '../../common/wire/api/generated/service.ts';
@@ -148,31 +149,21 @@ function watchVisible(
 ): Inbound<m.WatchRequest> {
   /** The watchers that have got a fragment, and wait for the last one. */
   const unfinished = new Set<number>();
-  const upstream = service.watch(call, {
-    send(response) {
-      const { fragment, watchId } = response;
-      if (response.events.length === 0) return out.send(response);
-      const events = response.events.flatMap((event) => visibleEvent(event, show) ?? []);
-      const isAwaited = !fragment && unfinished.delete(watchId);
-      // Without events, it would be taken for progress up to the revision of its header.
-      if (events.length === 0 && !isAwaited) return out.writable;
-      if (fragment) unfinished.add(watchId);
-      return out.send({ ...response, events });
-    },
-    get writable() {
-      return out.writable;
-    },
-    onDrain: (listener) => out.onDrain(listener),
-    end: () => out.end(),
-    fail: (error) => out.fail(error),
+  const visibleOut = withSend(out, (response) => {
+    const { fragment, watchId } = response;
+    if (response.events.length === 0) return out.send(response);
+    const events = response.events.flatMap((event) => visibleEvent(event, show) ?? []);
+    const isAwaited = !fragment && unfinished.delete(watchId);
+    // Without events, it would be taken for progress up to the revision of its header.
+    if (events.length === 0 && !isAwaited) return out.writable;
+    if (fragment) unfinished.add(watchId);
+    return out.send({ ...response, events });
   });
-  return {
-    // Only the previous value shows whether a deleted key was visible.
-    message: ({ createRequest, ...rest }) =>
-      upstream.message({ ...rest, createRequest: createRequest && { ...createRequest, prevKv: true } }),
-    end: () => upstream.end(),
-    cancel: (error) => upstream.cancel(error),
-  };
+  // Only the previous value shows whether a deleted key was visible.
+  return withChange(service.watch(call, visibleOut), ({ createRequest, ...rest }) => ({
+    ...rest,
+    createRequest: createRequest && { ...createRequest, prevKv: true },
+  }));
 }
 
 /** A key that becomes hidden is deleted, and one that becomes visible is created. */

@@ -65,6 +65,28 @@ export interface Inbound<T> {
   cancel(error?: Error): void;
 }
 
+/** Replaces the `send` of a stream, for a relay that changes or drops messages. */
+export function withSend<T>(out: Outbound<T>, send: (message: T) => boolean): Outbound<T> {
+  return {
+    send,
+    get writable() {
+      return out.writable;
+    },
+    onDrain: (listener) => out.onDrain(listener),
+    end: () => out.end(),
+    fail: (error) => out.fail(error),
+  };
+}
+
+/** Passes each message through `change` on its way into a stream. */
+export function withChange<T>(inbound: Inbound<T>, change: (message: T) => T): Inbound<T> {
+  return {
+    message: (message) => inbound.message(change(message)),
+    end: () => inbound.end(),
+    cancel: (error) => inbound.cancel(error),
+  };
+}
+
 /** A value that is available now or later. On hot paths, it is available now. */
 export type MaybePromise<T> = T | Promise<T>;
 
