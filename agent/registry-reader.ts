@@ -151,8 +151,7 @@ export class RegistryReader implements RegistryView {
 
   async #written(own: WrittenChanges): Promise<void> {
     const { latest } = own;
-    const changes: Changes = (look) => own.onPass(look);
-    await waitUntil(this.#clock, { isMet: () => own.includes(latest), changes, timeoutMs: ownWaitMs });
+    await waitUntil(this.#clock, { isMet: () => own.includes(latest), changes: own.onPass, timeoutMs: ownWaitMs });
   }
 }
 

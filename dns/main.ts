@@ -13,7 +13,6 @@ import { hasInherited } from '../common/port/listener/kept-sockets.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
 import { seededRandom } from '../common/runtime/random.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
-import { waitUntil } from '../common/runtime/wait.ts';
 import { readServerTls } from '../common/tls/server-tls.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
@@ -159,10 +158,7 @@ export async function serve(
   registry.answer({ ttlSeconds: Math.floor(values.ttl / 1000) + outdatedMsMax / 1000 });
   members.start();
   forwarder?.start();
-  if (hasInherited() || (await registry.hasCopy)) {
-    const isMet = (): boolean => status.freshness !== 'loading';
-    await waitUntil(clock, { isMet, changes: (look) => registry.onChange(look), timeoutMs: registryMsMax });
-  }
+  if (hasInherited() || (await registry.hasCopy)) await registry.loaded(registryMsMax);
   const listeners = await openListeners([...listen, ...settings.tlsListen], {
     responder,
     stats,

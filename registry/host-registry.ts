@@ -5,6 +5,7 @@
 import { Pace } from '../common/client/pace.ts';
 import { readUserText } from '../common/files/user-file.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
+import { type Changes, toldTo, waitUntil } from '../common/runtime/wait.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { layoutsOf, type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { createKeeper } from './create-keeper.ts';
@@ -63,6 +64,8 @@ export class HostRegistry {
   readonly #keeper: Keeper;
   readonly #own: OwnInstances;
   readonly #listeners = new Set<() => void>();
+  /** Reports each change of an answer or of its freshness, until the result is called. */
+  readonly onChange: Changes = toldTo(this.#listeners);
   /** The datacenters and services that are followed for good. */
   readonly #kept = new Set<string>();
   /** What the keeper has been told. */
@@ -142,6 +145,12 @@ export class HostRegistry {
     for (const name of this.#options.values.followServices) this.keep(name);
   }
 
+  /** Resolves when the registry has been read, or after `timeoutMs`. */
+  async loaded(timeoutMs: number): Promise<void> {
+    const isMet = (): boolean => this.resolver.status.freshness !== 'loading';
+    await waitUntil(this.#options.clock, { isMet, changes: this.onChange, timeoutMs });
+  }
+
   /**
    * Follows a service before its first use, for as long as this process runs: in the datacenter
    * that is named, or else here and where it may fail over to.
@@ -186,12 +195,6 @@ export class HostRegistry {
   campaign(): void {
     this.#keeper.start();
     if (this.#options.values.followServices.length > 0) this.read();
-  }
-
-  /** Reports each change of an answer or of its freshness, until the result is called. */
-  onChange(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
   }
 
   /**

@@ -69,11 +69,8 @@ export class AclStore {
 
   async #reached(revision: number): Promise<AclTable> {
     const { clock, rules } = this.#options;
-    const isReached = await waitUntil(clock, {
-      isMet: () => rules.table.revision >= revision,
-      changes: (look) => rules.onChange(look),
-      timeoutMs: catchUpMs,
-    });
+    const isMet = (): boolean => rules.table.revision >= revision;
+    const isReached = await waitUntil(clock, { isMet, changes: rules.onChange, timeoutMs: catchUpMs });
     return isReached ? rules.table : noAnswer(catchUpMs);
   }
 }

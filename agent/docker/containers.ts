@@ -6,7 +6,6 @@
 // process is gone. An engine that is away, restarts or answers nonsense removes nothing, also while
 // the agent restarts: it remembers the containers whose processes it sees.
 
-import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
@@ -62,7 +61,8 @@ interface Known extends ContainerServices {
 export class Containers {
   readonly #options: ContainersOptions;
   readonly #task: Task;
-  readonly #wakeup: Wakeup;
+  /** Ends the pause between two rounds. */
+  readonly #waiting = new Set<() => void>();
   readonly #unreadable: ThrottledLog;
   /** By id. */
   readonly #known = new Map<string, Known>();
@@ -77,10 +77,10 @@ export class Containers {
   #settleFirst: () => void = () => {};
   /** Resolves when the containers are known, or the engine has failed to answer. Never rejects. */
   readonly firstListing: Promise<void>;
+  #isWoken = false;
 
   constructor(options: ContainersOptions) {
     this.#options = options;
-    this.#wakeup = new Wakeup(options.clock);
     this.#unreadable = new ThrottledLog(options.log, options.clock, { burst: 10, perSecond: 0.1 });
     this.firstListing = new Promise((resolve) => {
       this.#settleFirst = resolve;
@@ -102,7 +102,7 @@ export class Containers {
 
   close(): void {
     void this.#task.stop();
-    this.#wakeup.wake();
+    this.#wake();
   }
 
   async #run(): Promise<void> {
@@ -146,7 +146,7 @@ export class Containers {
       (event) => this.#noticed(event),
       () => {
         hasEnded = true;
-        this.#wakeup.wake();
+        this.#wake();
       },
     );
     try {
@@ -168,7 +168,9 @@ export class Containers {
           await this.#inspect([...this.#changed.keys()]);
           this.#publish();
         } else {
-          await this.#wakeup.after(listAtMs - clock.monotonicMs());
+          const timeoutMs = Math.max(0, listAtMs - clock.monotonicMs());
+          await waitUntil(clock, { isMet: () => this.#isWoken, changes: toldTo(this.#waiting), timeoutMs });
+          this.#isWoken = false;
           continue;
         }
         await sleep(clock, roundPauseMs);
@@ -186,7 +188,7 @@ export class Containers {
       // The engine may be too busy to be asked.
       if (change.isEnd && this.#known.delete(change.id)) this.#publish();
     } else return;
-    this.#wakeup.wake();
+    this.#wake();
   }
 
   async #list(): Promise<void> {
@@ -301,6 +303,12 @@ export class Containers {
     onAddresses?.(servicesByAddress(known));
     onProblems?.([...(this.#outage === undefined ? [] : [`container engine: ${this.#outage}`]), ...problems]);
   }
+
+  /** Ends the current pause, or the next one. */
+  #wake(): void {
+    this.#isWoken = true;
+    for (const look of this.#waiting) look();
+  }
 }
 
 function servicesByAddress(known: readonly Known[]): Map<string, string> {
@@ -311,27 +319,4 @@ function servicesByAddress(known: readonly Known[]): Map<string, string> {
   }
   const unique = [...names].filter(([address, { size }]) => address !== '' && size === 1);
   return new Map(unique.map(([address, [service]]) => [address, service!]));
-}
-
-/** A pause that an event can end early. */
-class Wakeup {
-  readonly #clock: Clock;
-  readonly #waiting = new Set<() => void>();
-  #isDue = false;
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  /** Ends the current call of `after`, or the next one. */
-  wake(): void {
-    this.#isDue = true;
-    for (const look of this.#waiting) look();
-  }
-
-  async after(delayMs: number): Promise<void> {
-    const timeoutMs = Math.max(0, delayMs);
-    await waitUntil(this.#clock, { isMet: () => this.#isDue, changes: toldTo(this.#waiting), timeoutMs });
-    this.#isDue = false;
-  }
 }

@@ -4,12 +4,15 @@
 // ask again at once, so here they hear of it at most once a second.
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 
 const intervalMs = 1000;
 
 export class StorePulse {
   readonly #clock: Clock;
   readonly #listeners = new Set<() => void>();
+  /** Returns a function that ends the subscription. */
+  readonly subscribe: Changes = toldTo(this.#listeners);
   #timer: Timer | undefined;
   #changedAt = 0;
   #revision = 0;
@@ -30,12 +33,6 @@ export class StorePulse {
       this.#revision = this.#changedAt;
       for (const listener of [...this.#listeners]) listener();
     });
-  }
-
-  /** Returns a function that ends the subscription. */
-  subscribe(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => void this.#listeners.delete(listener);
   }
 
   close(): void {

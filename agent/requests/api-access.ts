@@ -6,6 +6,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { AccessScope } from '../../common/port/serve/access-tokens.ts';
 import type { TokenSource } from '../../common/port/serve/token-source.ts';
+import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import type { HostAcls } from '../../registry/acl/host-acls.ts';
 import { isFromThisHost, tokenIn, tokenRights } from '../../registry/acl/operations-sight.ts';
 import { labelledKinds, Rights } from '../../registry/acl/rights.ts';
@@ -35,6 +36,8 @@ export class ApiAccess {
   readonly #options: ApiAccessOptions;
   /** For each request in progress: what ends it if it may no longer read. */
   readonly #reviews = new Set<() => void>();
+  /** Calls `review` whenever rights may have changed, until the returned function is called. */
+  readonly whileReading: Changes = toldTo(this.#reviews);
   readonly #ofClosedPorts = new WeakSet<ApiClient['socket']>();
 
   constructor(options: ApiAccessOptions) {
@@ -91,12 +94,6 @@ export class ApiAccess {
     if (scope !== undefined) return localRights[scope];
     if (acls === undefined || this.refusal('read', client) !== undefined) return undefined;
     return this.#ofClosedPorts.has(client.socket) ? acls.holderOf(secret)?.rights : tokenRights(acls, client);
-  }
-
-  /** Calls `review` whenever rights may have changed, until the returned function is called. */
-  whileReading(review: () => void): () => void {
-    this.#reviews.add(review);
-    return () => this.#reviews.delete(review);
   }
 
   /** Ends the streams and blocking queries of revoked tokens. */

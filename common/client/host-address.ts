@@ -9,7 +9,7 @@ import { withDeadline } from '../runtime/at-most.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import type { TaskEnvironment } from '../runtime/task.ts';
 import { Task } from '../runtime/task.ts';
-import { toldTo, waitUntil } from '../runtime/wait.ts';
+import { type Changes, toldTo, waitUntil } from '../runtime/wait.ts';
 import { MemberListRequest } from '../wire/api/generated/messages.ts';
 import { ApiError, Status } from '../wire/api/status.ts';
 import type { ClusterClient } from './cluster-client.ts';
@@ -72,6 +72,7 @@ class FollowedAddress implements HostAddress {
   readonly #deciding: Task;
   readonly #looking: Timer;
   readonly #listeners = new Set<() => void>();
+  readonly onChange: Changes = toldTo(this.#listeners);
   /** Undefined until the cluster has answered. */
   #members: readonly MemberUrls[] | undefined;
   /** The endpoints that answered last. */
@@ -95,10 +96,6 @@ class FollowedAddress implements HostAddress {
 
   get problem(): string | undefined {
     return this.#found === undefined || this.#found.address !== undefined ? undefined : this.#found.reason;
-  }
-
-  onChange(listener: () => void): () => void {
-    return toldTo(this.#listeners)(listener);
   }
 
   close(): void {

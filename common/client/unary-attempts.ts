@@ -93,7 +93,7 @@ export class UnaryAttempts {
         backoff ??= createBackoff({ minMs: retryMinMs, maxMs: retryMaxMs, random: this.#context.random });
         const pauseMs = backoff.nextMs() * (isApiError(error, 'tooManyRequests') ? overloadFactor : 1);
         if (pauseMs >= this.#leftMs()) throw error;
-        await this.#pause(pauseMs);
+        await atMost(this.#context.clock, pauseMs, new Promise<void>((resolve) => this.#call.onCancel(resolve)));
       }
     }
   }
@@ -174,9 +174,5 @@ export class UnaryAttempts {
   #leftMs(): number {
     if (this.#deadlineMs === undefined) return Number.POSITIVE_INFINITY;
     return this.#deadlineMs - this.#context.clock.monotonicMs();
-  }
-
-  #pause(ms: number): Promise<void> {
-    return atMost(this.#context.clock, ms, new Promise<void>((resolve) => this.#call.onCancel(resolve)));
   }
 }

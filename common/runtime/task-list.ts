@@ -1,6 +1,8 @@
 // The background tasks of one process (task.ts), and how each of them fails. The metric and the
 // records that `doctor` reads are made from this list, so no task needs its own way to complain.
 
+import { type Changes, toldTo } from './wait.ts';
+
 export interface TaskFailure {
   /** The name of the task. */
   readonly task: string;
@@ -24,6 +26,8 @@ export interface ListedTask {
 export class TaskList {
   readonly #tasks = new Set<ListedTask>();
   readonly #listeners = new Set<() => void>();
+  /** Reports when `problems` may have changed, until the result is called. */
+  readonly onChange: Changes = toldTo(this.#listeners);
 
   add(task: ListedTask): void {
     this.#tasks.add(task);
@@ -51,12 +55,6 @@ export class TaskList {
   problems(): readonly TaskFailure[] {
     const failures = this.all().flatMap(({ failure }) => failure ?? []);
     return failures.filter((failure) => failure.isLasting && !failure.isReported && !isOutage(failure));
-  }
-
-  /** Reports when `problems` may have changed, until the result is called. */
-  onChange(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
   }
 
   changed(): void {

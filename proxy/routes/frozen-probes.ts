@@ -5,7 +5,8 @@
 // that is away does not react either, so its instances count as frozen, too.
 
 import { connect, type Socket } from 'node:net';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import { keepAliveMs, type Place } from './open-instance.ts';
 
 /** After this time, a client tries the instance again, in case it treats probes in its own way. */
@@ -19,7 +20,7 @@ const absences: readonly string[] = ['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN',
 export class FrozenProbes {
   readonly #clock: Clock;
   readonly #sockets = new Set<Socket>();
-  readonly #retries = new Set<Timer>();
+  readonly #pauses = new Set<() => void>();
   #isClosed = false;
 
   constructor(clock: Clock) {
@@ -32,10 +33,11 @@ export class FrozenProbes {
    */
   async thawed(place: Place): Promise<void> {
     const endMs = this.#clock.monotonicMs() + probeMsMax;
+    const changes = toldTo(this.#pauses);
     for (;;) {
       const hasReacted = await this.#hasReacted(place, endMs);
       if (hasReacted || this.#isClosed || this.#clock.monotonicMs() >= endMs) return;
-      await this.#pause();
+      if (await waitUntil(this.#clock, { isMet: () => this.#isClosed, changes, timeoutMs: retryMs })) return;
     }
   }
 
@@ -66,19 +68,9 @@ export class FrozenProbes {
     });
   }
 
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#clock.after(retryMs, () => {
-        this.#retries.delete(timer);
-        resolve();
-      });
-      this.#retries.add(timer);
-    });
-  }
-
   close(): void {
     this.#isClosed = true;
     for (const socket of this.#sockets) socket.destroy();
-    for (const timer of this.#retries) timer.cancel();
+    for (const look of this.#pauses) look();
   }
 }

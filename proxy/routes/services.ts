@@ -3,10 +3,8 @@
 
 import { lookUpHost } from '../../common/host/look-up-host.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { waitUntil } from '../../common/runtime/wait.ts';
 import type { HostRegistry } from '../../registry/host-registry.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { HostAddresses } from '../../registry/resolve/host-addresses.ts';
@@ -68,16 +66,11 @@ export function followServices(
   });
   return {
     balancer,
-    loaded: (timeoutMs) => loaded(registry, timeoutMs, clock),
+    loaded: (timeoutMs) => registry.loaded(timeoutMs),
     close() {
       for (const part of [probes, complaints, traffic]) part?.close();
       unfollow();
       hosts.close();
     },
   };
-}
-
-async function loaded(registry: HostRegistry, timeoutMs: number, clock: Clock): Promise<void> {
-  const isMet = (): boolean => registry.resolver.status.freshness !== 'loading';
-  await waitUntil(clock, { isMet, changes: (look) => registry.onChange(look), timeoutMs });
 }

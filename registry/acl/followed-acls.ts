@@ -7,6 +7,7 @@ import { withCalls } from '../../common/client/with-calls.ts';
 import { silentLogger } from '../../common/log.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -50,6 +51,8 @@ export class FollowedAcls {
   firstRevision: number | undefined;
   readonly #options: FollowedAclsOptions;
   readonly #listeners = new Set<() => void>();
+  /** Returns a function that ends it. */
+  readonly onChange: Changes = toldTo(this.#listeners);
   /** What the cluster has. It is `table`, unless it has lost its mode. */
   #stored = new AclTable();
   #mirror: ReturnType<typeof createMirror> | undefined;
@@ -108,12 +111,6 @@ export class FollowedAcls {
         return read.then((response) => known.then(() => response));
       },
     });
-  }
-
-  /** Returns a function that ends it. */
-  onChange(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
   }
 
   /** Calls `listener` now, and whenever the report changes. Returns a function that ends it. */

@@ -6,6 +6,7 @@ import type { Timer } from '../../common/runtime/clock.ts';
 import type { Disk } from '../../common/runtime/disk.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
+import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type Reporter, reporterKey } from '../model/usage-keys.ts';
 import { anonymousToken, digestOf, isQueryMark, type Token } from './acl-records.ts';
@@ -55,6 +56,8 @@ export class HostAcls {
   readonly #reports: UseReports;
   readonly #holders = new Map<string, Holder>();
   readonly #listeners = new Set<() => void>();
+  /** Called when a decision may have changed. Returns a function that ends it. */
+  readonly onChange: Changes = toldTo(this.#listeners);
   readonly #indexes = new RightsIndexes();
   #defaults: DefaultSecrets;
   /** For the first of the tokens in use that expires. */
@@ -159,12 +162,6 @@ export class HostAcls {
       wasEnforced,
     });
     return wasEnforced;
-  }
-
-  /** Called when a decision may have changed. Returns a function that ends it. */
-  onChange(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
   }
 
   async close(): Promise<void> {

@@ -3,6 +3,7 @@
 // has an agent, and its record for drains otherwise (../status-report.ts).
 
 import type { TaskList } from '../../common/runtime/task-list.ts';
+import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import { taskProblems } from './task-problems.ts';
 
 export type ProblemSubject =
@@ -18,7 +19,8 @@ export type ProblemSubject =
 
 export class ProblemList {
   readonly #bySubject = new Map<ProblemSubject, readonly string[]>();
-  readonly #listeners: (() => void)[] = [];
+  readonly #listeners = new Set<() => void>();
+  readonly onChange: Changes = toldTo(this.#listeners);
 
   constructor(tasks: TaskList | undefined) {
     tasks?.onChange(() => this.set('tasks', taskProblems(tasks)));
@@ -34,9 +36,5 @@ export class ProblemList {
     if (JSON.stringify(this.#bySubject.get(subject) ?? []) === JSON.stringify(problems)) return;
     this.#bySubject.set(subject, problems);
     for (const listener of this.#listeners) listener();
-  }
-
-  onChange(listener: () => void): void {
-    this.#listeners.push(listener);
   }
 }

@@ -1,6 +1,7 @@
 // How far the registrar has carried out what it was asked for, so that a client of the agent reads
 // its own writes: it registers a service and finds it in the next answer, as with Consul.
 
+import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { parseKey } from '../model/key-layout.ts';
 
@@ -16,6 +17,8 @@ export class WrittenChanges {
   /** The last pass failed, or there is no lease: nobody should wait. */
   #isStalled = true;
   readonly #waiting = new Set<() => void>();
+  /** Calls `listener` at the end of each pass, until the returned function is called. */
+  readonly onPass: Changes = toldTo(this.#waiting);
 
   /** The store revision of the latest change; 0 before the first. */
   get revision(): number {
@@ -60,12 +63,6 @@ export class WrittenChanges {
   stalled(): void {
     this.#isStalled = true;
     this.#tell();
-  }
-
-  /** Calls `listener` at the end of each pass, until the returned function is called. */
-  onPass(listener: () => void): () => void {
-    this.#waiting.add(listener);
-    return () => this.#waiting.delete(listener);
   }
 
   /** Whether all changes up to this number are in the cluster, or will not get there soon. */
