@@ -6,7 +6,7 @@ import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
 import { aclOptions } from '../registry/acl/acl-options.ts';
 import { foreignOptions } from '../registry/catalog/foreign-options.ts';
-import { dropExpired, followOptions } from '../registry/catalog/registry-options.ts';
+import { dropExpired, followOptions, leaseTtl } from '../registry/catalog/registry-options.ts';
 import { siteOptions } from '../registry/sites/site-options.ts';
 import { dockerOptions } from './docker/docker-options.ts';
 import { forwardOptions } from './forward/forward-options.ts';
@@ -76,14 +76,7 @@ export const options = defineOptions({
     section,
     help: 'exit code after "consul leave", by which a service manager knows not to start the process again',
   },
-  'lease-ttl': {
-    kind: 'duration',
-    default: '15s',
-    minMs: 2000,
-    maxMs: 86_400_000,
-    section,
-    help: 'how long registrations remain after the agent has crashed',
-  },
+  'lease-ttl': { ...leaseTtl, section, help: 'how long registrations remain after the agent has crashed' },
   'drop-expired': dropExpired(
     'drop the instances of this agent as soon as its lease expires; by default, if a service loses most or all of its instances at once, they stay available while they accept connections',
   ),

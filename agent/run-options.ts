@@ -3,7 +3,7 @@
 import { clientOptions } from '../common/config/client-options.ts';
 import { defineOptions } from '../common/config/option.ts';
 import { defaultAgent } from '../common/consul/own-agent.ts';
-import { dropExpired } from '../registry/catalog/registry-options.ts';
+import { dropExpired, leaseTtl } from '../registry/catalog/registry-options.ts';
 import { siteOptions } from '../registry/sites/site-options.ts';
 
 const section = 'Service';
@@ -122,14 +122,7 @@ export const options = defineOptions({
     ...dropExpired('never hold the instance when this command becomes unreachable; for services with a single writer'),
     section,
   },
-  'lease-ttl': {
-    kind: 'duration',
-    default: '15s',
-    minMs: 2000,
-    maxMs: 86_400_000,
-    section,
-    help: 'how long the registration remains after this command was killed',
-  },
+  'lease-ttl': { ...leaseTtl, section, help: 'how long the registration remains after this command was killed' },
   agent: {
     kind: 'string',
     default: '',

@@ -6,7 +6,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -14,6 +13,7 @@ import { text } from 'node:stream/consumers';
 import { fetchText } from '../common/http/send-request.ts';
 import { printableText } from '../common/printable-text.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import { probeTcp } from './dev-ports.ts';
 
 const rollcall = join(import.meta.dirname, '..', '..', 'bin', 'rollcall');
 const stepWithinMs = 20_000;
@@ -214,20 +214,7 @@ async function startSecondDatacenter(directory: string): Promise<{ readonly url:
 }
 
 function freePorts(count: number): Promise<number[]> {
-  return Promise.all(
-    Array.from(
-      { length: count },
-      () =>
-        new Promise<number>((resolve, reject) => {
-          const server = createServer();
-          server.once('error', reject);
-          server.listen(0, '127.0.0.1', () => {
-            const { port } = server.address() as { port: number };
-            server.close(() => resolve(port));
-          });
-        }),
-    ),
-  );
+  return Promise.all(Array.from({ length: count }, async () => (await probeTcp('127.0.0.1', 0))!));
 }
 
 async function endAll(): Promise<void> {

@@ -81,7 +81,7 @@ async function probe(host: string, port: number, udp: boolean): Promise<number |
 }
 
 /** The port if it is free (for 0, the one that was chosen), or undefined if it is in use. */
-function probeTcp(host: string, port: number): Promise<number | undefined> {
+export function probeTcp(host: string, port: number): Promise<number | undefined> {
   return new Promise((resolve, reject) => {
     const server = createServer();
     server.once('error', (error: NodeJS.ErrnoException) => decide(error, resolve, reject));

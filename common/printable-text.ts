@@ -22,3 +22,8 @@ export function printableText(text: string): string {
 function escaped(character: string): string {
   return named[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }
+
+/** Names the first ones, and counts the others: `host-1, host-2 and 4 more`. */
+export function firstNames(names: readonly string[], shownMax: number): string {
+  return names.slice(0, shownMax).join(', ') + (names.length > shownMax ? ` and ${names.length - shownMax} more` : '');
+}

@@ -5,8 +5,9 @@
 // same instances. Weights are not considered here but among the selected instances (rotation.ts);
 // otherwise they would count twice.
 
+import { grouped } from '../common/runtime/grouped.ts';
 import { type InstanceEntry, marksOf } from '../registry/catalog/selection.ts';
-import { spreadBits } from '../registry/model/dns-label.ts';
+import { slotMark, spreadBits } from '../registry/model/dns-label.ts';
 import type { InstanceRecords } from './answer.ts';
 
 /** Loopback and link-local addresses, which every host has. */
@@ -19,9 +20,7 @@ export function clientName(address: string, host: string): string {
 
 /** A 32-bit hash of a client's name or address, without the port. */
 export function clientMark(address: string): number {
-  let hash = 0x811c9dc5;
-  for (let index = 0; index < address.length; index++) hash = Math.imul(hash ^ address.charCodeAt(index), 0x01000193);
-  return spreadBits(hash);
+  return slotMark(address);
 }
 
 /**
@@ -45,13 +44,7 @@ export function firstInOrder(
 
 /** Groups by priority, the best first. */
 function tiersOf(members: readonly InstanceEntry[]): readonly (readonly InstanceEntry[])[] {
-  const tiers = new Map<number, InstanceEntry[]>();
-  for (const member of members) {
-    const { priority } = member.instance;
-    const tier = tiers.get(priority);
-    if (tier === undefined) tiers.set(priority, [member]);
-    else tier.push(member);
-  }
+  const tiers = grouped(members, ({ instance }) => instance.priority);
   return [...tiers].sort(([a], [b]) => a - b).map(([, tier]) => tier);
 }
 

@@ -4,6 +4,7 @@ import { hash } from 'node:crypto';
 import { hiddenSecret } from '../../common/consul/consul-api.ts';
 import type { AuthMethod, BindingRule, Links, Policy, Role, Token } from '../../registry/acl/acl-records.ts';
 import type { AclTable, Stored } from '../../registry/acl/acl-table.ts';
+import { goDuration } from '../definitions/check-timing.ts';
 
 export type Shape = Readonly<Record<string, unknown>>;
 
@@ -50,12 +51,6 @@ export function bindingShape(rule: Stored<BindingRule>, table: AclTable): Shape 
   const { bindName: BindName, bindType: BindType, description: Description, id: ID, selector: Selector } = rule;
   const method = table.get('methods', rule.method);
   return method && { ID, Description, AuthMethod: method.name, Selector, BindType, BindName, ...indexesOf(rule) };
-}
-
-/** For a minute or more, as Go prints it: `1h0m0s`. Terraform compares the text. */
-function goDuration(ms: number): string {
-  const [hours, minutes] = [Math.floor(ms / 3_600_000), Math.floor(ms / 60_000) % 60];
-  return `${hours === 0 ? '' : `${hours}h`}${minutes}m${(ms % 60_000) / 1000}s`;
 }
 
 /** What `?expanded` adds to a token. */

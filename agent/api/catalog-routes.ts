@@ -12,6 +12,7 @@ import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { answerTo, catalogReads, serviceNamesIn, unchangedTest } from '../requests/catalog-reads.ts';
 import { agentMember } from '../requests/consul-shapes.ts';
+import { clientSignal } from '../requests/kv-answers.ts';
 import { type CatalogPolls, unsureWaitMs } from '../requests/long-polls.ts';
 import { datacenterIn, otherDatacenter } from '../requests/other-datacenters.ts';
 import { cacheHeaders, first, type ReadQuery, readFilter, readOption, readQuery } from '../requests/read-query.ts';
@@ -230,11 +231,9 @@ class WaitingReads {
     if (!isKnown()) return;
     // Each has a key of its own, so a change costs one call for each client that it concerns.
     const key = `:catalog:${this.#count++}`;
-    const client = new AbortController();
-    context.res.once('close', () => client.abort());
     const unsubscribe = source.subscribe(() => this.#polls.changed(key));
     try {
-      await this.#polls.wait({ key, waitMs: query.waitMs, isKnown, signal: client.signal });
+      await this.#polls.wait({ key, waitMs: query.waitMs, isKnown, signal: clientSignal(context) });
     } finally {
       unsubscribe();
     }

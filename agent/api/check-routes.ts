@@ -14,7 +14,7 @@ import { localState } from '../requests/agent-control.ts';
 import { callerOf } from '../requests/caller.ts';
 import { agentChecks } from '../requests/consul-shapes.ts';
 import { readJsonBody } from '../requests/json-body.ts';
-import { chosen, first } from '../requests/read-query.ts';
+import { chosen, first, idIn } from '../requests/read-query.ts';
 import { answerDone } from '../requests/text-answers.ts';
 import { checkNeeds } from '../sources/local-needs.ts';
 
@@ -59,11 +59,6 @@ export function addCheckRoutes(router: Routes, { control, bodies }: ControlOptio
       answerDone(context);
     });
   }
-}
-
-/** The rest of the path, because Consul's clients do not escape slashes in ids. */
-function idIn(context: Context): string {
-  return context.params.id ?? '';
 }
 
 function readUpdate(body: unknown): { readonly status: CheckStatus; readonly output: string } {

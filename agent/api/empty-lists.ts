@@ -4,7 +4,7 @@
 
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
-import { answerJson, setIndex } from '../requests/kv-answers.ts';
+import { answerJson, clientSignal, setIndex } from '../requests/kv-answers.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { readQuery } from '../requests/read-query.ts';
 
@@ -21,10 +21,8 @@ export function addEmptyLists(router: Routes, polls: CatalogPolls): void {
   for (const path of emptyLists) {
     router.get(`/v1/${path}`, reads('per row'), async (context) => {
       const { index, waitMs } = readQuery(context.query);
-      const client = new AbortController();
-      context.res.once('close', () => client.abort());
       // An answer at once would make a client that waits for a change ask again at once.
-      if (index > 0) await polls.wait({ key: ':empty', waitMs, isKnown: () => true, signal: client.signal });
+      if (index > 0) await polls.wait({ key: ':empty', waitMs, isKnown: () => true, signal: clientSignal(context) });
       setIndex(context, 1);
       answerJson(context, []);
     });

@@ -1,7 +1,6 @@
 // Consul's key-value store: /v1/kv/KEY.
 
 import type { Context } from 'koa';
-import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { type Need, toRead, toWrite } from '../../registry/acl/rights.ts';
 import { keyLabel, reads, writes } from '../../registry/acl/route-needs.ts';
@@ -15,16 +14,9 @@ import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { cleanPathOrRedirect } from '../requests/clean-path.ts';
 import { readBody } from '../requests/json-body.ts';
-import { answerJson, askedKv, clientSignal, KvWaits, setIndex } from '../requests/kv-answers.ts';
+import { answerJson, askedKv, clientSignal, type KvRoutesOptions, KvWaits, setIndex } from '../requests/kv-answers.ts';
 import { consulEntry, formatExactJson, keyText } from '../requests/kv-shapes.ts';
-import type { CatalogPolls } from '../requests/long-polls.ts';
 import { readQuery } from '../requests/read-query.ts';
-
-export interface KvRoutesOptions {
-  readonly kv: ConsulKv;
-  readonly polls: CatalogPolls;
-  readonly bodies: BodyReader;
-}
 
 const root = '/v1/kv/';
 

@@ -19,8 +19,8 @@ import {
   serviceHealth,
 } from '../requests/consul-shapes.ts';
 import { readJsonBody } from '../requests/json-body.ts';
-import type { LongPoll } from '../requests/long-polls.ts';
-import { chosen, first, readQuery, readSwitch } from '../requests/read-query.ts';
+import { clientSignal } from '../requests/kv-answers.ts';
+import { chosen, first, idIn, readQuery, readSwitch } from '../requests/read-query.ts';
 import { answerDone } from '../requests/text-answers.ts';
 import { subjectNeeds } from '../sources/local-needs.ts';
 import type { LocalService } from '../state/local-service.ts';
@@ -108,11 +108,6 @@ function toSee({ definition }: LocalService): Need {
 /** These paths are not ids of services, whatever the method. */
 const isOtherEndpoint = /^(?:register|(?:deregister|maintenance)\/.*)$/;
 
-/** The rest of the path, because Consul's clients do not escape slashes in ids. */
-function idIn(context: Context): string {
-  return context.params.id ?? '';
-}
-
 /** Undefined ends the maintenance. */
 function wantedReason(context: Context): string | undefined {
   const isOn = readSwitch('enable', context.query.enable);
@@ -132,14 +127,11 @@ interface ServiceQuery {
  * ask again at once.
  */
 async function serviceChange({ control, context, id, hash, waitMs }: ServiceQuery): Promise<void> {
-  const client = new AbortController();
-  context.res.once('close', () => client.abort());
   const isKnown = (): boolean => {
     const service = control.service(id);
     return service !== undefined && contentHash(service) === hash;
   };
-  const poll: LongPoll = { key: id, waitMs, isKnown, signal: client.signal };
-  await control.polls.wait(poll);
+  await control.polls.wait({ key: id, waitMs, isKnown, signal: clientSignal(context) });
 }
 
 function healthOf(control: AgentControl, service: LocalService): Record<string, unknown> {

@@ -1,7 +1,6 @@
 // Consul's sessions: /v1/session/….
 
 import type { Context } from 'koa';
-import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { toRead, toWrite } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
@@ -9,7 +8,6 @@ import type { Reading } from '../../registry/kv/kv-reads.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { sessionsPrefix } from '../../registry/model/key-kinds.ts';
 import { nodeSessionsPrefix, sessionKey } from '../../registry/model/kv-layout.ts';
-import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { Topic } from '../kv/kv-changes.ts';
 import {
   boundChecks,
@@ -23,8 +21,7 @@ import type { Sessions } from '../kv/session-store.ts';
 import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { readJsonBody } from '../requests/json-body.ts';
-import { answerJson, askedKv, KvWaits, setIndex } from '../requests/kv-answers.ts';
-import type { CatalogPolls } from '../requests/long-polls.ts';
+import { answerJson, askedKv, type KvRoutesOptions, KvWaits, setIndex } from '../requests/kv-answers.ts';
 import { readQuery } from '../requests/read-query.ts';
 
 /** The checks to which sessions can be bound. */
@@ -36,10 +33,7 @@ export interface SessionChecks {
   of(node: string): Promise<ReadonlyMap<string, CheckStatus> | undefined>;
 }
 
-export interface SessionRoutesOptions {
-  readonly kv: ConsulKv;
-  readonly polls: CatalogPolls;
-  readonly bodies: BodyReader;
+export interface SessionRoutesOptions extends KvRoutesOptions {
   readonly checks: SessionChecks;
 }
 

@@ -16,8 +16,8 @@ export function checkTiming({ hasOwnTimeout, isSeparate, schedule, target }: Che
   return { ...(interval === undefined ? {} : { interval }), ...(timeout === undefined ? {} : { timeout }) };
 }
 
-/** `3600000` -> `1h0m0s`, `1500` -> `1.5s`, `900` -> `900ms`. */
-function goDuration(ms: number): string {
+/** Prints as Go does, because Terraform compares the text: `3600000` -> `1h0m0s`, `1500` -> `1.5s`, `900` -> `900ms`. */
+export function goDuration(ms: number): string {
   if (ms < 1000) return `${ms}ms`;
   const [hours, minutes] = [Math.floor(ms / 3_600_000), Math.floor(ms / 60_000) % 60];
   const seconds = `${(ms % 60_000) / 1000}s`;

@@ -2,6 +2,7 @@
 // and what clients get when the cluster refuses something or does not answer.
 
 import type { Context } from 'koa';
+import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
@@ -16,6 +17,12 @@ import { callerOf } from './caller.ts';
 import { formatExactJson } from './kv-shapes.ts';
 import { type CatalogPolls, unsureWaitMs } from './long-polls.ts';
 import { first, readQuery } from './read-query.ts';
+
+export interface KvRoutesOptions {
+  readonly kv: ConsulKv;
+  readonly polls: CatalogPolls;
+  readonly bodies: BodyReader;
+}
 
 export interface Indexed<T> extends Aged<T> {
   readonly index: number;

@@ -144,3 +144,8 @@ function quote(text: string): string {
 export function cacheHeaders({ query }: Context, ageMs: number): Record<string, string> {
   return query.cached === undefined ? {} : { 'X-Cache': 'HIT', Age: String(Math.floor(ageMs / 1000)) };
 }
+
+/** The rest of the path, because Consul's clients do not escape slashes in ids. */
+export function idIn(context: Context): string {
+  return context.params.id ?? '';
+}

@@ -12,6 +12,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type AclList, aclLists, type Token } from '../../registry/acl/acl-records.ts';
 import type { AclTable } from '../../registry/acl/acl-table.ts';
 import type { AclChange } from '../../registry/acl/acl-writes.ts';
+import { callsOf } from '../../registry/model/call-limits.ts';
 import type { Plan } from './cluster-acls.ts';
 import { importBytesMax, type Wanted } from './import-records.ts';
 import { linkedIds, withoutLinks } from './token-links.ts';
@@ -102,15 +103,6 @@ function contentOf(record: object): unknown {
 }
 
 function batchesOf(changes: readonly AclChange[]): readonly (readonly AclChange[])[] {
-  const batches: AclChange[][] = [];
-  let bytes = 0;
-  for (const change of changes) {
-    const size = Buffer.byteLength(JSON.stringify(change));
-    const last = batches.at(-1);
-    const fits = last !== undefined && last.length < changesMax && bytes + size <= importBytesMax;
-    if (fits) last.push(change);
-    else batches.push([change]);
-    bytes = fits ? bytes + size : size;
-  }
-  return batches;
+  const bytesOf = (change: AclChange): number => Buffer.byteLength(JSON.stringify(change));
+  return [...callsOf(changes, bytesOf, { itemsMax: changesMax, bytesMax: importBytesMax })];
 }

@@ -4,6 +4,7 @@
 // nobody uses them yet, so Consul's are the newer ones. A key that Consul lacks is never deleted
 // unasked, because Consul may have been emptied after the switch.
 
+import { callsOf } from '../../registry/model/call-limits.ts';
 import { isSameContent, type KvEntry } from '../../registry/model/kv-entry.ts';
 import type { ConsulKey } from './consul-keys.ts';
 
@@ -47,18 +48,8 @@ export function riskyChanges(changes: readonly KeyChange[], stored: StoredKeys):
 
 /** A large key is alone in its batch, so that no other fails with it. */
 export function batchesOf(changes: readonly KeyChange[]): readonly (readonly KeyChange[])[] {
-  const batches: KeyChange[][] = [];
-  let bytes = Number.POSITIVE_INFINITY;
-  for (const change of changes) {
-    const size = change.key.length + (change.wanted?.value.length ?? 0);
-    if (bytes + size > batchBytesMax || batches.at(-1)?.length === batchKeysMax) {
-      batches.push([]);
-      bytes = 0;
-    }
-    batches.at(-1)!.push(change);
-    bytes += size;
-  }
-  return batches;
+  const bytesOf = ({ key, wanted }: KeyChange): number => key.length + (wanted?.value.length ?? 0);
+  return [...callsOf(changes, bytesOf, { itemsMax: batchKeysMax, bytesMax: batchBytesMax })];
 }
 
 /** The keys that were written, created or deleted between two reads of Consul. */

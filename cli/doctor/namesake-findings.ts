@@ -1,6 +1,7 @@
 // Machines that use one node name: clones, or hosts whose names differ only after the first dot.
 // Each agent has a record of its lease, also if another one owns the record of the node. Pure.
 
+import { grouped } from '../../common/runtime/grouped.ts';
 import type { LeaseRecord } from '../../registry/model/lease-record.ts';
 import { type Finding, problem, shortened } from './finding.ts';
 
@@ -9,11 +10,8 @@ const toleranceMs = 5_000;
 const placesShownMax = 5;
 
 export function namesakeFindings(leases: readonly LeaseRecord[], nowMs: number): Finding[] {
-  const byName = new Map<string, LeaseRecord[]>();
-  for (const lease of leases.filter(({ holder }) => holder === 'agent')) {
-    const name = lease.node.toLowerCase();
-    byName.set(name, [...(byName.get(name) ?? []), lease]);
-  }
+  const ofAgents = leases.filter(({ holder }) => holder === 'agent');
+  const byName = grouped(ofAgents, ({ node }) => node.toLowerCase());
   const findings = [...byName.values()].flatMap((all) => {
     const agents = runningAgents(all, nowMs);
     if (agents.length < 2) return [];

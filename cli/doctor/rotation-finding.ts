@@ -1,6 +1,7 @@
 // Whether the machines of a cluster that makes its own certificates use its newest CA. Pure.
 
 import type { Authority } from '../../common/join/authority.ts';
+import { firstNames } from '../../common/printable-text.ts';
 import type { RotationReport } from '../../registry/identity/rotation-report.ts';
 import type { Finding } from './finding.ts';
 import { ok, warning } from './finding.ts';
@@ -14,8 +15,7 @@ export function rotationFinding(
   registered: ReadonlySet<string>,
 ): Finding {
   const late = [...new Set([...lenient, ...behind.filter((name) => registered.has(name))])];
-  const names =
-    late.slice(0, namedMax).join(', ') + (late.length > namedMax ? ` and ${late.length - namedMax} more` : '');
+  const names = firstNames(late, namedMax);
   const advice =
     'if that lasts, read the logs of the machines that lack the new CA, and start the core nodes that are down';
   if (trusted > 1)

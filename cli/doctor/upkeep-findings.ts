@@ -3,6 +3,7 @@
 
 import type { ServerFacts } from '../../common/client/server-facts.ts';
 import { certificateEndMetric, certificateStartMetric } from '../../common/metrics/certificate-metrics.ts';
+import { firstNames } from '../../common/printable-text.ts';
 import type { Validity } from '../../common/tls/validity.ts';
 import { timeText } from '../format/wall-time.ts';
 import { oldHostRelease, type RunningRelease } from '../releases.ts';
@@ -67,7 +68,8 @@ export function backupFindings(members: readonly MemberMetrics[], nowMs: number)
   const advice =
     'run "rollcall snapshot save" daily, with authentication as a user with the role root; with the package: ' +
     '"systemctl enable --now rollcall-backup.timer", and "systemctl start rollcall-backup" for one at once; see docs/backup.md';
-  return [warning('backups', silent.length === 0 ? text : `${text}; not known of ${listText(silent)}`, advice)];
+  const unknown = silent.length === 0 ? '' : `; not known of ${firstNames(silent, namesShownMax)}`;
+  return [warning('backups', text + unknown, advice)];
 }
 
 /** `running`: those whose release of Rollcall is known. */
@@ -82,12 +84,7 @@ export function releaseFindings(running: readonly RunningRelease[]): Finding[] {
   }
   const groups = [...names].sort(([one], [other]) => (one < other ? -1 : 1));
   if (groups.length <= 1) return groups.map(([release]) => ok('releases', `only one is in use: ${release}`));
-  const text = groups.map(([release, all]) => `${release} on ${listText(all)}`).join('; ');
+  const text = groups.map(([release, all]) => `${release} on ${firstNames(all, namesShownMax)}`).join('; ');
   const advice = 'finish the upgrade, as in docs/upgrading.md; "rollcall version --cluster" lists all releases';
   return [warning('releases', `${groups.length} are in use: ${text}`, advice)];
-}
-
-function listText(names: readonly string[]): string {
-  const more = names.length - namesShownMax;
-  return `${names.slice(0, namesShownMax).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

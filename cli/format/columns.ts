@@ -1,6 +1,6 @@
 // Columns of text with headings, for people: the simple format of the `service` verbs.
 
-import { printableLine } from '../../common/printable-text.ts';
+import { firstNames, printableLine } from '../../common/printable-text.ts';
 
 /**
  * Each column is as wide as its longest cell, with two spaces in between and none after the last.
@@ -23,6 +23,5 @@ export function columns(header: readonly string[], rows: readonly (readonly stri
 const listedMax = 10;
 
 export function listed(names: readonly string[]): string {
-  const more = names.length > listedMax ? ` and ${names.length - listedMax} more` : '';
-  return names.toSorted().slice(0, listedMax).join(', ') + more;
+  return firstNames(names.toSorted(), listedMax);
 }

@@ -2,6 +2,7 @@
 // The cluster goes on if this command is interrupted.
 
 import { digestOf } from '../../common/join/authority.ts';
+import { firstNames } from '../../common/printable-text.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { PutRequest } from '../../common/wire/api/generated/messages.ts';
 import type { KnownRecords } from '../../registry/identity/known-records.ts';
@@ -45,10 +46,12 @@ export const certRotate = defineVerb({
       if (line !== shown) out.write(line);
       shown = line;
       if (trusted > 1 || (lenient.length > 0 && ++lastLooks < lastLooksMax)) continue;
-      if (behind.length > 0) out.write(`The others get one when they return: ${listed(behind)}\n`);
+      if (behind.length > 0) out.write(`The others get one when they return: ${firstNames(behind, namedMax)}\n`);
       out.write('The old CA is not accepted any more.\n');
       if (lenient.length > 0)
-        out.complain(`Warning: these core nodes accept it until they reach another one: ${listed(lenient)}`);
+        out.complain(
+          `Warning: these core nodes accept it until they reach another one: ${firstNames(lenient, namedMax)}`,
+        );
       return 0;
     }
     throw new ExitError(
@@ -64,16 +67,12 @@ async function refuseUnjoined(session: Session, records: KnownRecords, isForced:
     records.coreOf(id) ? [] : name || id.toString(16),
   );
   if (others.length > 0)
-    throw new ExitError(exitCodes.error, `start these core nodes with --join first: ${listed(others)}`);
+    throw new ExitError(exitCodes.error, `start these core nodes with --join first: ${firstNames(others, namedMax)}`);
   const leased = new Set((await recordedLeases(session)).map(({ node }) => node));
   const byHand = [...leased].filter((name) => !records.hosts.has(name));
   if (byHand.length === 0 || isForced) return;
   throw new ExitError(
     exitCodes.error,
-    `these hosts have not joined, and would lose their access: ${listed(byHand)}; start them with --join, or give --force`,
+    `these hosts have not joined, and would lose their access: ${firstNames(byHand, namedMax)}; start them with --join, or give --force`,
   );
-}
-
-function listed(names: readonly string[]): string {
-  return names.slice(0, namedMax).join(', ') + (names.length > namedMax ? ` and ${names.length - namedMax} more` : '');
 }

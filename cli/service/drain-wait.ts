@@ -3,7 +3,7 @@
 // the instances are over, here and in the other datacenters, and the bridges have told what Consul does.
 // Meanwhile it says on stderr what it waits for.
 
-import { printableLine } from '../../common/printable-text.ts';
+import { firstNames, printableLine } from '../../common/printable-text.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import type { BridgeProgress } from '../../registry/presence/bridge-progress.ts';
 import { bridgeProgress, concernedBridges } from '../../registry/presence/bridge-progress.ts';
@@ -107,6 +107,5 @@ export function openText({ open }: DrainProgress, ...kinds: readonly OpenKind[])
 }
 
 function listed(names: readonly string[]): string {
-  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : '';
-  return printableLine(`${names.slice(0, namesMax).join(', ')}${more}`);
+  return printableLine(firstNames(names, namesMax));
 }

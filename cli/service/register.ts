@@ -16,6 +16,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
 import { Task } from '../../common/runtime/task.ts';
 import { DeleteRangeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
+import { leaseTtl } from '../../registry/catalog/registry-options.ts';
 import { dnsLabel, labelProblem } from '../../registry/model/dns-label.ts';
 import { formatInstance, type Instance } from '../../registry/model/instance.ts';
 import { instanceSlot } from '../../registry/model/instance-slot.ts';
@@ -52,14 +53,7 @@ const registerOptions = {
   meta: { ...list, placeholder: 'NAME=VALUE', help: 'free-form information; may be repeated' },
   weight: { kind: 'integer', default: 1, min: 0, max: 65535, section, help: 'weight in SRV records' },
   priority: { kind: 'integer', default: 1, min: 0, max: 65535, section, help: 'priority in SRV records' },
-  ttl: {
-    kind: 'duration',
-    default: '15s',
-    minMs: 2000,
-    maxMs: 86_400_000,
-    section,
-    help: 'how long the registration stays if this process is killed',
-  },
+  ttl: { ...leaseTtl, section, help: 'how long the registration stays if this process is killed' },
   'drop-expired': flag('never hold the instance when its lease expires; for services with a single writer'),
   lease: textFlag('', 'ID', 'register with this lease (hexadecimal) and exit'),
 } as const;

@@ -10,6 +10,7 @@ import {
   RangeRequestSortTarget,
   type RangeResponse,
 } from '../../common/wire/api/generated/messages.ts';
+import { passesFilters } from '../../common/wire/api/range-filters.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import type { EventBatch } from './recent-events.ts';
 
@@ -100,15 +101,6 @@ function sizeOf({ key, value }: KeyValue): number {
 function isFiltered(request: RangeRequest): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   return minModRevision !== 0 || maxModRevision !== 0 || minCreateRevision !== 0 || maxCreateRevision !== 0;
-}
-
-function passesFilters({ modRevision, createRevision }: KeyValue, request: RangeRequest): boolean {
-  return (
-    (request.minModRevision === 0 || modRevision >= request.minModRevision) &&
-    (request.maxModRevision === 0 || modRevision <= request.maxModRevision) &&
-    (request.minCreateRevision === 0 || createRevision >= request.minCreateRevision) &&
-    (request.maxCreateRevision === 0 || createRevision <= request.maxCreateRevision)
-  );
 }
 
 function compareBy(target: RangeRequestSortTarget, a: KeyValue, b: KeyValue): number {

@@ -13,6 +13,7 @@ import {
   WatchCreateRequest,
   type WatchResponse,
 } from '../../common/wire/api/generated/messages.ts';
+import { revisionOf } from './recent-events.ts';
 
 export class RelayedWatch {
   /** The id of the watch for the client. */
@@ -129,10 +130,6 @@ export class RelayedWatch {
     this.#midResponse = fragment;
     if (last !== undefined || !fragment) this.#floor = this.nextRevision;
   }
-}
-
-function revisionOf(event: Event | undefined): number {
-  return event?.kv?.modRevision ?? 0;
 }
 
 function countOfLastRevision(events: readonly Event[]): number {

@@ -19,6 +19,9 @@ export function dropExpired(help: string) {
   return { kind: 'boolean', default: false, section, help } as const;
 }
 
+/** The bounds of every flag for the TTL of a registration's lease. */
+export const leaseTtl = { kind: 'duration', default: '15s', minMs: 2000, maxMs: 86_400_000 } as const;
+
 /** Also options of the agent. */
 export const followOptions = defineOptions({
   follow: {

@@ -45,11 +45,6 @@ export class JournalFeed {
     this.#latestMs = options.afterMs;
   }
 
-  /** Whether the journal has been read and is followed. */
-  get isLive(): boolean {
-    return this.#followed?.state === 'live';
-  }
-
   /** Why the journal cannot be read at the moment. */
   get problem(): string | undefined {
     return this.#problem;

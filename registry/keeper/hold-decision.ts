@@ -4,6 +4,7 @@
 
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { grouped } from '../../common/runtime/grouped.ts';
 import { hasMarkHint } from '../model/drained-instances.ts';
 import type { Instance } from '../model/instance.ts';
 import { parseInstance, servicePrefix } from '../model/key-layout.ts';
@@ -11,7 +12,7 @@ import { Evidence } from './evidence.ts';
 import { isHeld } from './hold-rule.ts';
 import { keeperCall, type TermContext } from './keeper-calls.ts';
 import { LeaseWatch } from './lease-watch.ts';
-import { grouped, type Loss, serviceOf } from './losses.ts';
+import { type Loss, serviceOf } from './losses.ts';
 import type { ServingRules } from './serving-rules.ts';
 
 /** Together with the search for claimed addresses, well within the 10 s that readers wait. */

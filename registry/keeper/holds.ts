@@ -2,6 +2,7 @@
 // is done or the term is over. hold-instances.ts decides when a hold begins and ends. The lease of
 // a record tells one hold of an instance from the next.
 
+import { grouped } from '../../common/runtime/grouped.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { hasLease, isAbsent, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
@@ -21,7 +22,7 @@ import { keeperName } from '../model/journal-entry.ts';
 import { parseInstance } from '../model/key-layout.ts';
 import type { ChangeBatch } from './duty.ts';
 import { duringTerm, eachBelow, keeperCall, type TermContext } from './keeper-calls.ts';
-import { grouped, isProbeable, type Loss } from './losses.ts';
+import { isProbeable, type Loss } from './losses.ts';
 import { ProbeQueue, type Probes } from './probe-queue.ts';
 import { agentOfHold } from './returned-agents.ts';
 import type { Silent, Succession } from './succession.ts';

@@ -1,6 +1,7 @@
 // Instances whose leases have expired. The keeper remembers them for one lease time, to notice that
 // most of a service vanishes one by one.
 
+import { grouped } from '../../common/runtime/grouped.ts';
 import type { SilentAgent } from '../model/held-record.ts';
 import type { Instance } from '../model/instance.ts';
 import type { LeaseRecord } from '../model/lease-record.ts';
@@ -44,16 +45,6 @@ export class RecentLosses {
     }
     return grouped(this.#losses.values(), serviceOf);
   }
-}
-
-export function grouped<T>(losses: Iterable<Loss>, by: (loss: Loss) => T): ReadonlyMap<T, readonly Loss[]> {
-  const groups = new Map<T, Loss[]>();
-  for (const loss of losses) {
-    const group = groups.get(by(loss));
-    if (group === undefined) groups.set(by(loss), [loss]);
-    else group.push(loss);
-  }
-  return groups;
 }
 
 export function serviceOf({ instance }: Loss): string {

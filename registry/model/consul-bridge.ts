@@ -119,3 +119,8 @@ export function exporterOf(meta: Meta, syncNode: string): string | undefined {
 export function isExportOf(meta: Meta, syncNode: string, ids: readonly string[]): boolean {
   return ids.some((id) => id === exporterOf(meta, syncNode));
 }
+
+/** Identifies a service on a node, as Consul compares them. */
+export function placeOf(node: string, id: string): string {
+  return foldedByConsul(`${node}\0${id}`);
+}

@@ -2,6 +2,8 @@
 // that cannot be read counts as absent and never keeps an instance out of the answers. Records of
 // services without them do not mention them.
 
+import { isWholeIn } from '../../common/runtime/parsed-values.ts';
+
 /** By name: `lan`, `wan`. */
 export type TaggedAddresses = Readonly<Record<string, { readonly address: string; readonly port: number }>>;
 
@@ -41,16 +43,12 @@ export function parseConsulDetails(fields: Readonly<Record<string, unknown>>): C
   const { warningWeight, taggedAddresses, enableTagOverride, replacedTags, onHostAddress } = fields;
   return consulDetails({
     ...(typeof fields.givenName === 'string' ? { givenName: fields.givenName } : {}),
-    ...(isUint16(warningWeight) ? { warningWeight } : {}),
+    ...(isWholeIn(warningWeight, 0, 65535) ? { warningWeight } : {}),
     ...(isTaggedAddresses(taggedAddresses) ? { taggedAddresses } : {}),
     ...(enableTagOverride === true ? { enableTagOverride } : {}),
     ...(typeof replacedTags === 'string' ? { replacedTags } : {}),
     ...(onHostAddress === true ? { onHostAddress } : {}),
   });
-}
-
-function isUint16(value: unknown): value is number {
-  return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= 65535;
 }
 
 function isTaggedAddresses(value: unknown): value is TaggedAddresses {
@@ -61,5 +59,5 @@ function isTaggedAddresses(value: unknown): value is TaggedAddresses {
 
 function isPlace(value: unknown): boolean {
   const { address, port } = (value ?? {}) as { readonly address?: unknown; readonly port?: unknown };
-  return typeof address === 'string' && isUint16(port);
+  return typeof address === 'string' && isWholeIn(port, 0, 65535);
 }

@@ -2,6 +2,8 @@
 // etcd are found without changes: SkyDNS (CoreDNS, registrator, external-dns), etcd's gRPC naming
 // (clientv3/naming), go-zero and Kratos. We only read them and never write to them.
 
+import { jsonIn } from '../../common/runtime/json-in.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { quoted } from './dns-label.ts';
 import { instanceBytesMax } from './instance.ts';
 import { type ParsedInstance, parseHostPort, parseInstanceValue } from './instance-value.ts';
@@ -197,13 +199,9 @@ function asText(value: unknown): string {
  */
 function jsonObject(value: Buffer): Record<string, unknown> | string {
   if (value.length > instanceBytesMax) return `value has ${value.length} bytes, more than ${instanceBytesMax}`;
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(value.toString());
-  } catch {
-    return 'value is not valid JSON';
-  }
-  if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) return 'value is JSON but not an object';
+  const parsed = jsonIn(value);
+  if (parsed === undefined) return 'value is not valid JSON';
+  if (!isMapping(parsed)) return 'value is JSON but not an object';
   const given = Object.entries(parsed).filter(([, content]) => content !== null);
   return Object.fromEntries(given.map(([name, content]) => [name.toLowerCase(), content]));
 }

@@ -2,6 +2,8 @@
 // silent, and which checks show that it is still fit. A value that cannot be read counts as absent,
 // and never keeps an instance out of the answers.
 
+import { isWholeIn } from '../../common/runtime/parsed-values.ts';
+
 /** A check without secrets. It has no host: it is only ever sent to the instance's address. */
 export type HoldCheck = {
   readonly port: number;
@@ -57,7 +59,7 @@ export function isHoldCheck(value: unknown): value is HoldCheck {
     path,
     headers,
   } = Object(value) as Record<string, unknown>;
-  if (!isWithin(port, 65535) || !isWithin(fall, 100) || !isText(serverName)) return false;
+  if (!isWholeIn(port, 1, 65535) || !isWholeIn(fall, 1, 100) || !isText(serverName)) return false;
   if (kind === 'grpc') return isText(service);
   const fields = Object.entries(Object(headers) as object);
   const hasHeaders =
@@ -65,10 +67,6 @@ export function isHoldCheck(value: unknown): value is HoldCheck {
   return (
     kind === 'http' && (method === 'GET' || method === 'HEAD') && isText(path) && /^\/\S*$/.test(path) && hasHeaders
   );
-}
-
-function isWithin(value: unknown, max: number): boolean {
-  return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= max;
 }
 
 function isText(value: unknown): value is string {

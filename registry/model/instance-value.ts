@@ -5,6 +5,7 @@
 import { isIP } from 'node:net';
 import { unmappedAddress } from '../../common/host/address-octets.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 import { parseConsulDetails } from './consul-details.ts';
 import { labelProblem, quoted, serviceOctetsMax } from './dns-label.ts';
 import { parseHoldTerms } from './hold-terms.ts';
@@ -330,7 +331,7 @@ function checksField(value: unknown): readonly InstanceCheck[] {
       ...(typeof interval === 'string' ? { interval: interval.slice(0, nameCharsMax) } : {}),
       ...(typeof timeout === 'string' ? { timeout: timeout.slice(0, nameCharsMax) } : {}),
       ...(Number.isSafeInteger(ttlMs) && (ttlMs as number) > 0 ? { ttlMs: ttlMs as number } : {}),
-      ...(isObject(definition) ? { definition } : {}),
+      ...(isMapping(definition) ? { definition } : {}),
       ...(ofNode === true ? { ofNode } : {}),
     };
   });
@@ -339,10 +340,6 @@ function checksField(value: unknown): readonly InstanceCheck[] {
 /** It only informs people, so an invalid time counts as unknown. */
 function sinceField(value: unknown): { readonly since?: number } {
   return Number.isSafeInteger(value) && (value as number) > 0 ? { since: value as number } : {};
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function kind(value: unknown): string {

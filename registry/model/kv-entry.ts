@@ -5,6 +5,8 @@
 //     rollcall-kv {"flags":"42","lockIndex":1,"session":"1f3c…","behavior":"release","delayMs":15000}
 //     the value
 
+import { parseFields } from './stored-json.ts';
+
 /** What happens to the keys of a session when it ends. */
 export type SessionBehavior = 'release' | 'delete';
 
@@ -56,13 +58,7 @@ function startsWithMark(value: Buffer): boolean {
 }
 
 function readLine(text: string): Omit<KvContent, 'value'> | undefined {
-  let fields: Partial<Record<string, unknown>>;
-  try {
-    fields = JSON.parse(text) as typeof fields;
-  } catch {
-    return undefined;
-  }
-  const { flags, lockIndex, session, behavior, delayMs } = fields;
+  const { flags, lockIndex, session, behavior, delayMs } = parseFields(text);
   if (typeof flags !== 'string' || !/^\d{1,20}$/.test(flags) || !Number.isSafeInteger(lockIndex)) return undefined;
   const holder =
     typeof session === 'string' && typeof delayMs === 'number'

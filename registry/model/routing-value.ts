@@ -2,6 +2,7 @@
 // unknown fields are ignored, because newer versions may write them. Pure.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { isMapping } from '../../common/runtime/parsed-values.ts';
 
 const valueBytesMax = 8 * 1024;
 
@@ -13,8 +14,7 @@ export function parseFields(value: Buffer | string): Parsed<Fields> {
   if (value.length > valueBytesMax) return { problem: `value has ${value.length} bytes, more than ${valueBytesMax}` };
   try {
     const fields: unknown = JSON.parse(value.toString());
-    const isObject = typeof fields === 'object' && fields !== null && !Array.isArray(fields);
-    return isObject ? { value: fields as Fields } : { problem: 'value is not a JSON object' };
+    return isMapping(fields) ? { value: fields as Fields } : { problem: 'value is not a JSON object' };
   } catch (error) {
     return { problem: `value is not valid JSON: ${messageOf(error)}` };
   }

@@ -1,6 +1,7 @@
 // The policy of a service: which of its instances a client gets, if they have warnings or are in
 // several zones or datacenters. This file has its stored form; the resolver applies it. Pure.
 
+import { isWholeIn } from '../../common/runtime/parsed-values.ts';
 import { isTextList, type Parsed, parseFields } from './routing-value.ts';
 
 /** Instances with a warning are left out, returned if no other passes anywhere, or always returned. */
@@ -41,13 +42,13 @@ export function parsePolicy(value: Buffer | string): Parsed<ServicePolicy> {
     ...parsed.value,
   };
   if (typeof preferZone !== 'boolean') return { problem: 'field preferZone must be true or false' };
-  if (!isWithin(minInstances, 1, policyLimits.minInstances)) {
+  if (!isWholeIn(minInstances, 1, policyLimits.minInstances)) {
     return { problem: `field minInstances must be a whole number from 1 to ${policyLimits.minInstances}` };
   }
   if (!isTextList(failover, policyLimits.failover)) {
     return { problem: `field failover must be a list of at most ${policyLimits.failover} names` };
   }
-  if (!isWithin(failbackMs, 0, policyLimits.failbackMs)) {
+  if (!isWholeIn(failbackMs, 0, policyLimits.failbackMs)) {
     return { problem: `field failbackMs must be a whole number from 0 to ${policyLimits.failbackMs}` };
   }
   const rule = warningRules.find((each) => each === warning);
@@ -69,7 +70,3 @@ const warningTexts: Readonly<Record<WarningRule, string>> = {
   last: '; instances with a warning if no other passes',
   use: '; a warning counts as passing',
 };
-
-function isWithin(value: unknown, min: number, max: number): value is number {
-  return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
-}

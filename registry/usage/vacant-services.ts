@@ -1,6 +1,7 @@
 // Which services have callers and no instance, by the reports of hosts. The keeper and `doctor` both
 // ask here. Pure; DESIGN.md has the rules.
 
+import { firstNames } from '../../common/printable-text.ts';
 import { inUseMs, type UsageRecord, type Use, usageAgeMaxMs, wrongTag } from '../model/usage-record.ts';
 import type { Vacancy } from '../model/vacancy.ts';
 import type { ClusterUsage } from './cluster-usage.ts';
@@ -51,8 +52,7 @@ export function askedNames({ missing, uses }: UsageRecord): readonly string[] {
 
 /** `host-1, host-2, host-3 and 4 more` */
 export function hostsText(hosts: ReadonlySet<string>): string {
-  const more = hosts.size > hostsShown ? ` and ${hosts.size - hostsShown} more` : '';
-  return `${[...hosts].sort().slice(0, hostsShown).join(', ')}${more}`;
+  return firstNames([...hosts].sort(), hostsShown);
 }
 
 /** False if another datacenter may have answered. */

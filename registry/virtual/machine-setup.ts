@@ -7,6 +7,7 @@
 import { isLoopback } from '../../common/config/host-port.ts';
 import { unmappedAddress } from '../../common/host/address-octets.ts';
 import { virtualBridge } from '../../common/host/host-network.ts';
+import { firstNames } from '../../common/printable-text.ts';
 import type { VirtualRange } from './range.ts';
 import { Block, parseRange } from './range.ts';
 
@@ -90,8 +91,7 @@ export function overlapsOf(range: Block, links: readonly Link[], routes: readonl
 }
 
 export function overlapText(range: Block, overlaps: readonly string[]): string {
-  const more = overlaps.length > overlapsShown ? ` and ${overlaps.length - overlapsShown} more` : '';
-  return `${range} overlaps ${overlaps.slice(0, overlapsShown).join(', ')}${more}; choose a range that this machine does not use`;
+  return `${range} overlaps ${firstNames(overlaps, overlapsShown)}; choose a range that this machine does not use`;
 }
 
 /** The directories of all ledgers of a set-up begin with this, and end with the id of their user. */

@@ -10,6 +10,7 @@
 // Whether it may found the cluster again is checked with the other members later.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { fieldsOf } from '../../registry/model/stored-json.ts';
 import type { BootstrapEnvironment } from './environment.ts';
 import { type DiscoveryProtocol, gatherMembers, type OwnRegistration } from './gather-members.ts';
 import type { HttpAnswer, HttpExchange, HttpRequest } from './http-exchange.ts';
@@ -175,10 +176,6 @@ function parse(body: string): unknown {
   } catch {
     throw discoveryError('badEndpoint', `not JSON: ${body.slice(0, 200).trim()}`);
   }
-}
-
-function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : {};
 }
 
 function baseName(key: string): string {

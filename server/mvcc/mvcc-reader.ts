@@ -11,6 +11,7 @@ import {
   RangeRequestSortOrder,
   RangeRequestSortTarget,
 } from '../../common/wire/api/generated/messages.ts';
+import { passesFilters } from '../../common/wire/api/range-filters.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import { keyRange, keyString } from './key-range.ts';
 import type { KeyRecord, RevisionRef } from './key-record.ts';
@@ -208,15 +209,6 @@ export function isLimitFirst(request: RangeRequest): boolean {
 
 function needsRow(candidate: Candidate, request: RangeRequest): boolean {
   return candidate.row !== null && (candidate.kv === placeholder || !request.keysOnly);
-}
-
-export function passesFilters(kv: Pick<KeyValue, 'createRevision' | 'modRevision'>, request: RangeRequest): boolean {
-  return (
-    (request.maxModRevision === 0 || kv.modRevision <= request.maxModRevision) &&
-    (request.minModRevision === 0 || kv.modRevision >= request.minModRevision) &&
-    (request.maxCreateRevision === 0 || kv.createRevision <= request.maxCreateRevision) &&
-    (request.minCreateRevision === 0 || kv.createRevision >= request.minCreateRevision)
-  );
 }
 
 function filterSortLimit(candidates: Candidate[], request: RangeRequest): Candidate[] {

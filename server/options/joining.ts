@@ -4,6 +4,7 @@
 import { isIP } from 'node:net';
 import { formatHostPort, parseHostPort } from '../../common/config/host-port.ts';
 import { defineOptions } from '../../common/config/option.ts';
+import { isUnspecified } from '../../common/host/find-address.ts';
 import { checkJoinValues, joinOptions } from '../../common/join/join-options.ts';
 import type { ClientFiles } from '../../common/join/machine-files.ts';
 import { UsageError } from '../../common/runtime/role.ts';
@@ -154,10 +155,6 @@ export function urlsAt(address: string, values: ServerValues): UrlValues {
     advertiseClientUrls: values.advertiseClientUrls ?? advertised(listenClientUrls),
     initialAdvertisePeerUrls: values.initialAdvertisePeerUrls ?? advertised(listenPeerUrls),
   };
-}
-
-function isUnspecified(host: string): boolean {
-  return host === '0.0.0.0' || host === '::';
 }
 
 /** The TLS settings of a node that has joined. `clientsCa` may have more CAs than the cluster's own. */

@@ -46,7 +46,7 @@ export class PeerTransport {
   readonly #refusals: RefusalLog;
   readonly #outgoing = new Map<bigint, OutgoingLink>();
   readonly #incoming = new Map<bigint, IncomingLink>();
-  readonly #received = new Map<bigint, { messages: number; bytes: number }>();
+  readonly #received = new Map<bigint, { bytes: number }>();
   readonly #outgoingSnapshots: OutgoingSnapshots;
   readonly #incomingSnapshots: IncomingSnapshots;
   readonly #ticker: Timer;
@@ -178,7 +178,6 @@ export class PeerTransport {
         roundTripMs: link.roundTripMs,
         queuedBytes: link.queuedBytes,
         ...link.counts,
-        receivedMessages: received?.messages ?? 0,
         receivedBytes: received?.bytes ?? 0,
       };
     });
@@ -270,7 +269,7 @@ export class PeerTransport {
     const { from } = greeting;
     const linkLog = log.child({ peer: hexId(from) });
     this.#supersede(greeting, socket, linkLog);
-    const counts = this.#received.get(from) ?? { messages: 0, bytes: 0 };
+    const counts = this.#received.get(from) ?? { bytes: 0 };
     this.#received.set(from, counts);
     const link: IncomingLink = new IncomingLink({
       greeting,
@@ -282,10 +281,7 @@ export class PeerTransport {
       onFrame: (bytes) => {
         counts.bytes += bytes;
       },
-      onMessage: (message) => {
-        counts.messages++;
-        handlers.message(from, message);
-      },
+      onMessage: (message) => handlers.message(from, message),
       onClosed: () => this.#incomingClosed(from, link),
     });
     this.#incoming.set(from, link);

@@ -94,6 +94,5 @@ export interface PeerStatus {
   readonly sentBytes: number;
   readonly droppedMessages: number;
   readonly lostConnections: number;
-  readonly receivedMessages: number;
   readonly receivedBytes: number;
 }

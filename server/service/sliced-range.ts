@@ -5,6 +5,7 @@
 import { type MaybePromise, when } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { passesFilters } from '../../common/wire/api/range-filters.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import { keyOverheadBytes } from '../apply/ranges-fit.ts';
 import { type KeyRange, keyRange } from '../mvcc/key-range.ts';
@@ -16,7 +17,6 @@ import {
   isKeyOrder,
   isLimitFirst,
   orderOf,
-  passesFilters,
   type RangeResult,
   readRange,
   selectRecords,

@@ -6,9 +6,9 @@ import {
   exportedNodeName,
   exporterOf,
   exportMeta,
-  foldedByConsul,
   isExported,
   isExportOf,
+  placeOf,
 } from '../../registry/model/consul-bridge.ts';
 import { nameMark, quoted } from '../../registry/model/dns-label.ts';
 import type { CheckStatus, Instance } from '../../registry/model/instance.ts';
@@ -84,7 +84,7 @@ export function exportPlan(
   const problems = new Set<string>();
   const wanted = new Map<string, Registration>();
   const isOwn = ({ Service }: ConsulEntry): boolean => isExportOf(Service.Meta, context.syncNode, context.ids);
-  const stored = new Map(theirs.map((entry) => [nameOf(entry.Node.Node, entry.Service.ID), entry]));
+  const stored = new Map(theirs.map((entry) => [placeOf(entry.Node.Node, entry.Service.ID), entry]));
   const nodes = new Map(theirs.map(({ Node }) => [Node.Node.toLowerCase(), Node]));
   // The nodes in these entries may be newer than the list of nodes.
   const theirNode = (name: string): ConsulNode | undefined => nodes.get(name.toLowerCase()) ?? context.theirNode(name);
@@ -92,9 +92,9 @@ export function exportPlan(
     const { node, problem } = nodeFor(nodeNameOf(instance), { ...context, theirNode });
     if (problem !== undefined) problems.add(problem);
     if (node === undefined) continue;
-    const id = idsFor(instance, stored.get(nameOf(node, instance.id)), context).find((each) => {
-      const occupant = stored.get(nameOf(node, each));
-      if (wanted.has(nameOf(node, each))) return false;
+    const id = idsFor(instance, stored.get(placeOf(node, instance.id)), context).find((each) => {
+      const occupant = stored.get(placeOf(node, each));
+      if (wanted.has(placeOf(node, each))) return false;
       if (occupant !== undefined) return isOwn(occupant);
       return [undefined, givenNameOf(instance).toLowerCase()].includes(context.theirService(node, each));
     });
@@ -105,13 +105,13 @@ export function exportPlan(
     const registration = registrationOf(instance, { id, node }, context);
     const lost = Object.keys(instance.meta).filter((key) => !Object.hasOwn(registration.Service.Meta, key));
     if (lost.length > 0) problems.add(`exported without the meta ${quoted(lost.join())}, which Consul would refuse`);
-    wanted.set(nameOf(node, id), registration);
+    wanted.set(placeOf(node, id), registration);
   }
   const removals: ExportWrite[] = [];
   const stale: ConsulEntry[] = [];
   for (const entry of theirs.filter(isOwn)) {
     const body = { Node: entry.Node.Node, ServiceID: entry.Service.ID };
-    const name = nameOf(body.Node, body.ServiceID);
+    const name = placeOf(body.Node, body.ServiceID);
     const registration = wanted.get(name);
     if ((registration?.Check.Status ?? 'critical') === 'critical' && healthOf(entry) !== 'critical') stale.push(entry);
     const target = { node: body.Node, id: body.ServiceID };
@@ -149,10 +149,6 @@ function idsFor(instance: Instance, occupant: ConsulEntry | undefined, context: 
   const isThere = occupant?.Service.Address === address && (occupant.Service.Port ?? 0) === port;
   const keepsId = origin === undefined && nodeOfSlot(slot) !== undefined && (isThere || !context.hasNamesake(instance));
   return [...(keepsId ? [id] : []), `${service}:${slot}`, `${service}:${slot}:${nameMark(`${service}/${slot}`)}`];
-}
-
-function nameOf(node: string, id: string): string {
-  return foldedByConsul(`${node}\0${id}`);
 }
 
 function registrationOf(

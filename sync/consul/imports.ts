@@ -1,6 +1,7 @@
 // Turns Consul's rows into our instances and nodes. Pure. Whatever changes in Consul while nothing
 // happens, such as the output of a passing check, is left out, so that an idle bridge writes nothing.
 
+import { grouped } from '../../common/runtime/grouped.ts';
 import { isExported } from '../../registry/model/consul-bridge.ts';
 import { checksMax, type InstanceCheck, nameCharsMax } from '../../registry/model/instance.ts';
 import { segmentProblem } from '../../registry/model/key-layout.ts';
@@ -45,8 +46,7 @@ export function importedInstance(entry: ConsulEntry): SourceInstance {
 
 /** The records of Consul's own nodes, by name. One that readers would refuse is left out. */
 export function importedNodes(nodes: Iterable<ConsulNode>, checks: Iterable<ConsulCheck>): ReadonlyMap<string, string> {
-  const checksOf = new Map<string, ConsulCheck[]>();
-  for (const check of checks) checksOf.set(check.Node, [...(checksOf.get(check.Node) ?? []), check]);
+  const checksOf = grouped(checks, (check) => check.Node);
   const records = new Map<string, string>();
   for (const { Address, ID = '', Meta, Node: name, TaggedAddresses } of nodes) {
     if (isExported(Meta) || segmentProblem('node', name) !== undefined) continue;

@@ -20,7 +20,7 @@ import { Occasion } from './occasion.ts';
 
 const waitingCallsMaxDefault = 10_000;
 const responseBytesMaxDefault = 512 * 1024 * 1024;
-const userAgentDefault = 'rollcall';
+const userAgent = 'rollcall';
 
 export class GrpcClientConnection implements ConnectionEvents {
   state: ConnectionState = 'connecting';
@@ -135,7 +135,7 @@ export class GrpcClientConnection implements ConnectionEvents {
   #fieldsOf(method: Method): RepeatedFields {
     let fields = this.#methodFields.get(method.path);
     if (fields === undefined) {
-      const { authority, scheme = 'http', userAgent = userAgentDefault } = this.#options;
+      const { authority, scheme = 'http' } = this.#options;
       fields = new RepeatedFields([
         makeField(':method', 'POST'),
         makeField(':scheme', scheme),

@@ -22,7 +22,6 @@ export interface GrpcClientOptions {
   readonly clock: Clock;
   /** Default `http`. */
   readonly scheme?: 'http' | 'https';
-  readonly userAgent?: string;
   /** Time limit for the peer's SETTINGS to arrive; default 5 s. */
   readonly connectTimeoutMs?: number;
   /**
