@@ -4,11 +4,9 @@
 import type { IncomingMessage } from 'node:http';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
-import type { Logger } from '../common/log.ts';
 import type { Routes } from '../common/port/routes/routes.ts';
-import type { Clock } from '../common/runtime/clock.ts';
-import type { Random } from '../common/runtime/random.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
+import type { TaskEnvironment } from '../common/runtime/task.ts';
 import { productVersion } from '../common/version.ts';
 import type { PageCaller } from '../dashboard/dashboard.ts';
 import { addDashboardRoutes } from '../dashboard/dashboard-routes.ts';
@@ -23,14 +21,11 @@ import type { ApiAccess } from './requests/api-access.ts';
 
 const timeoutMs = 3_000;
 
-export interface AgentDashboardOptions extends AgentKeysOptions {
+export interface AgentDashboardOptions extends TaskEnvironment, AgentKeysOptions {
   readonly node: string;
   readonly cluster: ClusterClient;
   readonly registry: RegistryReader;
   readonly access: ApiAccess;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly dns?: () => DnsNeighbor | undefined;
   readonly command?: string;
   /** Those with which the agent itself reaches the cluster. */

@@ -4,14 +4,12 @@
 // cluster is available.
 
 import { hostname } from 'node:os';
-import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { chosenAddress, followHostAddress } from '../common/client/host-address.ts';
 import { OpenSockets } from '../common/client/open-sockets.ts';
 import type { Pace } from '../common/client/pace.ts';
 import { serverFacts } from '../common/client/server-facts.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
 import { ownCertificateEndMs } from '../common/metrics/certificate-metrics.ts';
-import type { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { memoryInUse } from '../common/metrics/process-metrics.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
 import { Closers } from '../common/runtime/closers.ts';
@@ -20,7 +18,6 @@ import { realDisk } from '../common/runtime/real-disk.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { productVersion } from '../common/version.ts';
-import type { HostAcls } from '../registry/acl/host-acls.ts';
 import { registryDefaults } from '../registry/catalog/registry-options.ts';
 import type { ProblemList } from '../registry/model/problem-list.ts';
 import type { JoinedAccess } from '../registry/start-roles.ts';
@@ -43,7 +40,7 @@ import type { AgentValues } from './options.ts';
 import { udpPorts } from './publish/udp-ports.ts';
 import { healthReader } from './read-health.ts';
 import { RegistryReader } from './registry-reader.ts';
-import { serveApi } from './serve-api.ts';
+import { type ApiParts, serveApi } from './serve-api.ts';
 import { postJson } from './webhooks/post-json.ts';
 import { startWebhooks } from './webhooks/webhooks.ts';
 
@@ -54,18 +51,14 @@ export { options } from './options.ts';
 const programLimits = { startingMax: 8, runningMax: 64, reservedForPreferred: 16 } as const;
 
 /** What every step of the start needs. */
-interface Setup extends RoleEnvironment, AgentSettings {
-  readonly values: AgentValues;
+interface Setup
+  extends Pick<ApiParts, 'values' | 'acls' | 'client' | 'registry' | 'metrics' | 'figures' | 'isStarting'>,
+    RoleEnvironment,
+    AgentSettings {
   readonly data: DataDirectory;
-  readonly client: ClusterClient;
   readonly sockets: OpenSockets;
-  readonly figures: ConsulFigures;
-  readonly registry: RegistryReader;
-  readonly metrics: MetricsRegistry;
-  readonly isStarting: () => boolean;
   readonly joined: JoinedAccess | undefined;
   readonly closers: Closers;
-  readonly acls: HostAcls | undefined;
   readonly pace: Pace;
   readonly problems: ProblemList;
   readonly onLease: ((leaseId: bigint | undefined) => void) | undefined;

@@ -2,9 +2,7 @@
 // the streams. It follows both only while a page is open. `dashboard-routes.ts` puts it on a port.
 
 import type { ServerResponse } from 'node:http';
-import type { Logger } from '../common/log.ts';
-import type { Clock } from '../common/runtime/clock.ts';
-import type { Random } from '../common/runtime/random.ts';
+import type { TaskEnvironment } from '../common/runtime/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Rights } from '../registry/acl/rights.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
@@ -65,16 +63,13 @@ export interface RegistryView {
   follow(onChange: () => void): () => void;
 }
 
-export interface DashboardOptions {
+export interface DashboardOptions extends TaskEnvironment {
   readonly hello: Omit<Hello, 'mayWrite' | 'person'>;
   readonly registry: RegistryView;
   /** Undefined: the page says nothing about the members. */
   readonly cluster: ClusterSource | undefined;
   /** For the journal, and for the reports of hosts. */
   readonly service: Service;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /** How a user calls this program, if not as `rollcall`. */
   readonly command?: string;
 }

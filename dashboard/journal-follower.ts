@@ -1,19 +1,14 @@
 // The journal for the dashboard, in memory while a page is open. Without the permission to read it,
 // the dashboard goes on without a history.
 
-import type { Logger } from '../common/log.ts';
-import type { Clock } from '../common/runtime/clock.ts';
-import type { Random } from '../common/runtime/random.ts';
+import type { TaskEnvironment } from '../common/runtime/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { JournalFeed } from '../registry/journal/journal-feed.ts';
 import type { JournalEntry } from '../registry/model/journal-entry.ts';
 import { History } from './history.ts';
 
-export interface JournalFollowerOptions {
+export interface JournalFollowerOptions extends TaskEnvironment {
   readonly service: Service;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
 }
 
 export class JournalFollower {

@@ -1,9 +1,8 @@
 // The registry for the dashboard of a process that does not need it otherwise: read while a page is
 // open and for a moment after, so that reloading the page does not read everything again.
 
-import type { Logger } from '../common/log.ts';
-import type { Clock, Timer } from '../common/runtime/clock.ts';
-import type { Random } from '../common/runtime/random.ts';
+import type { Timer } from '../common/runtime/clock.ts';
+import type { TaskEnvironment } from '../common/runtime/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Catalog } from './catalog/catalog.ts';
 import type { Freshness } from './catalog/source.ts';
@@ -15,11 +14,8 @@ const lingerMs = 30_000;
 /** As long as DNS does by default. */
 const staleForMs = 86_400_000;
 
-export interface OnDemandRegistryOptions {
+export interface OnDemandRegistryOptions extends TaskEnvironment {
   readonly service: Service;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /** Registries of other systems, to read beside our own. */
   readonly foreignLayouts?: readonly KeyLayout[];
 }

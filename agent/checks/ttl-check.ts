@@ -2,10 +2,10 @@
 // becomes critical if it does not report within the TTL. The deadline survives a restart of the
 // agent (check-memory.ts).
 
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { type CheckMemory, noReport, timeForNextReport, trustedMs } from './check-memory.ts';
-import type { CheckState } from './check-runner.ts';
+import type { CheckRunnerOptions, CheckState } from './check-runner.ts';
 import { probeOutput, probeResult } from './probe.ts';
 
 /**
@@ -21,15 +21,9 @@ const rememberedPart = 0.1;
  */
 const pausedMsMin = 1000;
 
-export interface TtlCheckOptions {
+export interface TtlCheckOptions extends Pick<CheckRunnerOptions, 'past' | 'clock' | 'onChange' | 'onMemory'> {
   readonly ttlMs: number;
   readonly initialStatus: CheckStatus;
-  /** The state from an earlier run. */
-  readonly past?: CheckMemory | undefined;
-  readonly clock: Clock;
-  readonly onChange: (state: CheckState, before: CheckState) => void;
-  /** The result of `memory` should be saved again. */
-  readonly onMemory?: () => void;
 }
 
 export class TtlCheck {

@@ -3,12 +3,10 @@
 // with the version on which the change is based.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { type RequestOp, TxnRequest, type TxnResponse } from '../../common/wire/api/generated/messages.ts';
-import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { TxnParts } from '../../common/wire/api/txn.ts';
 import { toWrite } from '../../registry/acl/rights.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
@@ -22,7 +20,7 @@ import type { Permit } from '../sources/local-needs.ts';
 import { changeNeeds, namedNeeds, removalNeeds } from './change-needs.ts';
 import { type ExternalNode, withoutRemoved, withRegistration } from './external-node.ts';
 import { readExternalRegistration, readExternalRemoval } from './read-external.ts';
-import { removalProblem } from './running-holder.ts';
+import { type HolderSources, removalProblem } from './running-holder.ts';
 import { changeOf, readStoredNode, type StoredNode } from './stored-node.ts';
 
 /** etcd's default --max-txn-ops is 128. A node with more services takes several transactions. */
@@ -34,11 +32,7 @@ const shownWithinMs = 3000;
 /** The change of another client may be of a key that the catalog does not have. */
 const retryAfterMs = 100;
 
-export interface ExternalNodesOptions {
-  /** The name of this agent's own node. */
-  readonly node: string;
-  readonly service: Service;
-  readonly clock: Clock;
+export interface ExternalNodesOptions extends HolderSources {
   readonly ignored: IgnoredFields;
   readonly registry: {
     current(): Promise<Catalog>;

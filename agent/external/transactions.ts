@@ -2,19 +2,16 @@
 // checks are read first, and are written in one transaction with the keys, which fails if either
 // has changed since.
 
-import type { Clock } from '../../common/runtime/clock.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
-import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import { noteOperation } from '../../registry/model/change-note.ts';
-import type { IgnoredFields } from '../definitions/ignored-fields.ts';
 import type { KvStore } from '../kv/kv-store.ts';
 import type { KvOperation, KvOutcome, KvResult } from '../kv/run-operations.ts';
 import { Refusal } from '../refusal.ts';
 import type { Caller } from '../requests/caller.ts';
 import { CatalogDraft, type CatalogOperation, nodeNameIn, removalIn } from './catalog-draft.ts';
-import { noteBy } from './external-nodes.ts';
+import { type ExternalNodesOptions, noteBy } from './external-nodes.ts';
 import { removalProblem } from './running-holder.ts';
 import { listedNode, readStoredNode, type StoredNode } from './stored-node.ts';
 
@@ -56,19 +53,9 @@ export interface TxnClient {
   readonly caller: Pick<Caller, 'denial'>;
 }
 
-export interface TransactionsOptions {
+export interface TransactionsOptions extends ExternalNodesOptions {
   readonly datacenter: string;
-  /** The name of this agent's own node. */
-  readonly node: string;
   readonly store: KvStore;
-  readonly service: Service;
-  readonly ignored: IgnoredFields;
-  readonly registry: {
-    current(): Promise<Catalog>;
-    /** Resolves when the catalog has this revision of the store, or after `waitMs`. */
-    reached(revision: number, waitMs: number): Promise<void>;
-  };
-  readonly clock: Clock;
 }
 
 export class Transactions {

@@ -3,13 +3,7 @@
 
 import type { AclReport } from '../../registry/model/acl-report.ts';
 import { consulDetails } from '../../registry/model/consul-details.ts';
-import {
-  type CheckStatus,
-  formatInstance,
-  type Instance,
-  type InstanceCheck,
-  instanceBytesMax,
-} from '../../registry/model/instance.ts';
+import { formatInstance, type Instance, type InstanceCheck, instanceBytesMax } from '../../registry/model/instance.ts';
 import { instanceSlot } from '../../registry/model/instance-slot.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
 import { inheritedLocality, type Locality, locality } from '../../registry/model/locality.ts';
@@ -22,21 +16,14 @@ import { worstStatus } from '../checks/check-status.ts';
 import { holdChecksOf } from '../checks/hold-checks.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';
 
-export interface CheckReport {
-  readonly id: string;
+export interface CheckReport
+  extends Pick<InstanceCheck, 'id' | 'status' | 'notes' | 'interval' | 'timeout' | 'ttlMs' | 'ofNode'> {
   readonly name: string;
   readonly type: string;
-  readonly status: CheckStatus;
   /** Wall-clock ms at which it got this status. */
   readonly since: number;
   /** A single line. */
   readonly summary: string;
-  readonly notes?: string;
-  readonly interval?: string;
-  readonly timeout?: string;
-  readonly ttlMs?: number;
-  /** It checks the node, and counts for every service there. */
-  readonly ofNode?: true;
 }
 
 export interface KeyedRecord {

@@ -16,18 +16,15 @@ import {
   untilFirst,
   watchUntil,
 } from './contender.ts';
+import type { LockOptions } from './mutex.ts';
 
 export interface Leadership {
   readonly key: Buffer;
   resign(): Promise<void>;
 }
 
-export interface CampaignOptions {
-  readonly name: Buffer;
+export interface CampaignOptions extends LockOptions {
   readonly proposal: Buffer;
-  readonly lease: bigint;
-  /** Abort this to give up: the candidacy is withdrawn, and the signal's reason is thrown. */
-  readonly signal: AbortSignal;
 }
 
 /** Resolves when the candidate has become the leader. */

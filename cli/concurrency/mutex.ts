@@ -16,7 +16,7 @@ export interface HeldLock {
 export interface LockOptions {
   readonly name: Buffer;
   readonly lease: bigint;
-  /** Abort this to stop waiting: the key is deleted, and the signal's reason is thrown. */
+  /** Abort this to stop waiting: the contender's key is deleted, and the signal's reason is thrown. */
   readonly signal: AbortSignal;
 }
 

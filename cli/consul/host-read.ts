@@ -7,6 +7,7 @@ import { givenNameOf } from '../../registry/model/service-name.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import { readRegistry } from '../reads/registry-read.ts';
 import { readIdentity } from '../service/bridge-identity.ts';
+import type { ServiceRow } from './consul-services.ts';
 import type { HostService, HostSides } from './host-services.ts';
 import { type Bridge, fromConsul } from './mode.ts';
 import { refusal } from './refusal.ts';
@@ -16,16 +17,7 @@ const serverService = 'consul';
 
 interface CatalogNode {
   readonly Node: { readonly Address: string };
-  readonly Services: Record<string, CatalogService> | null;
-}
-
-interface CatalogService {
-  readonly ID: string;
-  readonly Service: string;
-  /** Empty if it is that of the node. */
-  readonly Address: string;
-  readonly Port: number;
-  readonly Meta: Readonly<Record<string, string>> | null;
+  readonly Services: Record<string, ServiceRow> | null;
 }
 
 /** Throws an ExitError if one of the registries does not know the host. */
@@ -41,7 +33,7 @@ export async function readHost({ consul, node, session }: Bridge, host: string):
   if (inConsul === undefined) throw refusal(session, `Consul has no node "${host}", or the token may not read it`);
   const imported = instances.filter((instance) => instance.node === node && isHost(instance.sourceNode));
   const { ids = [unmarked] } = (await readIdentity(session, node)) ?? {};
-  const isOwn = ({ Meta }: CatalogService): boolean => ids.includes(exporterOf(Meta, node) ?? ids[0]!);
+  const isOwn = ({ Meta }: ServiceRow): boolean => ids.includes(exporterOf(Meta, node) ?? ids[0]!);
   const exported = [exportedNodeName(name), exportedNodeName(name, ids[0])].map((it) =>
     consulServices(consul, it, isOwn),
   );
@@ -69,7 +61,7 @@ function serviceOf(instance: Instance): HostService {
 async function consulServices(
   consul: ConsulApi,
   node: string,
-  isWanted = ({ ID }: CatalogService): boolean => ID !== serverService,
+  isWanted = ({ ID }: ServiceRow): boolean => ID !== serverService,
 ): Promise<readonly HostService[] | undefined> {
   const read = async (path: string): Promise<unknown> => {
     const { value, isFiltered } = await consul.request({ path: `${path}/${encodeURIComponent(node)}?consistent` });

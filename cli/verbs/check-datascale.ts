@@ -1,7 +1,7 @@
 // `check datascale`: measures how much memory a number of keys takes in the first endpoint's
 // process, using its own metrics.
 
-import { cleanUp, randomPuts, refuseUsedPrefix } from '../check/check-keys.ts';
+import { type CleanupOptions, cleanUp, randomPuts, refuseUsedPrefix } from '../check/check-keys.ts';
 import { connectClients, untilInterrupted } from '../check/load-clients.ts';
 import { runLoad } from '../check/load-run.ts';
 import { errorLines } from '../check/perf-verdict.ts';
@@ -9,7 +9,6 @@ import { checkOptions, type Workload, workloadOf } from '../check/workload.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb } from '../verb.ts';
-import type { PerfCheckOptions } from './check-perf.ts';
 
 export interface ScaleLoad {
   readonly keys: number;
@@ -42,7 +41,7 @@ export const checkDatascale = defineVerb({
 export async function measureMemory(
   session: Session,
   { keys, clients }: ScaleLoad,
-  options: PerfCheckOptions,
+  options: CleanupOptions,
 ): Promise<number> {
   const { out } = session;
   await refuseUsedPrefix(session, options.prefix);

@@ -1,7 +1,7 @@
 // `check perf`: writes at a steady rate for a minute and reports whether the cluster kept up, by
 // etcdctl's criteria. It measures the cluster together with this process.
 
-import { cleanUp, randomPuts, refuseUsedPrefix } from '../check/check-keys.ts';
+import { type CleanupOptions, cleanUp, randomPuts, refuseUsedPrefix } from '../check/check-keys.ts';
 import { connectClients, untilInterrupted } from '../check/load-clients.ts';
 import { runLoad } from '../check/load-run.ts';
 import { perfVerdict } from '../check/perf-verdict.ts';
@@ -36,17 +36,11 @@ export const checkPerf = defineVerb({
   run: ({ values, session }) => measurePerformance(session, perfLoads[workloadOf(values.load)], values),
 });
 
-export interface PerfCheckOptions {
-  readonly prefix: string;
-  readonly autoCompact: boolean;
-  readonly autoDefrag: boolean;
-}
-
 /** Resolves with the exit code. */
 export async function measurePerformance(
   session: Session,
   { perSecond, clients, durationMs }: PerfLoad,
-  options: PerfCheckOptions,
+  options: CleanupOptions,
 ): Promise<number> {
   await refuseUsedPrefix(session, options.prefix);
   const signal = untilInterrupted(session);

@@ -2,10 +2,8 @@
 // endpoints. This file puts the client together: unary-attempts.ts and upstream-stream.ts carry
 // the calls, and endpoint-pool.ts decides where they go.
 
-import type { Logger } from '../log.ts';
 import { atMost } from '../runtime/at-most.ts';
-import type { Clock } from '../runtime/clock.ts';
-import type { Random } from '../runtime/random.ts';
+import type { TaskEnvironment } from '../runtime/task.ts';
 import { type ClientTls, defaultClientTls } from '../tls/client-tls.ts';
 import type { Call, Outbound } from '../wire/api/call.ts';
 import type { Member } from '../wire/api/generated/messages.ts';
@@ -37,15 +35,12 @@ const failureWaitDefaultMs = 5_000;
 /** Long enough to leave a silent member. */
 const proofMsMax = 3_000;
 
-export interface ClientOptions {
+export interface ClientOptions extends TaskEnvironment {
   /**
    * `http://host:port`, `https://host:port` or `host:port`; one string may list several, separated
    * by commas. May be empty if `discovery` is set.
    */
   readonly endpoints: string | readonly string[];
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /** How long a call waits for any endpoint to accept a connection; default 2 s. */
   readonly connectTimeoutMs?: number;
   /** How long a connection in use may be silent before it is probed; default 10 s. */

@@ -4,13 +4,11 @@
 // waiting calls in order. The random start spreads a fleet over the members. cluster-tracker.ts
 // decides which endpoints there are, cluster-guard.ts whether one leads to the right cluster.
 
-import type { Logger } from '../log.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
-import type { Random } from '../runtime/random.ts';
+import type { TaskEnvironment } from '../runtime/task.ts';
 import type { GrpcClient } from '../wire/grpc/client.ts';
 import { TransportError } from '../wire/grpc/transport-error.ts';
-import type { Dial } from './dial.ts';
-import { Endpoint, type Inspect } from './endpoint.ts';
+import { Endpoint, type EndpointOptions } from './endpoint.ts';
 import type { EndpointAddress } from './endpoint-address.ts';
 
 /**
@@ -28,19 +26,13 @@ export const noEndpointText = 'no endpoint is available';
 /** How many calls may wait for a connection at the same time; further calls fail at once. */
 const waitersMax = 100_000;
 
-export interface EndpointPoolOptions {
+export interface EndpointPoolOptions
+  extends TaskEnvironment,
+    Pick<EndpointOptions, 'dial' | 'failureWaitMs' | 'inspect' | 'metadata'> {
   /** The endpoints from the settings; `update` replaces them. */
   readonly addresses: readonly EndpointAddress[];
-  readonly dial: Dial;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
-  readonly failureWaitMs: number;
   /** Start with the first endpoint of the list instead of a random one. */
   readonly inOrder: boolean;
-  readonly inspect: Inspect;
-  /** Metadata for the pool's own calls. */
-  readonly metadata: ReadonlyMap<string, string>;
   /** An endpoint has changed its state. */
   readonly onChange?: (endpoint: Endpoint) => void;
 }

@@ -3,10 +3,9 @@
 // connection carries all calls until there are many. endpoint-pool.ts decides which endpoint a call
 // uses, cluster-guard.ts to which cluster it may lead.
 
-import type { Logger } from '../log.ts';
 import { type Backoff, createBackoff } from '../runtime/backoff.ts';
-import type { Clock, Timer } from '../runtime/clock.ts';
-import type { Random } from '../runtime/random.ts';
+import type { Timer } from '../runtime/clock.ts';
+import type { TaskEnvironment } from '../runtime/task.ts';
 import { StatusRequest, type StatusResponse } from '../wire/api/generated/messages.ts';
 import { methods } from '../wire/api/generated/service.ts';
 import type { GrpcClient } from '../wire/grpc/client.ts';
@@ -44,14 +43,11 @@ export class EndpointRefusal extends Error {}
 /** Resolves with the reason not to use this connection, or undefined if it may take calls. */
 export type Inspect = (endpoint: Endpoint, client: GrpcClient) => Promise<Error | undefined>;
 
-export interface EndpointOptions {
+export interface EndpointOptions extends TaskEnvironment {
   readonly address: EndpointAddress;
   /** From the member list, not from the settings; connected only when needed. */
   readonly isLearned: boolean;
   readonly dial: Dial;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /** The longest pause of a failed endpoint. */
   readonly failureWaitMs: number;
   /** Checks each connection before it takes calls. */

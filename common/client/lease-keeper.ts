@@ -3,10 +3,10 @@
 // learns of a loss before the server can expire the lease. The owner manages the keys of the lease:
 // it writes them again in `onGranted`.
 
-import type { Logger } from '../log.ts';
 import { type Backoff, createBackoff } from '../runtime/backoff.ts';
-import type { Clock, Timer } from '../runtime/clock.ts';
+import type { Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
+import type { TaskEnvironment } from '../runtime/task.ts';
 import { sleep } from '../runtime/wait.ts';
 import { isApiError } from '../wire/api/errors.ts';
 import {
@@ -41,10 +41,7 @@ const revokeTimeoutDefaultMs = 5_000;
  */
 const answerMaxMs = 5_000;
 
-export interface LeaseKeeperOptions {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
+export interface LeaseKeeperOptions extends TaskEnvironment {
   readonly ttlSeconds: number;
   readonly metadata?: ReadonlyMap<string, string>;
   /**

@@ -15,20 +15,12 @@ import {
   summary,
   withSettingsAsTemplates,
 } from './installation.ts';
-import type { Architecture } from './parts.ts';
+import type { Architecture, PackageOptions } from './parts.ts';
 import { zstd } from './zstd.ts';
 
 export const debianArchitecture: Readonly<Record<Architecture, string>> = { x64: 'amd64', arm64: 'arm64' };
 
-export interface DebianPackageOptions {
-  readonly version: string;
-  readonly architecture: Architecture;
-  readonly mtime: number;
-  /** 1 to 22. */
-  readonly compression: number;
-}
-
-export async function debianPackage(installed: FileTree, options: DebianPackageOptions): Promise<Buffer> {
+export async function debianPackage(installed: FileTree, options: PackageOptions): Promise<Buffer> {
   const { version, architecture, mtime, compression } = options;
   const tree = withSettingsAsTemplates(installed);
   const sizeKiB = Math.ceil(contents(tree).reduce((sum, [, content]) => sum + content.length, 0) / 1024);

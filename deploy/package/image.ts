@@ -6,22 +6,14 @@ import { rootCertificates } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import { FileTree, sha256, tarOf } from './file-tree.ts';
 import { nodeFlag } from './node-flag.ts';
-import type { Architecture } from './parts.ts';
+import type { PackageOptions } from './parts.ts';
 import { home } from './system-tree.ts';
 
 const user = 10001;
 const node = `${home}/bin/node`;
 
-export interface ImageOptions {
-  readonly version: string;
-  readonly architecture: Architecture;
-  readonly mtime: number;
-  /** gzip, 1 to 9. */
-  readonly compression: number;
-}
-
 /** `libraries`: those of Debian; `program`: what `programTree` returns. */
-export async function containerImage(libraries: FileTree, program: FileTree, options: ImageOptions): Promise<Buffer> {
+export async function containerImage(libraries: FileTree, program: FileTree, options: PackageOptions): Promise<Buffer> {
   const { version, architecture, mtime, compression } = options;
   const layers: { readonly diffId: string; readonly blob: Buffer }[] = [];
   for (const tree of [baseLayer(libraries, program), programLayer(program)]) {

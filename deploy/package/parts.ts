@@ -162,3 +162,12 @@ async function unxz(bytes: Buffer): Promise<Buffer> {
   const stream = new XzReadableStream(new Blob([new Uint8Array(bytes)]).stream());
   return Buffer.from(await new Response(stream).arrayBuffer());
 }
+
+export interface PackageOptions {
+  readonly version: string;
+  readonly architecture: Architecture;
+  /** Seconds since 1970. */
+  readonly mtime: number;
+  /** The level: 1 to 22 for Debian's package, 1 to 19 for the RPM (Zstandard), 1 to 9 for the image (gzip). */
+  readonly compression: number;
+}

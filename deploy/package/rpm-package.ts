@@ -15,22 +15,13 @@ import {
   summary,
   withSettingsAsTemplates,
 } from './installation.ts';
-import type { Architecture } from './parts.ts';
+import type { Architecture, PackageOptions } from './parts.ts';
 
 const rpmArchitecture: Readonly<Record<Architecture, string>> = { x64: 'x86_64', arm64: 'aarch64' };
 const buildMs = 900_000;
 const run = promisify(execFile);
 
-export interface RpmPackageOptions {
-  readonly version: string;
-  readonly architecture: Architecture;
-  /** Seconds since 1970. */
-  readonly mtime: number;
-  /** The level of Zstandard, 1 to 19. */
-  readonly compression: number;
-}
-
-export function rpmFileName({ version, architecture }: Pick<RpmPackageOptions, 'version' | 'architecture'>): string {
+export function rpmFileName({ version, architecture }: Pick<PackageOptions, 'version' | 'architecture'>): string {
   return `rollcall-${rpmVersion(version)}-1.${rpmArchitecture[architecture]}.rpm`;
 }
 
@@ -45,7 +36,7 @@ export async function requireRpmbuild(): Promise<void> {
   });
 }
 
-export async function rpmPackage(installed: FileTree, options: RpmPackageOptions): Promise<Buffer> {
+export async function rpmPackage(installed: FileTree, options: PackageOptions): Promise<Buffer> {
   const tree = withSettingsAsTemplates(installed).select((path) =>
     // Only Debian's zsh reads the first directory.
     path.replace('zsh/vendor-completions', 'zsh/site-functions'),
@@ -71,7 +62,7 @@ function rpmVersion(version: string): string {
   return version.replace('-', '~');
 }
 
-function macrosOf(top: string, { compression }: RpmPackageOptions): Readonly<Record<string, string>> {
+function macrosOf(top: string, { compression }: PackageOptions): Readonly<Record<string, string>> {
   return {
     _topdir: top,
     _tmppath: top,
@@ -101,7 +92,7 @@ async function writeTree(tree: FileTree, root: string): Promise<void> {
 }
 
 /** A script's first argument is the number of versions that are installed after the operation. */
-function specText(tree: FileTree, { version }: RpmPackageOptions): string {
+function specText(tree: FileTree, { version }: PackageOptions): string {
   // A script that fails would leave two versions installed, or one that cannot be removed.
   const script = (text: string): string => `${text.replaceAll('%', '%%')}\nexit 0`;
   return `Name: rollcall

@@ -4,14 +4,11 @@
 
 import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
 import type { Name } from '../name.ts';
 import type { DnsStats } from '../stats.ts';
 import { isInNetworks, type Network } from './client-networks.ts';
-import type { Exchange } from './exchange.ts';
 import { type Asker, foreignAnswer } from './foreign-answer.ts';
-import type { Recursor } from './recursor.ts';
-import { RecursorCheck } from './recursor-check.ts';
+import { RecursorCheck, type RecursorCheckOptions } from './recursor-check.ts';
 import { type KeptReply, ReplyCache, type ReplyCacheBounds } from './reply-cache.ts';
 import { Upstream } from './upstream.ts';
 import type { ForeignQuestion, Reply } from './upstream-query.ts';
@@ -34,12 +31,7 @@ const failuresMax = 10_000;
 const patienceMs = 1_800;
 const staleFailureMs = 30_000;
 
-export interface ForwarderOptions {
-  readonly recursors: readonly Recursor[];
-  readonly exchange: Exchange;
-  readonly clock: Clock;
-  /** Must be unpredictable. */
-  readonly random: Random;
+export interface ForwarderOptions extends RecursorCheckOptions {
   readonly stats: DnsStats;
   readonly clients: readonly Network[];
   /** How long answers may be used after their TTL while no recursor has new ones. */

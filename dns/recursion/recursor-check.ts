@@ -24,6 +24,7 @@ export interface RecursorCheckOptions {
   readonly recursors: readonly Recursor[];
   readonly exchange: Exchange;
   readonly clock: Clock;
+  /** Must be unpredictable, because it chooses the ids of queries. */
   readonly random: Random;
 }
 

@@ -3,11 +3,11 @@
 // ones are asked. So a further recursor adds chances, and takes none away. forwarder.ts decides
 // what is asked and cached.
 
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
 import { Rcode } from '../protocol.ts';
-import { type Exchange, GuessedReplies } from './exchange.ts';
+import { GuessedReplies } from './exchange.ts';
 import type { Recursor } from './recursor.ts';
+import type { RecursorCheckOptions } from './recursor-check.ts';
 import { type ForeignQuestion, isPositive, type Reply, readReply, upstreamQuery } from './upstream-query.ts';
 
 /** Most clients wait for five seconds. */
@@ -15,12 +15,7 @@ const totalMs = 4_500;
 /** How long a recursor may take before the next one is asked as well. */
 const headStartMsMax = 1_500;
 
-export interface UpstreamOptions {
-  readonly recursors: readonly Recursor[];
-  readonly exchange: Exchange;
-  readonly clock: Clock;
-  /** Must be unpredictable, because it chooses the ids of queries. */
-  readonly random: Random;
+export interface UpstreamOptions extends RecursorCheckOptions {
   /** Called if nothing shows that a recursor still works. Resolves when its state is known. */
   readonly doubt: (recursor: Recursor) => Promise<void>;
 }

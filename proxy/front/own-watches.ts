@@ -10,13 +10,10 @@ import {
   type WatchResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import type { ClientWatch } from './client-watch.ts';
-import type { SeenRevisions } from './seen-revisions.ts';
-import { type RelayContext, WatchRelay } from './watch-relay.ts';
+import type { WatchGroupOptions } from './watch-group.ts';
+import { WatchRelay } from './watch-relay.ts';
 
-export interface OwnWatchesOptions {
-  readonly context: RelayContext;
-  readonly seen: SeenRevisions;
-  readonly metadata: ReadonlyMap<string, string>;
+export interface OwnWatchesOptions extends WatchGroupOptions {
   readonly peer: string;
   /** A response for a watch; its `watchId` is not the client's. */
   readonly received: (watch: ClientWatch, response: WatchResponse) => void;

@@ -3,9 +3,8 @@
 // but operators learn of one that is overdue.
 
 import { formatHostPort } from '../../common/config/host-port.ts';
-import type { LogFields, Logger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { LogFields } from '../../common/log.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { FaultKind } from '../../registry/model/proxy-reports.ts';
 import type { Outcome } from '../../registry/usage/traffic-reporter.ts';
@@ -23,14 +22,11 @@ const runLengths = { timeout: 3, broken: 3, error: 5 } as const;
 /** A shorter wait is never overdue: for a client that has given up, and for one that still waits. */
 const overdueMs = { abandoned: 250, stalled: 5_000 } as const;
 
-export interface AttemptEnvironment {
+export interface AttemptEnvironment extends TaskEnvironment {
   /** Probes an instance: resolves when it is not, or no longer, frozen. */
   readonly thawed?: ((place: Place) => Promise<void>) | undefined;
   /** For operators. It has no effect on the choice of instances. */
   readonly onOutcome?: ((service: ServiceLoad, load: InstanceLoad, outcome: Outcome) => void) | undefined;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
 }
 
 interface Choice {

@@ -7,20 +7,9 @@ import { executionOf } from '../../registry/queries/execution.ts';
 import type { Known, Query, Resolution, Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { atPortNamed, byId, byTag } from '../../registry/resolve/selector.ts';
+import type { VirtualName } from '../../registry/virtual/virtual-name.ts';
 
-export interface Destination {
-  /** The name of a service, in any spelling that leads to its DNS label. */
-  readonly service: string;
-  /** `service` is the name or the id of a prepared query. */
-  readonly isQuery?: true;
-  /** Only instances with this tag. */
-  readonly tag?: string | undefined;
-  /** Only this instance: its id, or the name that SRV records have for it. */
-  readonly id?: string | undefined;
-  /** Only instances with a port of this name, and that port instead of the default one. */
-  readonly portName?: string | undefined;
-  /** Only this datacenter, whatever the policy says. In lower case. */
-  readonly datacenter?: string | undefined;
+export interface Destination extends VirtualName {
   /** The service that a route says its clients are. */
   readonly caller?: string | undefined;
 }

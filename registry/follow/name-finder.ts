@@ -6,10 +6,8 @@
 import type { MirrorReads } from '../../common/client/mirror-reads.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
 import { TokenBucket } from '../../common/runtime/token-bucket.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
-import type { Service } from '../../common/wire/api/generated/service.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { drainedPrefix } from '../model/drained-instances.ts';
 import { failedPrefix } from '../model/failed-records.ts';
@@ -17,6 +15,7 @@ import { heldPrefix } from '../model/held-record.ts';
 import { labelsPrefix, servicesPrefix } from '../model/key-kinds.ts';
 import { parseKey, servicePrefix } from '../model/key-layout.ts';
 import { parseLabelRecord } from '../model/service-labels.ts';
+import type { AddressFinderOptions } from './address-finder.ts';
 import { oneKey } from './copied-keys.ts';
 import { type ServiceDirectory, setName } from './service-directory.ts';
 
@@ -26,16 +25,11 @@ const absentMs = 1_000;
 const pageKeys = 2_000;
 const timeoutMs = 3_000;
 
-export interface NameFinderOptions {
-  readonly service: Service;
-  readonly prefix: string;
-  readonly clock: Clock;
+export interface NameFinderOptions extends AddressFinderOptions {
   readonly directory: ServiceDirectory;
   readonly reads: MirrorReads;
   /** A service with this name exists. `isAsked`: a client is waiting for it. */
   readonly onFound: (name: string, isAsked: boolean) => void;
-  /** A lookup has ended. */
-  readonly onLookedFor: () => void;
 }
 
 export class NameFinder {

@@ -6,13 +6,19 @@
 
 import { dnsLabel, labelOfService } from '../model/dns-label.ts';
 
-/** The fields mean what they mean in the proxy's `Destination`. */
+/** What a name asks for. */
 export interface VirtualName {
+  /** The name of a service, in any spelling that leads to its DNS label. */
   readonly service: string;
+  /** `service` is the name or the id of a prepared query. */
   readonly isQuery?: true;
+  /** Only instances with this tag. */
   readonly tag?: string | undefined;
+  /** Only this instance: its id, or the name that SRV records have for it. */
   readonly id?: string | undefined;
+  /** Only instances with a port of this name, and that port instead of the default one. */
   readonly portName?: string | undefined;
+  /** Only this datacenter, whatever the policy says. In lower case. */
   readonly datacenter?: string | undefined;
 }
 

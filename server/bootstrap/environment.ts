@@ -1,18 +1,13 @@
 // The external dependencies of bootstrap, injected: time, randomness, name resolution, HTTP. The
 // real ones are in node-names.ts and node-http.ts; tests provide their own.
 
-import type { Logger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
 import { StartError } from '../../common/runtime/role.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import type { HttpExchange } from './http-exchange.ts';
 import type { NameResolver } from './name-resolver.ts';
 
-export interface BootstrapEnvironment {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
+export interface BootstrapEnvironment extends TaskEnvironment {
   readonly names: NameResolver;
   readonly http: HttpExchange;
   /** Aborts the search; without it, only the search's own deadlines end it. */

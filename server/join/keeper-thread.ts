@@ -2,7 +2,7 @@
 
 import { Worker } from 'node:worker_threads';
 import type { ClientFiles } from '../../common/join/machine-files.ts';
-import type { LogFields, LogLevel } from '../../common/log.ts';
+import type { LogLine } from '../../common/log-feed.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
@@ -16,11 +16,7 @@ export interface KeeperSettings {
   readonly files: ClientFiles;
 }
 
-export interface KeeperLine {
-  readonly level: LogLevel;
-  readonly message: string;
-  readonly fields: LogFields;
-}
+export type KeeperLine = Omit<LogLine, 'time'>;
 
 const restartMs = 5_000;
 /** Without a majority, it cannot resign. */

@@ -1,10 +1,8 @@
 // The settings of a core node (from the command line), its dependencies (disk, store, clock,
 // randomness, network), and its limits for memory and log.
 
-import type { Logger } from '../../common/log.ts';
 import type { AdmissionLimits } from '../../common/port/serve/admission.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { AuditOptions } from '../audit/audited-service.ts';
 import type { Passwords } from '../auth/passwords.ts';
 import type { SigningKeys } from '../auth/signed-tokens.ts';
@@ -85,13 +83,10 @@ export interface NodeSettings {
   readonly admission?: Partial<AdmissionLimits> | undefined;
 }
 
-export interface CoreNodeOptions extends NodeSettings {
+export interface CoreNodeOptions extends TaskEnvironment, NodeSettings {
   readonly store: KeyValueStore;
   /** The node takes ownership: it is closed with the node, or when opening fails. */
   readonly logDisk: LogDisk;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly bootstrap: Bootstrap;
   readonly peers: Peers;
   /** Starts the transfer of a snapshot to a member. */

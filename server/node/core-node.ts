@@ -29,13 +29,13 @@ import type { ClientShares } from '../service/client-shares.ts';
 import type { KeyValueStore } from '../storage/key-value-store.ts';
 import type { Identity } from '../storage/log-identity.ts';
 import { WatchHub } from '../watch/watch-hub.ts';
-import { type CoreNodeOptions, defaultBudgets, type NodeBudgets } from './core-node-options.ts';
-import { type DurableState, openDurableState } from './durable-state.ts';
+import { type CoreNodeOptions, defaultBudgets } from './core-node-options.ts';
+import { openDurableState } from './durable-state.ts';
 import { FirstFailure } from './first-failure.ts';
 import { statusAnswer } from './member-status.ts';
 import { nodeService } from './node-service.ts';
-import { openReplica } from './open-replica.ts';
-import { State, type StateOptions } from './state.ts';
+import { type OpenReplicaOptions, openReplica } from './open-replica.ts';
+import { State } from './state.ts';
 
 /** How often the node checks leases and publishes its own attributes. */
 const houseworkEveryMs = 200;
@@ -132,12 +132,7 @@ export async function openCoreNode(options: CoreNodeOptions): Promise<CoreNode> 
   }
 }
 
-interface LoadedNode {
-  readonly options: CoreNodeOptions;
-  readonly budgets: NodeBudgets;
-  readonly durable: DurableState;
-  readonly state: State;
-  readonly stateOptions: StateOptions;
+interface LoadedNode extends Pick<OpenReplicaOptions, 'options' | 'budgets' | 'durable' | 'state' | 'stateOptions'> {
   readonly failure: FirstFailure;
 }
 

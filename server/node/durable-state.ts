@@ -5,6 +5,7 @@ import type { Logger } from '../../common/log.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
 import { standalone } from '../bootstrap/force-new-cluster.ts';
+import type { PlannedMember } from '../bootstrap/planned-members.ts';
 import { howToReplace } from '../cluster/replace-member.ts';
 import { MemberRow, MembershipCommand, MembershipCommandKind } from '../commands/generated/commands.ts';
 import { loadMeta, type MetaFacts } from '../mvcc/mvcc-loader.ts';
@@ -21,16 +22,9 @@ import { appliedPosition } from './state.ts';
 export interface FirstMembers {
   readonly identity: Identity;
   /** Lowest id first; the same on all founders. */
-  readonly members: readonly MemberSeed[];
+  readonly members: readonly PlannedMember[];
   /** False if the cluster already runs; then this member receives everything from the others. */
   readonly founding: boolean;
-}
-
-export interface MemberSeed {
-  readonly id: bigint;
-  readonly name: string;
-  readonly peerUrls: readonly string[];
-  readonly isLearner: boolean;
 }
 
 /** What a first start needs. */
@@ -65,7 +59,7 @@ export interface DurableState {
    */
   readonly store: KeyValueStore;
   /** The members found at the first start; used until the state contains the member list. */
-  readonly firstMembers: readonly MemberSeed[];
+  readonly firstMembers: readonly PlannedMember[];
 }
 
 /**
@@ -208,7 +202,7 @@ async function planAgain(identity: Identity, bootstrap: Bootstrap, logPath: stri
  */
 async function appendFirstEntries(
   log: WriteAheadLog,
-  members: readonly MemberSeed[],
+  members: readonly PlannedMember[],
 ): Promise<Pick<OpenedLog, 'entries' | 'hardState'>> {
   const entries: LogEntry[] = members.map(({ id, name, peerUrls, isLearner }, i) => {
     const member = MemberRow.create({ id, name, peerUrls: [...peerUrls], isLearner });

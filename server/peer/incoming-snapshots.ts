@@ -2,21 +2,13 @@
 // an earlier one, and a sender that starts again replaces its own. Any other snapshot is refused as
 // busy.
 
-import type { Logger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
 import { type Greeting, hexId } from './handshake.ts';
-import type { PeerLimits } from './limits.ts';
 import { closeCode, type PeerSocket } from './peer-socket.ts';
 import type { SnapshotHeader } from './snapshot-codec.ts';
-import { SnapshotReceiver } from './snapshot-receiver.ts';
-import { type OpenSnapshotSink, SnapshotTransferFailed } from './snapshot-stream.ts';
+import { SnapshotReceiver, type SnapshotReceiverOptions } from './snapshot-receiver.ts';
+import { SnapshotTransferFailed } from './snapshot-stream.ts';
 
-export interface IncomingSnapshotsOptions {
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly limits: PeerLimits;
-  readonly open: OpenSnapshotSink;
-}
+export type IncomingSnapshotsOptions = Pick<SnapshotReceiverOptions, 'clock' | 'log' | 'limits' | 'open'>;
 
 export class IncomingSnapshots {
   readonly #options: IncomingSnapshotsOptions;

@@ -3,11 +3,10 @@
 // is lost.
 
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Logger } from '../../common/log.ts';
 import { assert } from '../../common/runtime/assert.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import {
   type Greeting,
   greetingHeaders,
@@ -24,12 +23,9 @@ import { closeCode, type Dial, type DialOutcome, messagesPath, type PeerSocket }
 import { RoundTrip } from './round-trip.ts';
 import { SendQueue } from './send-queue.ts';
 
-export interface OutgoingLinkOptions {
+export interface OutgoingLinkOptions extends TaskEnvironment {
   readonly to: bigint;
   readonly urls: readonly string[];
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly limits: PeerLimits;
   readonly dial: Dial;
   /** Created for each attempt, because log and membership change. */

@@ -1,20 +1,16 @@
 // Outgoing snapshots: at most one for each member, and a limited number in total.
 
-import type { Logger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
 import { type Greeting, hexId } from './handshake.ts';
-import type { PeerLimits } from './limits.ts';
-import type { Dial } from './peer-socket.ts';
 import type { SnapshotTotals } from './snapshot-codec.ts';
-import { SnapshotSender, type SnapshotSource, type SnapshotTransfer } from './snapshot-sender.ts';
+import {
+  SnapshotSender,
+  type SnapshotSenderOptions,
+  type SnapshotSource,
+  type SnapshotTransfer,
+} from './snapshot-sender.ts';
 import { SnapshotTransferFailed } from './snapshot-stream.ts';
 
-export interface OutgoingSnapshotsOptions {
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly limits: PeerLimits;
-  readonly dial: Dial;
-}
+export type OutgoingSnapshotsOptions = Pick<SnapshotSenderOptions, 'clock' | 'log' | 'limits' | 'dial'>;
 
 export class OutgoingSnapshots {
   readonly #options: OutgoingSnapshotsOptions;

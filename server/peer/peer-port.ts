@@ -19,6 +19,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import type { Declaration } from '../../common/runtime/route-declaration.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
+import type { KnownMember } from '../../registry/identity/admit-core.ts';
 import { hexId } from './handshake.ts';
 import { defaultPeerLimits, type PeerLimits } from './limits.ts';
 import { endpointsPath, messagesPath, snapshotPath } from './peer-socket.ts';
@@ -43,16 +44,6 @@ export const peerRoutes: readonly PeerRoute[] = [
   { method: 'GET', path: snapshotPath, right: 'member', serves: 'snapshot' },
 ];
 
-/** A member as shown by `GET /members`. */
-export interface ListedMember {
-  readonly id: bigint;
-  readonly peerUrls: readonly string[];
-  readonly isLearner: boolean;
-  /** Empty until the member has started. */
-  readonly name: string;
-  readonly clientUrls: readonly string[];
-}
-
 export interface PeerPortOptions {
   readonly addresses: readonly ListenAddress[];
   readonly clusterId: bigint;
@@ -62,7 +53,7 @@ export interface PeerPortOptions {
   readonly whyNoMember?: (certificate: X509Certificate) => string | undefined;
   readonly versions: () => object;
   /** In ascending order of ids, as etcd lists them. */
-  readonly members: () => readonly ListedMember[];
+  readonly members: () => readonly KnownMember[];
   readonly clock: Clock;
   readonly log: Logger;
   readonly limits?: Partial<PeerLimits>;
@@ -213,7 +204,7 @@ class PeerRequests {
   }
 }
 
-function onlyUrls(member: ListedMember): ListedMember {
+function onlyUrls(member: KnownMember): KnownMember {
   return { ...member, id: 0n, name: '' };
 }
 
@@ -252,7 +243,7 @@ function refuseUpgrade(socket: Duplex, { status, headers, body }: Admission & { 
  * Same format as Go's encoding/json for etcd's membership.Member: ids are bare 64-bit numbers; an
  * empty name, empty client URLs and a false learner flag are omitted.
  */
-export function membersJson(members: readonly ListedMember[]): string {
+export function membersJson(members: readonly KnownMember[]): string {
   const text = (value: unknown): string =>
     JSON.stringify(value).replace(/[<>&]/g, (sign) => `\\u00${sign.charCodeAt(0).toString(16)}`);
   const objects = members.map(({ id, peerUrls, isLearner, name, clientUrls }) => {

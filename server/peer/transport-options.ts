@@ -1,9 +1,7 @@
 // The interface between a node and its peer transport: the members, the handlers, the verdict on an
 // incoming connection, and the numbers for metrics.
 
-import type { Logger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { authProtocol, type Greeting, type ProtocolRange } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
 import type { PeerMessage } from './peer-message.ts';
@@ -50,7 +48,7 @@ export interface PeerHandlers {
   readonly snapshot: OpenSnapshotSink;
 }
 
-export interface PeerTransportOptions {
+export interface PeerTransportOptions extends TaskEnvironment {
   readonly self: {
     readonly memberId: bigint;
     readonly clusterId: bigint;
@@ -60,9 +58,6 @@ export interface PeerTransportOptions {
   readonly serverVersion: string;
   /** The last durable entry on this member; read for each dial. */
   readonly logIndex: () => number;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly dial: Dial;
   readonly handlers: PeerHandlers;
   readonly protocol?: ProtocolRange;

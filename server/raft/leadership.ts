@@ -3,25 +3,17 @@
 // so no state of an earlier term can remain.
 
 import { assert } from '../../common/runtime/assert.ts';
-import type { Members } from './membership.ts';
-import type { AppendAccepted, AppendRejected, Outbox } from './message.ts';
+import type { AppendAccepted, AppendRejected } from './message.ts';
 import type { Progress } from './progress.ts';
 import type { RaftLog } from './raft-log.ts';
 import { type PendingRead, ReadRounds } from './read-index.ts';
-import { Replication } from './replication.ts';
+import { Replication, type ReplicationOptions } from './replication.ts';
 import { Transfer } from './transfer.ts';
-import type { Entry, EntryKind, Position, ProposalRefusal, RaftLimits, TransferRefusal } from './types.ts';
+import type { Entry, EntryKind, Position, ProposalRefusal, TransferRefusal } from './types.ts';
 
 const emptyData = Buffer.alloc(0);
 
-export interface LeadershipOptions {
-  readonly id: bigint;
-  readonly term: number;
-  readonly electionTicks: number;
-  readonly log: RaftLog;
-  readonly members: Members;
-  readonly outbox: Outbox;
-  readonly limits: RaftLimits;
+export interface LeadershipOptions extends ReplicationOptions {
   /** Called when one of the leader's own reads is confirmed. */
   readonly onRead: (context: bigint, index: number) => void;
 }

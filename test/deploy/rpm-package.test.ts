@@ -6,12 +6,13 @@ import { join } from 'node:path';
 import test from 'ava';
 import { roleNames } from '../../bin/roles.ts';
 import { FileTree, sha256 } from '../../deploy/package/file-tree.ts';
-import { type RpmPackageOptions, rpmFileName, rpmPackage } from '../../deploy/package/rpm-package.ts';
+import type { PackageOptions } from '../../deploy/package/parts.ts';
+import { rpmFileName, rpmPackage } from '../../deploy/package/rpm-package.ts';
 import { execute, type Scope, temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless, withTools } from '../harness/tools.ts';
 import { missingRpm, RpmRoot } from './rpm-root.ts';
 
-const target: RpmPackageOptions = { version: '1.0.0', architecture: 'x64', mtime: 1_700_000_000, compression: 1 };
+const target: PackageOptions = { version: '1.0.0', architecture: 'x64', mtime: 1_700_000_000, compression: 1 };
 const units = roleNames.map((name) => `rollcall-${name}.service`);
 
 /** Each file contains the version. */
@@ -25,7 +26,7 @@ function treeOf(version: string): FileTree {
     .directory('etc/rollcall/services');
 }
 
-async function build(t: Scope, changes: Partial<RpmPackageOptions>): Promise<string> {
+async function build(t: Scope, changes: Partial<PackageOptions>): Promise<string> {
   const options = { ...target, ...changes };
   const path = join(temporaryDirectory(t), rpmFileName(options));
   writeFileSync(path, await rpmPackage(treeOf(options.version), options));

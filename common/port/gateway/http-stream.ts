@@ -3,8 +3,6 @@
 // same time, as `curl -N` uses it.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Logger } from '../../log.ts';
-import type { Clock } from '../../runtime/clock.ts';
 import { type ErrorAnswer, errorAnswer } from '../routes/error-answer.ts';
 import { GatewayCall } from './gateway-call.ts';
 import { errorLine, GatewayStream, type StreamSink } from './gateway-stream.ts';
@@ -12,14 +10,10 @@ import { JsonSplitter } from './json-splitter.ts';
 import type { BodyReader } from './request-body.ts';
 import type { StreamRoute } from './route-table.ts';
 import { bodyAnswer, sendError } from './unary-endpoint.ts';
+import type { WebSocketOptions } from './web-socket-stream.ts';
 
-export interface HttpStreamOptions {
+export interface HttpStreamOptions extends Omit<WebSocketOptions, 'pingMs'> {
   readonly bodies: BodyReader;
-  readonly bytesMax: number;
-  readonly clock: Clock;
-  readonly log: Logger;
-  /** Streams in progress, so that the gateway can end them when it closes. */
-  readonly streams: Set<GatewayStream>;
 }
 
 export function serveHttpStream(

@@ -37,6 +37,7 @@ export interface WebSocketOptions {
   readonly pingMs: number;
   readonly clock: Clock;
   readonly log: Logger;
+  /** Streams in progress, so that the gateway can end them when it closes. */
   readonly streams: Set<GatewayStream>;
 }
 

@@ -39,7 +39,7 @@ export interface Versions {
 export interface OperationsOptions {
   readonly health: HealthChecks;
   readonly versions: () => Versions;
-  /** Served at /metrics. Also counts the results of health checks. */
+  /** Served at /metrics. Also counts the results of health checks, and the calls of a client port. */
   readonly metrics: MetricsRegistry;
   readonly clock: Clock;
 }

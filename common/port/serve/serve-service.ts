@@ -2,8 +2,6 @@
 // ports. The core node and the proxy both use it.
 
 import type { Logger } from '../../log.ts';
-import type { MetricsRegistry } from '../../metrics/metrics.ts';
-import type { Clock } from '../../runtime/clock.ts';
 import type { Declaration } from '../../runtime/route-declaration.ts';
 import { apiError } from '../../wire/api/errors.ts';
 import type { Service } from '../../wire/api/generated/service.ts';
@@ -16,9 +14,8 @@ import { registerGrpcMetrics } from '../operations/grpc-metrics.ts';
 import {
   addHealthRoutes,
   addOperationsRoutes,
-  type HealthChecks,
   Operations,
-  type Versions,
+  type OperationsOptions,
 } from '../operations/operations-routes.ts';
 import { BrowserPolicy, type BrowserRules } from '../routes/browser-policy.ts';
 import type { Guards, Routes } from '../routes/routes.ts';
@@ -30,18 +27,13 @@ import { type OperationsPort, openOperationsPort } from './operations-port.ts';
 import { serviceSides } from './service-sides.ts';
 import { smallSides } from './small-sides.ts';
 
-export interface ServeServiceOptions extends BrowserRules, Pick<BindOptions, 'mayBeInstance'> {
+export interface ServeServiceOptions extends OperationsOptions, BrowserRules, Pick<BindOptions, 'mayBeInstance'> {
   readonly service: Service;
   /** The ports to open. If one fails, all are closed. */
   readonly listen: readonly ListenAddress[];
   /** The option that set them, for error messages: `--listen-client-urls`. */
   readonly option: string;
-  readonly clock: Clock;
   readonly log: Logger;
-  readonly health: HealthChecks;
-  readonly versions: () => Versions;
-  /** Served at /metrics. Also counts calls and health checks. */
-  readonly metrics: MetricsRegistry;
   /** Whether to measure how long calls take (etcd's `--metrics extensive`). Default true. */
   readonly callTimes?: boolean;
   /** etcd's --max-request-bytes. Default 1.5 MiB. */

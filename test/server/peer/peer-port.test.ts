@@ -3,15 +3,10 @@ import test, { type ExecutionContext } from 'ava';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { StartError } from '../../../common/runtime/role.ts';
-import {
-  type ListedMember,
-  membersJson,
-  openPeerPort,
-  type PeerPort,
-  type PeerPortOptions,
-} from '../../../server/peer/peer-port.ts';
+import type { KnownMember } from '../../../registry/identity/admit-core.ts';
+import { membersJson, openPeerPort, type PeerPort, type PeerPortOptions } from '../../../server/peer/peer-port.ts';
 
-const members: ListedMember[] = [
+const members: KnownMember[] = [
   {
     id: 0x8e9e05c52164694dn,
     peerUrls: ['http://10.0.0.1:2380'],
