@@ -4,14 +4,12 @@
 // cluster is available.
 
 import { hostname } from 'node:os';
-import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { chosenAddress, followHostAddress } from '../common/client/host-address.ts';
 import { OpenSockets } from '../common/client/open-sockets.ts';
 import type { Pace } from '../common/client/pace.ts';
 import { serverFacts } from '../common/client/server-facts.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
 import { ownCertificateEndMs } from '../common/metrics/certificate-metrics.ts';
-import type { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { memoryInUse } from '../common/metrics/process-metrics.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
 import { Closers } from '../common/runtime/closers.ts';
@@ -20,8 +18,8 @@ import { realDisk } from '../common/runtime/real-disk.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { productVersion } from '../common/version.ts';
-import type { HostAcls } from '../registry/acl/host-acls.ts';
 import { registryDefaults } from '../registry/catalog/registry-options.ts';
+import type { ProblemList } from '../registry/model/problem-list.ts';
 import type { JoinedAccess } from '../registry/start-roles.ts';
 import { type PreparedRole, startRoles } from '../registry/start-roles.ts';
 import { registerDiskMetrics, registerProbeMetrics } from './agent-metrics.ts';
@@ -38,11 +36,11 @@ import { lookForFormerId, savedNodeId } from './former-id.ts';
 import { type HttpListener, listenHttp } from './listen.ts';
 import { ConsulFigures } from './monitoring/consul-figures.ts';
 import { type OpenedAgent, openAgent } from './open-agent.ts';
-import { openApi } from './open-api.ts';
 import type { AgentValues } from './options.ts';
 import { udpPorts } from './publish/udp-ports.ts';
 import { healthReader } from './read-health.ts';
 import { RegistryReader } from './registry-reader.ts';
+import { type ApiParts, serveApi } from './serve-api.ts';
 import { postJson } from './webhooks/post-json.ts';
 import { startWebhooks } from './webhooks/webhooks.ts';
 
@@ -53,19 +51,16 @@ export { options } from './options.ts';
 const programLimits = { startingMax: 8, runningMax: 64, reservedForPreferred: 16 } as const;
 
 /** What every step of the start needs. */
-interface Setup extends RoleEnvironment, AgentSettings {
-  readonly values: AgentValues;
+interface Setup
+  extends Pick<ApiParts, 'values' | 'acls' | 'client' | 'registry' | 'metrics' | 'figures' | 'isStarting'>,
+    RoleEnvironment,
+    AgentSettings {
   readonly data: DataDirectory;
-  readonly client: ClusterClient;
   readonly sockets: OpenSockets;
-  readonly figures: ConsulFigures;
-  readonly registry: RegistryReader;
-  readonly metrics: MetricsRegistry;
-  readonly isStarting: () => boolean;
   readonly joined: JoinedAccess | undefined;
   readonly closers: Closers;
-  readonly acls: HostAcls | undefined;
   readonly pace: Pace;
+  readonly problems: ProblemList;
   readonly onLease: ((leaseId: bigint | undefined) => void) | undefined;
 }
 
@@ -91,7 +86,7 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
   const known = { ...environment, ...settings, details, values, data, figures, sockets };
   const onCallEnd = (hasFailed: boolean): void => figures.countCall(hasFailed);
   return {
-    name: `agent on ${settings.identity.node}`,
+    reporter: { role: 'agent', node: settings.identity.node },
     clientOptions: { sockets, onCallEnd, ...(data.memory === undefined ? {} : { memory: data.memory }) },
     enforcesAcls: true,
     forwardsToConsul: settings.upstream !== undefined,
@@ -106,7 +101,8 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
         registry: new RegistryReader(registry, environment.clock),
         closers: new Closers(),
         pace: registry.pace,
-        onLease: registry.offerLease(values.leaseTtl),
+        problems: registry.status.problems,
+        onLease: registry.status.offerLease(values.leaseTtl),
       }),
   };
 }
@@ -129,7 +125,7 @@ async function serve(setup: Setup): Promise<RunningRole> {
     const stopServices = (handsOver: boolean): Promise<void> => (stopping ??= opened.stop({ handsOver }));
     closers.add(() => stopServices(expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate));
     await setup.acls?.logins.start();
-    const api = openApi({ ...setup, agent: opened.agent, listeners, deregister: () => stopServices(false) });
+    const api = serveApi({ ...setup, agent: opened.agent, listeners, deregister: () => stopServices(false) });
     closers.add(() => api.close({ hasSuccessor: expectsRestart() && listeners.every(({ isKept }) => isKept) }));
     await followFiles(setup, opened);
     await collectGarbage();
@@ -262,7 +258,7 @@ function startReports(setup: Setup, { agent }: OpenedAgent): void {
       ...setup,
       endpoints: () => client.endpoints,
       ask: (endpoint) => serverFacts(endpoint, tls),
-      onResult: (problem) => agent.publisher.setProblems('clock', problem === undefined ? [] : [problem]),
+      onResult: (problem) => agent.problems.set('clock', problem === undefined ? [] : [problem]),
     }),
   );
 }

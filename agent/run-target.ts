@@ -13,11 +13,11 @@ import { hostNetwork } from '../common/host/host-network.ts';
 import { silentLogger } from '../common/log.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
+import { toldTo } from '../common/runtime/wait.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { keeperKey } from '../registry/model/key-kinds.ts';
-import type { AgentFacts } from './api/run-messages.ts';
 import { AgentPublication } from './exec/agent-publication.ts';
 import { chooseWay, type HostSecurity, type WayEvidence } from './exec/choose-way.ts';
 import { LeasePublication } from './exec/lease-publication.ts';
@@ -25,6 +25,7 @@ import { type LocalAgent, localAgent } from './exec/local-agent.ts';
 import type { Publication, PublicationParts } from './exec/publication.ts';
 import type { Identity } from './identity.ts';
 import type { options } from './run-options.ts';
+import type { AgentFacts } from './sources/run-messages.ts';
 
 const clusterProbeMs = 500;
 
@@ -104,7 +105,7 @@ function agentTarget(
   first: AgentFacts | undefined,
 ): RunTarget {
   const { log } = environment;
-  const listeners: (() => void)[] = [];
+  const listeners = new Set<() => void>();
   let current = identity.address;
   let hasWarned = false;
   const onFacts = ({ address, node }: AgentFacts): void => {
@@ -125,7 +126,7 @@ function agentTarget(
         return current;
       },
       problem: undefined,
-      onChange: (listener) => void listeners.push(listener),
+      onChange: toldTo(listeners),
       close: () => {},
     },
     seeksAddress: false,

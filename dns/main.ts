@@ -71,7 +71,8 @@ export async function start(values: DnsValues, environment: RoleEnvironment): Pr
 
 export function prepare(values: DnsValues, environment: RoleEnvironment): PreparedRole {
   refuseOwnAddress(readSettings(values), hostNetwork.addresses());
-  return { name: `dns on ${ownNodeName()}`, enforcesAcls: true, start: (parts) => serve(parts, values, environment) };
+  const reporter = { role: 'dns', node: ownNodeName() };
+  return { reporter, enforcesAcls: true, start: (parts) => serve(parts, values, environment) };
 }
 
 export async function serve(
@@ -100,15 +101,10 @@ export async function serve(
     forwarder === undefined ? lookUpHost : withRecursors(lookUpHost, (asked) => forwarder.askUncached(asked));
   const hosts = new HostAddresses({ isOwn, lookup, clock, log });
   let threads: AnsweringThreads | undefined;
-  let registryWasRead = (): void => {};
-  const registryRead = new Promise<void>((resolve) => {
-    registryWasRead = resolve;
-  });
   const follow = (): void => {
     stats.unreadableValues = registry.unreadableValues;
     hosts.follow(resolver.hostNames);
     threads?.update();
-    if (status.freshness !== 'loading') registryWasRead();
   };
   const unfollow = registry.onChange(follow);
   follow();
@@ -117,9 +113,9 @@ export async function serve(
     acls &&
     new DnsRights(acls, clock, (lack) => {
       resolver.outdate();
-      registry.setDnsLack(lack);
+      registry.status.setDnsLack(lack);
     });
-  const endReports = acls?.rules.onReport((report) => registry.setAcls(report));
+  const endReports = acls?.rules.onReport((report) => registry.status.setAcls(report));
   const view = {
     rights,
     zone,
@@ -162,11 +158,7 @@ export async function serve(
   registry.answer({ ttlSeconds: Math.floor(values.ttl / 1000) + outdatedMsMax / 1000 });
   members.start();
   forwarder?.start();
-  if (hasInherited() || (await registry.hasCopy)) {
-    const timer = clock.after(registryMsMax, registryWasRead);
-    await registryRead;
-    timer.cancel();
-  }
+  if (hasInherited() || (await registry.hasCopy)) await registry.loaded(registryMsMax);
   const listeners = await openListeners([...listen, ...settings.tlsListen], {
     responder,
     stats,

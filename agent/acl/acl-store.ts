@@ -1,8 +1,9 @@
 // The ACLs for those who manage them through this host. It reads the host's own table, once that has
 // caught up with the cluster, so a change is in force here when its client gets the answer.
 
-import { withDeadline } from '../../common/runtime/at-most.ts';
+import { noAnswer } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { waitUntil } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { lostAdvice } from '../../registry/acl/acl-problems.ts';
@@ -11,9 +12,9 @@ import { type AclChange, writeAcls } from '../../registry/acl/acl-writes.ts';
 import type { FollowedAcls } from '../../registry/acl/followed-acls.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
 import { aclModeKey, aclVersionKey } from '../../registry/model/key-kinds.ts';
-import { ChangeQueue } from '../api/change-queue.ts';
-import { asked } from '../api/kv-answers.ts';
 import { Refusal } from '../refusal.ts';
+import { ChangeQueue } from '../requests/change-queue.ts';
+import { asked } from '../requests/kv-answers.ts';
 
 const catchUpMs = 5000;
 /** Each attempt that fails means that another host's change has succeeded. */
@@ -68,14 +69,9 @@ export class AclStore {
 
   async #reached(revision: number): Promise<AclTable> {
     const { clock, rules } = this.#options;
-    let forget = (): void => {};
-    const reached = new Promise<void>((resolve) => {
-      const look = (): void => void (rules.table.revision >= revision && resolve());
-      forget = rules.onChange(look);
-      look();
-    });
-    await withDeadline(clock, catchUpMs, reached).finally(forget);
-    return rules.table;
+    const isMet = (): boolean => rules.table.revision >= revision;
+    const isReached = await waitUntil(clock, { isMet, changes: rules.onChange, timeoutMs: catchUpMs });
+    return isReached ? rules.table : noAnswer(catchUpMs);
   }
 }
 

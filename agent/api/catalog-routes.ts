@@ -9,24 +9,24 @@ import { toRead } from '../../registry/acl/rights.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { Refusal } from '../refusal.ts';
+import { callerOf } from '../requests/caller.ts';
+import { answerTo, catalogReads, serviceNamesIn, unchangedTest } from '../requests/catalog-reads.ts';
+import { agentMember } from '../requests/consul-shapes.ts';
+import { clientSignal } from '../requests/kv-answers.ts';
+import { type CatalogPolls, unsureWaitMs } from '../requests/long-polls.ts';
+import { datacenterIn, otherDatacenter } from '../requests/other-datacenters.ts';
+import { cacheHeaders, first, type ReadQuery, readFilter, readOption, readQuery } from '../requests/read-query.ts';
+import {
+  type Asked,
+  type ReadSource,
+  type ReadState,
+  type RegistrySource,
+  sourceOf,
+} from '../requests/read-sources.ts';
+import type { ReadUse, ReadUses } from '../requests/read-uses.ts';
 import { AnswerCache, type CachedAnswer, compressedOctetsMin } from './answer-cache.ts';
-import { callerOf } from './caller.ts';
-import { answerTo, catalogReads, serviceNamesIn, unchangedTest } from './catalog-reads.ts';
-import { agentMember } from './consul-shapes.ts';
 import type { HotAnswers } from './hot-answers.ts';
-import { type LongPoll, unsureWaitMs } from './long-polls.ts';
-import { datacenterIn, otherDatacenter } from './other-datacenters.ts';
-import { first, type ReadQuery, readFilter, readOption, readQuery } from './read-query.ts';
-import { type Asked, type ReadSource, type ReadState, type RegistrySource, sourceOf } from './read-sources.ts';
-import type { ReadUse, ReadUses } from './read-uses.ts';
 import { checkFilter } from './sample-rows.ts';
-
-export type { RegistrySource };
-
-export interface CatalogPolls {
-  wait(poll: LongPoll): Promise<void>;
-  changed(key: string): void;
-}
 
 /**
  * How long a hot answer outlives changes of other services. The next request then goes the usual
@@ -206,11 +206,6 @@ function useOf(
   return uses.ofService({ query: question, resolution: resolver.resolve(question, false), tag }, shape);
 }
 
-/** For clients that allow cached answers (`?cached`). Every answer comes from our catalog. */
-export function cacheHeaders({ query }: Context, ageMs: number): Record<string, string> {
-  return query.cached === undefined ? {} : { 'X-Cache': 'HIT', Age: String(Math.floor(ageMs / 1000)) };
-}
-
 /** `other`: the datacenter that the client names, unless it is ours. */
 function usesPolicy(asked: Omit<Asked, 'name'>, other: string | undefined): boolean {
   if (!readOption('policy', asked.query.policy)) return false;
@@ -236,11 +231,9 @@ class WaitingReads {
     if (!isKnown()) return;
     // Each has a key of its own, so a change costs one call for each client that it concerns.
     const key = `:catalog:${this.#count++}`;
-    const client = new AbortController();
-    context.res.once('close', () => client.abort());
     const unsubscribe = source.subscribe(() => this.#polls.changed(key));
     try {
-      await this.#polls.wait({ key, waitMs: query.waitMs, isKnown, signal: client.signal });
+      await this.#polls.wait({ key, waitMs: query.waitMs, isKnown, signal: clientSignal(context) });
     } finally {
       unsubscribe();
     }

@@ -1,7 +1,6 @@
 // Consul's key-value store: /v1/kv/KEY.
 
 import type { Context } from 'koa';
-import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { type Need, toRead, toWrite } from '../../registry/acl/rights.ts';
 import { keyLabel, reads, writes } from '../../registry/acl/route-needs.ts';
@@ -12,19 +11,12 @@ import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { KvEntries } from '../kv/kv-store.ts';
 import type { KvOperation, KvVerb } from '../kv/run-operations.ts';
 import { Refusal } from '../refusal.ts';
-import { callerOf } from './caller.ts';
-import type { CatalogPolls } from './catalog-routes.ts';
-import { cleanPathOrRedirect } from './clean-path.ts';
-import { readBody } from './json-body.ts';
-import { answerJson, askedKv, clientSignal, KvWaits, setIndex } from './kv-answers.ts';
-import { consulEntry, formatExactJson, keyText } from './kv-shapes.ts';
-import { readQuery } from './read-query.ts';
-
-export interface KvRoutesOptions {
-  readonly kv: ConsulKv;
-  readonly polls: CatalogPolls;
-  readonly bodies: BodyReader;
-}
+import { callerOf } from '../requests/caller.ts';
+import { cleanPathOrRedirect } from '../requests/clean-path.ts';
+import { readBody } from '../requests/json-body.ts';
+import { answerJson, askedKv, clientSignal, type KvRoutesOptions, KvWaits, setIndex } from '../requests/kv-answers.ts';
+import { consulEntry, formatExactJson, keyText } from '../requests/kv-shapes.ts';
+import { readQuery } from '../requests/read-query.ts';
 
 const root = '/v1/kv/';
 

@@ -6,11 +6,10 @@ import { type Need, toRead } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { Refusal, unknownService } from '../refusal.ts';
-import type { LocalService } from '../state/local-service.ts';
-import { nodeSubject } from '../state/maintenance.ts';
-import type { AgentControl, ControlOptions } from './agent-control.ts';
-import { callerOf } from './caller.ts';
-import { clientText } from './client-text.ts';
+import type { AgentControl, ControlOptions } from '../requests/agent-control.ts';
+import { localState } from '../requests/agent-control.ts';
+import { callerOf } from '../requests/caller.ts';
+import { clientText } from '../requests/client-text.ts';
 import {
   type AggregatedStatus,
   agentService,
@@ -18,12 +17,14 @@ import {
   contentHash,
   healthHttpStatus,
   serviceHealth,
-} from './consul-shapes.ts';
-import { readJsonBody } from './json-body.ts';
-import { localState, subjectNeeds } from './local-needs.ts';
-import type { LongPoll } from './long-polls.ts';
-import { chosen, first, readQuery, readSwitch } from './read-query.ts';
-import { answerDone } from './text-answers.ts';
+} from '../requests/consul-shapes.ts';
+import { readJsonBody } from '../requests/json-body.ts';
+import { clientSignal } from '../requests/kv-answers.ts';
+import { chosen, first, idIn, readQuery, readSwitch } from '../requests/read-query.ts';
+import { answerDone } from '../requests/text-answers.ts';
+import { subjectNeeds } from '../sources/local-needs.ts';
+import type { LocalService } from '../state/local-service.ts';
+import { nodeSubject } from '../state/maintenance.ts';
 
 export function addServiceRoutes(router: Routes, { control, bodies }: ControlOptions): void {
   const { registrations } = control;
@@ -107,11 +108,6 @@ function toSee({ definition }: LocalService): Need {
 /** These paths are not ids of services, whatever the method. */
 const isOtherEndpoint = /^(?:register|(?:deregister|maintenance)\/.*)$/;
 
-/** The rest of the path, because Consul's clients do not escape slashes in ids. */
-function idIn(context: Context): string {
-  return context.params.id ?? '';
-}
-
 /** Undefined ends the maintenance. */
 function wantedReason(context: Context): string | undefined {
   const isOn = readSwitch('enable', context.query.enable);
@@ -131,14 +127,11 @@ interface ServiceQuery {
  * ask again at once.
  */
 async function serviceChange({ control, context, id, hash, waitMs }: ServiceQuery): Promise<void> {
-  const client = new AbortController();
-  context.res.once('close', () => client.abort());
   const isKnown = (): boolean => {
     const service = control.service(id);
     return service !== undefined && contentHash(service) === hash;
   };
-  const poll: LongPoll = { key: id, waitMs, isKnown, signal: client.signal };
-  await control.polls.wait(poll);
+  await control.polls.wait({ key: id, waitMs, isKnown, signal: clientSignal(context) });
 }
 
 function healthOf(control: AgentControl, service: LocalService): Record<string, unknown> {

@@ -6,11 +6,11 @@
 // process is gone. An engine that is away, restarts or answers nonsense removes nothing, also while
 // the agent restarts: it remembers the containers whose processes it sees.
 
-import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
+import { sleep, toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import type { ContainerMemory } from './container-memory.ts';
@@ -61,7 +61,8 @@ interface Known extends ContainerServices {
 export class Containers {
   readonly #options: ContainersOptions;
   readonly #task: Task;
-  readonly #wakeup: Wakeup;
+  /** Ends the pause between two rounds. */
+  readonly #waiting = new Set<() => void>();
   readonly #unreadable: ThrottledLog;
   /** By id. */
   readonly #known = new Map<string, Known>();
@@ -76,10 +77,10 @@ export class Containers {
   #settleFirst: () => void = () => {};
   /** Resolves when the containers are known, or the engine has failed to answer. Never rejects. */
   readonly firstListing: Promise<void>;
+  #isWoken = false;
 
   constructor(options: ContainersOptions) {
     this.#options = options;
-    this.#wakeup = new Wakeup(options.clock);
     this.#unreadable = new ThrottledLog(options.log, options.clock, { burst: 10, perSecond: 0.1 });
     this.firstListing = new Promise((resolve) => {
       this.#settleFirst = resolve;
@@ -101,7 +102,7 @@ export class Containers {
 
   close(): void {
     void this.#task.stop();
-    this.#wakeup.wake();
+    this.#wake();
   }
 
   async #run(): Promise<void> {
@@ -145,7 +146,7 @@ export class Containers {
       (event) => this.#noticed(event),
       () => {
         hasEnded = true;
-        this.#wakeup.wake();
+        this.#wake();
       },
     );
     try {
@@ -167,10 +168,12 @@ export class Containers {
           await this.#inspect([...this.#changed.keys()]);
           this.#publish();
         } else {
-          await this.#wakeup.after(listAtMs - clock.monotonicMs());
+          const timeoutMs = Math.max(0, listAtMs - clock.monotonicMs());
+          await waitUntil(clock, { isMet: () => this.#isWoken, changes: toldTo(this.#waiting), timeoutMs });
+          this.#isWoken = false;
           continue;
         }
-        await this.#wakeup.pause(roundPauseMs);
+        await sleep(clock, roundPauseMs);
       }
     } finally {
       events.close();
@@ -185,7 +188,7 @@ export class Containers {
       // The engine may be too busy to be asked.
       if (change.isEnd && this.#known.delete(change.id)) this.#publish();
     } else return;
-    this.#wakeup.wake();
+    this.#wake();
   }
 
   async #list(): Promise<void> {
@@ -300,6 +303,12 @@ export class Containers {
     onAddresses?.(servicesByAddress(known));
     onProblems?.([...(this.#outage === undefined ? [] : [`container engine: ${this.#outage}`]), ...problems]);
   }
+
+  /** Ends the current pause, or the next one. */
+  #wake(): void {
+    this.#isWoken = true;
+    for (const look of this.#waiting) look();
+  }
 }
 
 function servicesByAddress(known: readonly Known[]): Map<string, string> {
@@ -310,39 +319,4 @@ function servicesByAddress(known: readonly Known[]): Map<string, string> {
   }
   const unique = [...names].filter(([address, { size }]) => address !== '' && size === 1);
   return new Map(unique.map(([address, [service]]) => [address, service!]));
-}
-
-/** A pause that an event can end early. */
-class Wakeup {
-  readonly #clock: Clock;
-  #isDue = false;
-  #wake: () => void = () => {};
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  /** Ends the current call of `after`, or the next one. */
-  wake(): void {
-    this.#isDue = true;
-    this.#wake();
-  }
-
-  async after(delayMs: number): Promise<void> {
-    if (!this.#isDue) {
-      await new Promise<void>((resolve) => {
-        const timer = this.#clock.after(Math.max(0, delayMs), resolve);
-        this.#wake = () => {
-          timer.cancel();
-          resolve();
-        };
-      });
-    }
-    this.#isDue = false;
-  }
-
-  /** Waits for the whole time; a call of `wake` counts afterwards. */
-  pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.#clock.after(delayMs, resolve));
-  }
 }

@@ -4,6 +4,7 @@
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -11,11 +12,11 @@ import { toWrite } from '../../registry/acl/rights.ts';
 import { writes } from '../../registry/acl/route-needs.ts';
 import { forgetNode, markAsLeft, wasMember } from '../../registry/forget-node.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
-import { callerOf } from '../api/caller.ts';
-import { clientText } from '../api/client-text.ts';
-import { asked } from '../api/kv-answers.ts';
-import { answerDone } from '../api/text-answers.ts';
 import { Refusal } from '../refusal.ts';
+import { callerOf } from '../requests/caller.ts';
+import { clientText } from '../requests/client-text.ts';
+import { asked } from '../requests/kv-answers.ts';
+import { answerDone } from '../requests/text-answers.ts';
 import type { ExternalNodesOptions } from './external-nodes.ts';
 
 const timeoutMs = 5_000;
@@ -76,7 +77,7 @@ async function forceLeave(name: string, options: LeaveRoutesOptions): Promise<vo
     if (isLive && (await markAsLeft(service, listed.name, call).catch(refuse))) return;
     const isLast = look === looks.count;
     if (isLast && (await wasMember(service, name, { call, wallMs: clock.wallMs() }))) return;
-    if (!isLast) await new Promise<void>((resolve) => clock.after(looks.pauseMs, resolve));
+    if (!isLast) await sleep(clock, looks.pauseMs);
   }
   throw new Refusal(404, `No node found with name ${quoted(name)}`);
 }

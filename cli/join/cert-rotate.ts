@@ -2,6 +2,8 @@
 // The cluster goes on if this command is interrupted.
 
 import { digestOf } from '../../common/join/authority.ts';
+import { firstNames } from '../../common/printable-text.ts';
+import { sleep } from '../../common/runtime/wait.ts';
 import { PutRequest } from '../../common/wire/api/generated/messages.ts';
 import type { KnownRecords } from '../../registry/identity/known-records.ts';
 import { rotationReport } from '../../registry/identity/rotation-report.ts';
@@ -35,7 +37,7 @@ export const certRotate = defineVerb({
     await orExit(session.client.put(PutRequest.create({ key: Buffer.from(rotationKey) }), session.call()));
     const endMs = clock.monotonicMs() + patienceMs;
     for (let shown = '', lastLooks = 0; clock.monotonicMs() < endMs; ) {
-      await new Promise<void>((resolve) => clock.after(lookEveryMs, resolve));
+      await sleep(clock, lookEveryMs);
       const records = await readJoinRecords(session);
       const { lineage, trusted } = records.authority;
       if (digestOf(lineage[0]!) === digestOf(before.authority.lineage[0]!)) continue;
@@ -44,10 +46,12 @@ export const certRotate = defineVerb({
       if (line !== shown) out.write(line);
       shown = line;
       if (trusted > 1 || (lenient.length > 0 && ++lastLooks < lastLooksMax)) continue;
-      if (behind.length > 0) out.write(`The others get one when they return: ${listed(behind)}\n`);
+      if (behind.length > 0) out.write(`The others get one when they return: ${firstNames(behind, namedMax)}\n`);
       out.write('The old CA is not accepted any more.\n');
       if (lenient.length > 0)
-        out.complain(`Warning: these core nodes accept it until they reach another one: ${listed(lenient)}`);
+        out.complain(
+          `Warning: these core nodes accept it until they reach another one: ${firstNames(lenient, namedMax)}`,
+        );
       return 0;
     }
     throw new ExitError(
@@ -63,16 +67,12 @@ async function refuseUnjoined(session: Session, records: KnownRecords, isForced:
     records.coreOf(id) ? [] : name || id.toString(16),
   );
   if (others.length > 0)
-    throw new ExitError(exitCodes.error, `start these core nodes with --join first: ${listed(others)}`);
+    throw new ExitError(exitCodes.error, `start these core nodes with --join first: ${firstNames(others, namedMax)}`);
   const leased = new Set((await recordedLeases(session)).map(({ node }) => node));
   const byHand = [...leased].filter((name) => !records.hosts.has(name));
   if (byHand.length === 0 || isForced) return;
   throw new ExitError(
     exitCodes.error,
-    `these hosts have not joined, and would lose their access: ${listed(byHand)}; start them with --join, or give --force`,
+    `these hosts have not joined, and would lose their access: ${firstNames(byHand, namedMax)}; start them with --join, or give --force`,
   );
-}
-
-function listed(names: readonly string[]): string {
-  return names.slice(0, namedMax).join(', ') + (names.length > namedMax ? ` and ${names.length - namedMax} more` : '');
 }

@@ -1,6 +1,7 @@
 // One unary call of a client: how long it waits for a connection, how often it is tried, and when it
 // leaves a member that keeps it waiting. retry-policy.ts decides whether it may be sent again.
 
+import { atMost } from '../runtime/at-most.ts';
 import { type Backoff, createBackoff } from '../runtime/backoff.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
@@ -92,7 +93,7 @@ export class UnaryAttempts {
         backoff ??= createBackoff({ minMs: retryMinMs, maxMs: retryMaxMs, random: this.#context.random });
         const pauseMs = backoff.nextMs() * (isApiError(error, 'tooManyRequests') ? overloadFactor : 1);
         if (pauseMs >= this.#leftMs()) throw error;
-        await this.#pause(pauseMs);
+        await atMost(this.#context.clock, pauseMs, new Promise<void>((resolve) => this.#call.onCancel(resolve)));
       }
     }
   }
@@ -173,15 +174,5 @@ export class UnaryAttempts {
   #leftMs(): number {
     if (this.#deadlineMs === undefined) return Number.POSITIVE_INFINITY;
     return this.#deadlineMs - this.#context.clock.monotonicMs();
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#context.clock.after(ms, resolve);
-      this.#call.onCancel(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
   }
 }

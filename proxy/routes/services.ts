@@ -3,7 +3,6 @@
 
 import { lookUpHost } from '../../common/host/look-up-host.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { HostRegistry } from '../../registry/host-registry.ts';
@@ -41,7 +40,7 @@ export function followServices(
       random,
       isAvailable,
       jitterMs: () => registry.jitterMs,
-      onChange: () => registry.complain(),
+      onChange: () => registry.status.complain(),
     });
   const traffic = registry.reportTraffic();
   const observe = metrics && registerInstanceMetrics(metrics, () => balancer.services());
@@ -67,27 +66,11 @@ export function followServices(
   });
   return {
     balancer,
-    loaded: (timeoutMs) => loaded(registry, timeoutMs, clock),
+    loaded: (timeoutMs) => registry.loaded(timeoutMs),
     close() {
       for (const part of [probes, complaints, traffic]) part?.close();
       unfollow();
       hosts.close();
     },
   };
-}
-
-function loaded(registry: HostRegistry, timeoutMs: number, clock: Clock): Promise<void> {
-  const isLoaded = (): boolean => registry.resolver.status.freshness !== 'loading';
-  if (isLoaded()) return Promise.resolve();
-  return new Promise((resolve) => {
-    const done = (): void => {
-      timer.cancel();
-      unfollow();
-      resolve();
-    };
-    const timer = clock.after(timeoutMs, done);
-    const unfollow = registry.onChange(() => {
-      if (isLoaded()) done();
-    });
-  });
 }

@@ -6,7 +6,9 @@ import type { Timer } from '../../common/runtime/clock.ts';
 import type { Disk } from '../../common/runtime/disk.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
+import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { type Reporter, reporterKey } from '../model/usage-keys.ts';
 import { anonymousToken, digestOf, isQueryMark, type Token } from './acl-records.ts';
 import type { Stored } from './acl-table.ts';
 import { FollowedAcls } from './followed-acls.ts';
@@ -44,8 +46,7 @@ export interface HostAclsOptions extends RoleEnvironment {
   /** False for a process whose user may not write the use of tokens. */
   readonly reportsUse?: boolean;
   readonly datacenter: string;
-  /** Who this process is, for operators: `dns on host-a`. */
-  readonly name: string;
+  readonly reporter: Reporter;
 }
 
 export class HostAcls {
@@ -55,16 +56,17 @@ export class HostAcls {
   readonly #reports: UseReports;
   readonly #holders = new Map<string, Holder>();
   readonly #listeners = new Set<() => void>();
+  /** Called when a decision may have changed. Returns a function that ends it. */
+  readonly onChange: Changes = toldTo(this.#listeners);
   readonly #indexes = new RightsIndexes();
   #defaults: DefaultSecrets;
   /** For the first of the tokens in use that expires. */
   #expiry: { readonly atMs: number; readonly timer: Timer } | undefined;
 
   constructor(options: HostAclsOptions) {
-    const [role, node] = options.name.split(' on ');
     this.#options = options;
     this.#defaults = options.readDefaults();
-    this.#reports = new UseReports({ ...options, reporter: `${node}~${role}` });
+    this.#reports = new UseReports({ ...options, reporter: reporterKey(options.reporter) });
     if (options.reportsUse === false) this.#reports.close();
     const isExpected = this.secretFor('dns') !== undefined;
     this.rules = new FollowedAcls({
@@ -160,12 +162,6 @@ export class HostAcls {
       wasEnforced,
     });
     return wasEnforced;
-  }
-
-  /** Called when a decision may have changed. Returns a function that ends it. */
-  onChange(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
   }
 
   async close(): Promise<void> {

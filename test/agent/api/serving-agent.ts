@@ -5,16 +5,16 @@ import type { AddressInfo } from 'node:net';
 import type { ExecutionContext } from 'ava';
 import { Agent } from '../../../agent/agent.ts';
 import { agentRequestListener } from '../../../agent/agent-routes.ts';
-import { ApiAccess, type ApiAccessOptions } from '../../../agent/api/api-access.ts';
-import { IgnoredFields } from '../../../agent/api/ignored-fields.ts';
-import { requestBytesMax } from '../../../agent/api/json-body.ts';
 import { type ProbeResult, probeResult } from '../../../agent/checks/probe.ts';
 import { ProbeGate } from '../../../agent/checks/probe-gate.ts';
+import { IgnoredFields } from '../../../agent/definitions/ignored-fields.ts';
 import { ExternalNodes } from '../../../agent/external/external-nodes.ts';
 import { Transactions } from '../../../agent/external/transactions.ts';
 import { ConsulUpstream } from '../../../agent/forward/consul-upstream.ts';
 import { ConsulKv } from '../../../agent/kv/consul-kv.ts';
 import { RegistryReader } from '../../../agent/registry-reader.ts';
+import { ApiAccess, type ApiAccessOptions } from '../../../agent/requests/api-access.ts';
+import { requestBytesMax } from '../../../agent/requests/json-body.ts';
 import { ownChecks, sessionChecks } from '../../../agent/session-checks.ts';
 import { noRegistrationStore, type RegistrationStore } from '../../../agent/store/registration-store.ts';
 import { chosenAddress } from '../../../common/client/host-address.ts';
@@ -75,7 +75,7 @@ export async function serving(
       random,
       log: silentLogger,
       values: { ...registryDefaults, datacenter, discoverySrv: '', endpoints: [] },
-      name: 'agent on host-a',
+      reporter: { role: 'agent', node: 'host-a' },
     }),
     clock,
   );

@@ -2,6 +2,7 @@
 // and what clients get when the cluster refuses something or does not answer.
 
 import type { Context } from 'koa';
+import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
@@ -13,10 +14,15 @@ import { TooManySessionsError } from '../kv/session-store.ts';
 import type { AcceptedAge, Aged, StaleReads } from '../kv/stale-reads.ts';
 import { asRefusal, Refusal } from '../refusal.ts';
 import { callerOf } from './caller.ts';
-import type { CatalogPolls } from './catalog-routes.ts';
 import { formatExactJson } from './kv-shapes.ts';
-import { unsureWaitMs } from './long-polls.ts';
+import { type CatalogPolls, unsureWaitMs } from './long-polls.ts';
 import { first, readQuery } from './read-query.ts';
+
+export interface KvRoutesOptions {
+  readonly kv: ConsulKv;
+  readonly polls: CatalogPolls;
+  readonly bodies: BodyReader;
+}
 
 export interface Indexed<T> extends Aged<T> {
   readonly index: number;
