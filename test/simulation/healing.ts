@@ -40,9 +40,11 @@ export class Healing {
   async run(): Promise<void> {
     const { cluster, watchers } = this.parts;
     cluster.welcome();
+    // A stop that began among the faults ends later, and only the next process can be judged.
     await this.until(
       'every member of the cluster is up',
-      () => this.members().every(({ isRunning }) => isRunning) && cluster.leader !== undefined,
+      () =>
+        this.members().every(({ isRunning, isStopping }) => isRunning && !isStopping) && cluster.leader !== undefined,
       healMsMax,
     );
     this.parts.administrator?.end();

@@ -60,6 +60,8 @@ export class SimMember implements Station {
   life = 0;
   /** Ended permanently: it was removed, and knows that. */
   isGone = false;
+  /** Its process was asked to stop, and has not ended yet. */
+  isStopping = false;
   isDiskSlow = false;
   isStoreSlow = false;
   /** A fault was injected that may make a process fail by itself. */
@@ -143,6 +145,7 @@ export class SimMember implements Station {
     const { process, node } = this;
     if (process?.isAlive !== true || node === undefined) return;
     this.around.journal.note(`${this.name} is asked to stop`);
+    this.isStopping = true;
     process.run(() => {
       const stopping = async (): Promise<void> => {
         await node.handOver();
@@ -166,6 +169,7 @@ export class SimMember implements Station {
     process.die();
     this.node = undefined;
     this.mayFail = false;
+    this.isStopping = false;
     this.data.end(ending);
     this.around.network.ended(this);
     this.around.onEnded(this, process);

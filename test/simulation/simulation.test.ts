@@ -2,9 +2,23 @@
 // that failed; `npm run simulate -- --seed 1 --count 10000` is a longer run.
 
 import test, { type ExecutionContext } from 'ava';
+import { seededRandom } from '../../common/runtime/random.ts';
 import { isQuick } from '../harness/tools.ts';
-import { crowdedWorld, greedyWorld, proxiedWorld, securedWorld, type WorldOverrides } from './options.ts';
+import { Caller } from './caller.ts';
+import { SimCluster } from './cluster.ts';
+import { Healing } from './healing.ts';
+import { Journal } from './journal.ts';
+import {
+  crowdedWorld,
+  greedyWorld,
+  noFaults,
+  proxiedWorld,
+  securedWorld,
+  type WorldOverrides,
+  worldOf,
+} from './options.ts';
 import { type RunOutcome, SimulationFailure, simulate } from './simulation.ts';
+import { Timeline } from './timeline.ts';
 
 const seeds = isQuick ? 12 : 100;
 const proxiedSeeds = isQuick ? 12 : 40;
@@ -22,17 +36,49 @@ test.serial('the same seed gives the same events, and another seed different one
   t.not(hashes[0], hashes[2]);
 });
 
+test.serial('seed 6009028, whose last fault is a stop that outlasts the faults, passes', async (t) => {
+  await t.notThrowsAsync(simulate({ seed: 6_009_028 }));
+});
+
+test.serial('a member that is still stopping when the faults end is judged after its restart', async (t) => {
+  const timeline = new Timeline();
+  const caller = new Caller(timeline, seededRandom(1));
+  const cluster = new SimCluster({
+    world: worldOf(1, { members: 3, faults: noFaults, network: { delayMsMin: 0, delayMsMax: 1, lossRate: 0 } }),
+    timeline,
+    journal: new Journal(() => timeline.nowMs),
+    random: seededRandom(1),
+    onEnded: (member, process) => {
+      caller.ended(process);
+      timeline.after(10, () => member.start());
+    },
+    onLeaseEnd: () => {},
+  });
+  t.teardown(() => cluster.close());
+  const step = async (): Promise<void> => {
+    await timeline.step();
+    cluster.check();
+  };
+  const healing = new Healing({ cluster, timeline, caller, watchers: [], administrator: undefined, step });
+  await healing.run();
+  for (const member of cluster.present) {
+    member.stop();
+    await healing.run();
+    t.like(member, { life: 2, isRunning: true });
+  }
+});
+
 /** Returns no outcomes after a failure. */
 async function play(
   t: ExecutionContext,
   count: number,
-  worldOf: (seed: number) => WorldOverrides = () => ({}),
+  overridesOf: (seed: number) => WorldOverrides = () => ({}),
 ): Promise<RunOutcome[]> {
   const outcomes: RunOutcome[] = [];
   for (let seed = 1; seed <= count; seed++) {
     // Without this, ava gives up on a busy machine: it hears nothing until all seeds are done.
     t.timeout(runTimeoutMs);
-    const world = worldOf(seed);
+    const world = overridesOf(seed);
     try {
       outcomes.push(await simulate({ seed, steps, world }));
     } catch (error) {
