@@ -56,7 +56,7 @@ export class RowStore {
   #writing: Batch | null = null;
   #scheduled = false;
   #gathering: Timer | undefined;
-  #failed = false;
+  #failure: Error | undefined;
   /** The batch that is filling has only a part of an entry. */
   #isMidEntry = false;
   /** Batches handed to the store, and batches that it has completed. */
@@ -140,7 +140,7 @@ export class RowStore {
       this.schedule();
       return;
     }
-    if (this.#gathering !== undefined || this.#scheduled || this.#writing !== null || this.#failed) return;
+    if (this.#gathering !== undefined || this.#scheduled || this.#writing !== null || this.#failure) return;
     this.#gathering = clock.after(gatherMs, () => {
       this.#gathering = undefined;
       this.#writeNext();
@@ -149,7 +149,7 @@ export class RowStore {
 
   /** Writes changes that were made outside an entry (by compaction). */
   schedule(): void {
-    if (this.#scheduled || this.#writing !== null || this.#failed) return;
+    if (this.#scheduled || this.#writing !== null || this.#failure) return;
     this.#scheduled = true;
     this.#options.clock.atTurnEnd(() => {
       this.#scheduled = false;
@@ -158,7 +158,7 @@ export class RowStore {
   }
 
   #writeNext(): void {
-    if (this.#writing !== null || this.#failed || this.#isMidEntry) return;
+    if (this.#writing !== null || this.#failure || this.#isMidEntry) return;
     if (this.#filling.changes.length === 0 && !this.#indexDue) return;
     this.#gathering?.cancel();
     this.#gathering = undefined;
@@ -179,7 +179,7 @@ export class RowStore {
         this.#wake();
       },
       (error: Error) => {
-        this.#failed = true;
+        this.#failure = error;
         this.#options.onFailure(error);
         this.#wake();
       },
@@ -211,11 +211,12 @@ export class RowStore {
   }
 
   /**
-   * Resolves once the store is no longer congested, or when writing has failed (`onFailure` has
-   * reported it).
+   * Resolves once the store is no longer congested. Rejects if writing has failed: the store then
+   * stays congested, and a caller that asked again at once would never leave the turn.
    */
   async drained(): Promise<void> {
-    while (this.congested && !this.#failed) await new Promise<void>((resolve) => this.#waiters.push(resolve));
+    while (this.congested && !this.#failure) await new Promise<void>((resolve) => this.#waiters.push(resolve));
+    if (this.#failure) throw this.#failure;
   }
 
   /**
@@ -228,11 +229,11 @@ export class RowStore {
     // deleted up to it, and snapshots are requested at it.
     if (this.appliedIndex > this.#begunIndex) this.#indexDue = true;
     const last = this.#batchesBegun + (this.#filling.changes.length > 0 || this.#indexDue ? 1 : 0);
-    while (this.#batchesWritten < last && !this.#failed) {
+    while (this.#batchesWritten < last && !this.#failure) {
       this.schedule();
       await new Promise<void>((resolve) => this.#waiters.push(resolve));
     }
-    if (this.#failed) throw new Error('the state store has failed');
+    if (this.#failure) throw new Error('the state store has failed');
   }
 
   /** Resolves when everything up to the returned applied index is on disk. */

@@ -158,6 +158,43 @@ test('a failed write of the store ends the node, and loses nothing', async (t) =
   t.is(await node.get('b'), '1');
 });
 
+test('a store that fails while entries wait for it ends the node, and leaves the event loop free', async (t) => {
+  const node = await TestNode.open({ budgets: { unwrittenBytesMax: 500 } });
+  node.gates.hold('write');
+  for (let i = 0; i < 5; i++) {
+    void Promise.resolve(node.service.put(putRequest(`k${i}`, 'x'.repeat(300)), testCall)).catch(() => undefined);
+    await node.clock.turn();
+  }
+  t.true(node.node.raft.log.commitIndex > node.node.raft.log.appliedIndex);
+  // A loop of promises would never return to this test, so it is cut off.
+  const { rows } = node.node.store;
+  const drained = rows.drained.bind(rows);
+  let waits = 0;
+  rows.drained = () => (++waits < 100 ? drained() : new Promise(() => {}));
+  node.gates.fault = (call) => (call === 'write' ? new Error('ENOSPC: simulated') : null);
+  node.gates.open('write');
+  await node.clock.settle();
+  t.is(waits, 0);
+  t.is(node.failure?.message, 'ENOSPC: simulated');
+  await node.stop();
+});
+
+test('a read that reaches the store after the stop has closed it fails only for its caller', async (t) => {
+  const node = await TestNode.open({ budgets: { valueCacheBytesMax: 0 } });
+  await node.put('a', '1');
+  await node.clock.settle();
+  node.gates.hold('getMany');
+  const read = RangeRequest.create({ key: Buffer.from('a'), rangeEnd: Buffer.from('b') });
+  const refused = t.throwsAsync(async () => node.service.range(read, testCall), { message: /store is closed/ });
+  await node.stop();
+  await node.node.backing.close();
+  node.gates.open('getMany');
+  await refused;
+  // An unhandled rejection would have been reported by now.
+  await new Promise((resolve) => setImmediate(resolve));
+  t.is(node.failure, undefined);
+});
+
 test('stopping answers current and later calls with an error', async (t) => {
   const node = await TestNode.open();
   node.disk.held = true;

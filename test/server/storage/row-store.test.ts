@@ -151,7 +151,7 @@ test('a failed write is reported once, and no caller is left waiting', async (t)
   apply(1);
   apply(2);
   const settled = t.throwsAsync(rows.settled(), { message: 'the state store has failed' });
-  await clock.outcome(rows.drained());
+  await t.throwsAsync(clock.outcome(rows.drained()), { message: 'EIO' });
   await clock.outcome(settled);
   t.deepEqual(
     failures.map(({ message }) => message),
