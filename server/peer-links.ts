@@ -96,8 +96,8 @@ export class PeerLinks {
           metrics.peers.roundTrip(member, tookMs);
         },
         unreachable: (member) => node.replica.unreachable(member),
-        reached: (member) => node.replica.connected(member),
-        disconnected: (member) => node.replica.disconnected(member),
+        reached: (member) => node.raft.connected(member),
+        disconnected: (member) => node.raft.disconnected(member),
         removedFromCluster: () => node.removed(),
         objection: ({ from, logIndex }) => lostData.objection(from, logIndex),
         snapshot: (_from, header) => node.openSnapshot(header),

@@ -66,12 +66,12 @@ function observeConsensus({ gauge, counter }: Readers, { raft, replica, membersh
   gauge(
     'etcd_server_proposals_pending',
     'Commands that are waiting for the log or for apply.',
-    () => replica.pendingProposals,
+    () => replica.proposals.pending,
   );
   counter(
     'etcd_server_proposals_failed_total',
     'Commands that failed because there was no leader or the request timed out.',
-    () => replica.failedProposals,
+    () => replica.proposals.failed,
   );
 }
 

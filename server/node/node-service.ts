@@ -186,7 +186,7 @@ function nodeQuota({ identity, options, state, replica }: NodeServiceParts): Quo
   return new Quota({
     bytesMax: options.quotaBytes,
     usedBytes: () => store.size.bytes + lessor.size * leaseCost,
-    pendingBytes: () => replica.pendingBytes,
+    pendingBytes: () => replica.proposals.pendingBytes,
     memberId,
     alarms,
     clock: options.clock,

@@ -18,6 +18,7 @@ import {
   RemainingTtlQuestion,
 } from '../commands/generated/commands.ts';
 import { renewalsName } from '../peer/peer-message.ts';
+import { AppliedWaiters } from './applied-waiters.ts';
 import {
   encodeOutcome,
   ForwardedAnswers,
@@ -77,8 +78,7 @@ export interface ForwarderOptions {
   readonly requestTimeoutMs: number;
   /** Limit for commands and queries that are waiting for an answer. */
   readonly waitingMax: number;
-  /** Resolves when the entry at `index` is applied on this member; rejects after `deadlineMs`. */
-  readonly whenApplied: (index: number, deadlineMs: number) => MaybePromise<void>;
+  readonly appliedIndex: () => number;
 }
 
 export class Forwarder {
@@ -86,6 +86,7 @@ export class Forwarder {
   /** Starts at a random number, so that answers from before a restart do not match. */
   #nextId: bigint;
   readonly #waiting = new TransientMap<bigint, Waiting>();
+  readonly #applying = new AppliedWaiters();
   /** Total weight of pending requests. */
   #weight = 0;
   /** Number of commands whose callers still wait for the result. */
@@ -112,7 +113,7 @@ export class Forwarder {
     leader: bigint,
     commands: readonly Command[],
   ): Promise<Pick<ForwardedAnswers, 'results' | 'lastIndex'>> {
-    const { clock, requestTimeoutMs, whenApplied } = this.#options;
+    const { clock, requestTimeoutMs, appliedIndex } = this.#options;
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs;
     const answers = new ForwardedAnswers(commands);
     this.pendingCommands += commands.length;
@@ -127,7 +128,7 @@ export class Forwarder {
         if (message.kind !== 'proposalDone') throw apiError('timeoutDueToConnectionLost');
         return answers.take(message.results);
       });
-      await whenApplied(answers.lastIndex, deadlineMs);
+      await this.#applying.wait(answers.lastIndex, appliedIndex(), deadlineMs);
       return answers;
     } finally {
       this.pendingCommands -= commands.length;
@@ -199,6 +200,12 @@ export class Forwarder {
       this.#forget(id, waiting);
       waiting.fail(apiError(waiting.to === leader ? 'timeout' : 'timeoutDueToLeaderFail'));
     }
+    this.#applying.expire(nowMs);
+  }
+
+  /** Answers the forwarded commands that wait for entries up to `index` on this member. */
+  applied(index: number): void {
+    this.#applying.reached(index);
   }
 
   /** Call this when the known leader has changed. */
@@ -214,6 +221,7 @@ export class Forwarder {
     for (const waiting of this.#waiting.values()) waiting.fail(error);
     this.#waiting.clear();
     this.#weight = 0;
+    this.#applying.failAll(error);
   }
 
   // ---- both sides

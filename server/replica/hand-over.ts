@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Raft } from '../raft/raft.ts';
+import type { ReplicaOptions } from './replica-options.ts';
 
 const lookEveryMs = 10;
 const quietMs = 100;
@@ -19,9 +20,11 @@ export function beginHandOver(raft: Raft): boolean {
   return target !== undefined && raft.transferLeadership(target.id) === undefined;
 }
 
-/** Resolves when another member is the leader, or after `patienceMs`. */
-export function handedOver(raft: Raft, clock: Clock, patienceMs: number): Promise<void> {
-  return becomes(() => raft.role !== 'leader', clock, patienceMs);
+/** See `Replica.handOver`. `wake` has the driver send what the transfer needs. */
+export async function handOver({ raft, clock, electionMs }: ReplicaOptions, wake: () => void): Promise<void> {
+  if (raft.role !== 'leader' || !beginHandOver(raft)) return;
+  wake();
+  await becomes(() => raft.role !== 'leader', clock, electionMs);
 }
 
 export interface Settling {

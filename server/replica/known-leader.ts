@@ -2,16 +2,9 @@
 // first when calls hang. An ordinary election is not worth a warning, so a missing leader is logged
 // only after a while.
 
-import type { Logger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import type { Raft } from '../raft/raft.ts';
+import type { ReplicaOptions } from './replica-options.ts';
 
-export interface KnownLeaderOptions {
-  readonly raft: Raft;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly electionMs: number;
-}
+type KnownLeaderOptions = Pick<ReplicaOptions, 'raft' | 'clock' | 'logger' | 'electionMs'>;
 
 export class KnownLeader {
   /** Number of leaders elected so far, as seen by this member. */

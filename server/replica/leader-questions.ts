@@ -6,6 +6,7 @@ import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Forwarder, LeaderWork } from './forwarder.ts';
+import type { Linearizer } from './linearizer.ts';
 import { RenewalBatches } from './renewal-batches.ts';
 
 export interface LeaderLeases extends Pick<LeaderWork, 'renew' | 'remaining'> {
@@ -21,8 +22,7 @@ export interface LeaderQuestionsOptions {
   readonly requestTimeoutMs: number;
   /** How long to wait before asking the next leader. */
   readonly retryMs: number;
-  /** With a lease, the read may see an older state of everything else. */
-  readonly linearize: (lease?: bigint) => MaybePromise<void>;
+  readonly linearizer: Linearizer;
   /** Whether this member is the leader and has applied the first entry of its term. */
   readonly isLeading: () => boolean;
   readonly isStopped: () => boolean;
@@ -53,7 +53,7 @@ export class LeaderQuestions {
       () => this.remainingFor(lease),
       async (leader) => {
         // The caller goes on to look at the keys of the lease here.
-        await this.#options.linearize();
+        await this.#options.linearizer.linearize();
         return this.#options.forwarder.remaining(leader, lease);
       },
     );
@@ -82,7 +82,7 @@ export class LeaderQuestions {
    * request to the leader.
    */
   async #whenLeaderKnown(): Promise<void> {
-    await this.#options.linearize();
+    await this.#options.linearizer.linearize();
     if (this.#options.raft.leader === 0n) throw apiError('noLeader');
   }
 
@@ -104,8 +104,9 @@ export class LeaderQuestions {
    * ensureLeadership).
    */
   async #confirmed<T>(work: () => MaybePromise<T>, renewed?: bigint): Promise<T> {
-    if (this.#options.raft.role !== 'leader') throw apiError('notLeader');
-    await this.#options.linearize(renewed);
+    const { linearizer, raft } = this.#options;
+    if (raft.role !== 'leader') throw apiError('notLeader');
+    await (renewed === undefined ? linearizer.linearize() : linearizer.linearizeLease(renewed));
     return this.#inOffice(work);
   }
 

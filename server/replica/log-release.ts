@@ -1,32 +1,36 @@
-// Reclaims log space: periodically flushes the state store to disk, then deletes the log segments
-// that it covers.
+// Decides how much of the log is kept. On disk, it periodically flushes the state store, and then
+// deletes the segments that this covers. In memory, it keeps what retained-entries.ts allows.
 
-import type { HardState } from '../raft/types.ts';
-import type { RowStore } from '../storage/row-store.ts';
-import type { WriteAheadLog } from '../storage/wal/write-ahead-log.ts';
-
-export interface LogReleaseOptions {
-  readonly rows: RowStore;
-  readonly log: WriteAheadLog;
-  readonly hardState: () => HardState;
-  /** Log bytes after which the next round starts. */
-  readonly releaseBytes: number;
-  readonly onFailure: (error: Error) => void;
-}
+import type { ReplicaOptions } from './replica-options.ts';
+import { retainedCount } from './retained-entries.ts';
 
 export class LogRelease {
-  readonly #options: LogReleaseOptions;
+  readonly #options: ReplicaOptions;
   #bytesSince = 0;
   #running: Promise<void> | null = null;
   #stopped = false;
 
-  constructor(options: LogReleaseOptions) {
+  constructor(options: ReplicaOptions) {
     this.#options = options;
   }
 
   /** Counts bytes appended to the log. */
   appended(bytes: number): void {
     this.#bytesSince += bytes;
+  }
+
+  /** Keeps some applied entries in memory for followers that are slightly behind; none in a cluster of one member. */
+  discardApplied(applied: number): void {
+    const { members, raft, retainedEntries } = this.#options;
+    const { voters, learners } = members();
+    const { log } = raft;
+    const newer = log.bytesAfter(applied);
+    const keep = retainedCount({
+      countMax: voters.length + learners.length > 1 ? Math.min(retainedEntries, applied - log.firstIndex + 1) : 0,
+      lacked: Math.max(0, ...raft.memberStatus().map(({ matchIndex }) => applied - matchIndex)),
+      bytesOf: (count) => log.bytesAfter(applied - count) - newer,
+    });
+    if (applied > keep) log.discardTo(applied - keep);
   }
 
   /** Starts a round if one is due and none is running. */
@@ -46,7 +50,7 @@ export class LogRelease {
   }
 
   async #round(): Promise<void> {
-    const { rows, log, hardState, onFailure } = this.#options;
+    const { rows, log, raft, onFailure } = this.#options;
     const reported = (error: Error | null): void => {
       if (error !== null && !this.#stopped) onFailure(error);
     };
@@ -54,7 +58,7 @@ export class LogRelease {
       const index = await rows.flush();
       if (this.#stopped) return;
       // The log releases committed entries only, and it may not have the newest commit index yet.
-      log.append({ hardState: hardState() }, reported);
+      log.append({ hardState: raft.hardState }, reported);
       log.release(index, reported);
     } catch (error) {
       reported(error as Error);

@@ -5,15 +5,13 @@ import type { Message } from '../raft/message.ts';
 import type { Position, Ready } from '../raft/types.ts';
 import type { ReplicaOptions } from './replica-options.ts';
 
-export interface LogWritesOptions {
-  readonly log: ReplicaOptions['log'];
+export interface LogWritesOptions extends Pick<ReplicaOptions, 'log' | 'onFailure'> {
   readonly send: (message: Message) => void;
   /**
    * Called when the part of `ready` for the log, which ends at `end`, is durable and its messages
    * have been sent.
    */
   readonly onDurable: (ready: Ready, end: Position | undefined) => void;
-  readonly onFailure: (error: Error) => void;
 }
 
 interface Write {

@@ -1,8 +1,8 @@
 // Drives the consensus core: persists what `Ready` contains, sends its messages, applies committed
 // entries and answers callers. The core makes every decision; this file only has the order of
 // effects. A failed write to the log or the store is fatal: nothing is retried, because a failed
-// fsync cannot be. Commands take their way through proposer.ts, questions about leases through
-// leader-questions.ts.
+// fsync cannot be. Commands take their way through proposer.ts, reads through linearizer.ts, and
+// questions about leases through leader-questions.ts.
 
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
@@ -14,25 +14,24 @@ import type { PeerMessage } from '../peer/peer-message.ts';
 import type { Message } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Entry, Position, Ready } from '../raft/types.ts';
-import { AppliedWaiters } from './applied-waiters.ts';
 import { ApplyLoop } from './apply-loop.ts';
 import { CommitNews } from './commit-news.ts';
-import { Forwarder } from './forwarder.ts';
-import { beginHandOver, handedOver, settled } from './hand-over.ts';
+import { Forwarder, type LeaderWork } from './forwarder.ts';
+import { handOver, settled } from './hand-over.ts';
 import { KnownLeader } from './known-leader.ts';
 import { LeaderQuestions } from './leader-questions.ts';
+import { Linearizer } from './linearizer.ts';
 import { LogRelease } from './log-release.ts';
 import { LogWrites } from './log-writes.ts';
 import type { DriverMessage } from './peers.ts';
 import { Proposer } from './proposer.ts';
 import { ReadRounds } from './read-rounds.ts';
 import type { ReplicaOptions } from './replica-options.ts';
-import { retainedCount } from './retained-entries.ts';
+import { Ticks } from './ticks.ts';
 
 /** How often deadlines are checked. */
 const expireEveryMs = 500;
 const forwardsMax = 50_000;
-const patienceMsMax = 10_000;
 
 export class Replica {
   readonly knownLeader: KnownLeader;
@@ -43,39 +42,34 @@ export class Replica {
   readonly #questions: LeaderQuestions;
   readonly #forwarder: Forwarder;
   readonly #reads: ReadRounds;
-  readonly #appliedWaiters = new AppliedWaiters();
+  readonly #linearizer: Linearizer;
+  readonly #ticks: Ticks;
   readonly #logWrites: LogWrites;
   readonly #logRelease: LogRelease;
   readonly #applyLoop: ApplyLoop;
   readonly #commitNews: CommitNews;
   readonly #timers: Timer[] = [];
-  /** Members of 0.3.0 are silent while they apply a long entry, and that does not count. */
-  #patientTicks = 0;
-  #readsScheduled = false;
   #stopped = false;
 
   constructor(options: ReplicaOptions) {
-    const { raft, clock, applier, rows, log, releaseBytes, onFailure } = options;
+    const { raft, clock, log, peers, tickMs: retryMs, onFailure } = options;
     this.options = options;
     this.#raft = raft;
     this.#reads = new ReadRounds(raft);
+    this.#ticks = new Ticks(options);
     this.knownLeader = new KnownLeader(options);
-    this.#commitNews = new CommitNews(clock, (message) => options.peers.sendMessage(message));
+    this.#logRelease = new LogRelease(options);
+    this.#commitNews = new CommitNews(clock, (message) => peers.sendMessage(message));
+    const appliedIndex = (): number => raft.log.appliedIndex;
     this.#applyLoop = new ApplyLoop({
-      applier,
-      store: options.store,
-      sliceMs: options.sliceMs,
-      clock,
-      appliedIndex: () => raft.log.appliedIndex,
+      ...options,
+      appliedIndex,
       isAnswered: (entry) => this.#proposer.isAwaited(entry),
       onLong: () => this.#sendCommitBeforeLongEntry(),
       onInterrupted: options.onApplied,
-      onLongOver: (tookMs) => {
-        this.#patientTicks = Math.min(patienceMsMax, this.#patientTicks * options.tickMs + 2 * tookMs) / options.tickMs;
-      },
+      onLongOver: (tookMs) => this.#ticks.longEntryOver(tookMs),
       onApplied: (entry, results) => this.#finishEntry(entry, results),
       onResumed: () => this.#pump(),
-      onFailure,
     });
     this.#logWrites = new LogWrites({
       log,
@@ -83,44 +77,25 @@ export class Replica {
       onDurable: (ready, end) => this.#persisted(ready, end),
       onFailure,
     });
-    this.#logRelease = new LogRelease({ rows, log, hardState: () => raft.hardState, releaseBytes, onFailure });
-    this.#forwarder = this.#openForwarder();
-    const forwarder = this.#forwarder;
-    const retryMs = options.tickMs;
+    const work: LeaderWork = {
+      propose: (commands, settle) => this.#proposer.proposeAsLeader(commands, settle),
+      renew: (lease) => this.#questions.renewFor(lease),
+      remaining: (lease) => this.#questions.remainingFor(lease),
+      sendCommit: (member) => this.#commitNews.sendNow(member),
+    };
+    const forwarder = new Forwarder({ ...options, work, waitingMax: forwardsMax, appliedIndex });
+    this.#forwarder = forwarder;
     this.#proposer = new Proposer({ ...options, forwarder, retryMs, onTurnEnd: () => this.#endTurn() });
-    this.#questions = new LeaderQuestions({
-      ...options,
-      forwarder,
-      retryMs,
-      linearize: (lease) => (lease === undefined ? this.linearize() : this.#linearizeLease(lease)),
-      isLeading: () => this.leading,
-      isStopped: () => this.#stopped,
-    });
-  }
-
-  #openForwarder(): Forwarder {
-    const { peers, clock, random, answers, requestTimeoutMs } = this.options;
-    return new Forwarder({
-      peers,
-      clock,
-      random,
-      work: {
-        propose: (commands, settle) => this.#proposer.proposeAsLeader(commands, settle),
-        renew: (lease) => this.#questions.renewFor(lease),
-        remaining: (lease) => this.#questions.remainingFor(lease),
-        sendCommit: (member) => this.#commitNews.sendNow(member),
-      },
-      answers,
-      requestTimeoutMs,
-      waitingMax: forwardsMax,
-      whenApplied: (index, deadlineMs) => this.#appliedWaiters.wait(index, this.#raft.log.appliedIndex, deadlineMs),
-    });
+    const shared = { ...options, isLeading: () => this.leading, isStopped: () => this.#stopped };
+    const onTurnEnd = (): void => this.wake();
+    this.#linearizer = new Linearizer({ ...shared, rounds: this.#reads, applyLoop: this.#applyLoop, onTurnEnd });
+    this.#questions = new LeaderQuestions({ ...shared, forwarder, retryMs, linearizer: this.#linearizer });
   }
 
   /** Starts ticking. The only voter of a cluster becomes leader as soon as its vote is on disk. */
   start(): void {
     const { clock, tickMs, members } = this.options;
-    this.#discardApplied(this.#raft.log.appliedIndex);
+    this.#logRelease.discardApplied(this.#raft.log.appliedIndex);
     this.#timers.push(clock.every(tickMs, () => this.#tick()));
     this.#timers.push(clock.every(expireEveryMs, () => this.#expire()));
     this.#pump();
@@ -128,19 +103,9 @@ export class Replica {
     this.#pump();
   }
 
-  /** Number of commands that are queued, or in the log but not applied. */
-  get pendingProposals(): number {
-    return this.#proposer.pending;
-  }
-
-  /** Their total size. */
-  get pendingBytes(): number {
-    return this.#proposer.pendingBytes;
-  }
-
-  /** Calls that failed because there was no leader, no time or no room in the log; for metrics. */
-  get failedProposals(): number {
-    return this.#proposer.failed;
+  /** The figures of this member's commands, for metrics and the quota. */
+  get proposals(): Readonly<Pick<Proposer, 'pending' | 'pendingBytes' | 'failed'>> {
+    return this.#proposer;
   }
 
   get isLeading(): boolean {
@@ -168,32 +133,7 @@ export class Replica {
    * Undefined, or a promise. Once that has resolved, a read of the applied state is linearizable.
    */
   linearize(): MaybePromise<void> {
-    if (this.#stopped) throw apiError('stopped');
-    const { log, isOnlyVoter } = this.#raft;
-    // No other member can have committed anything.
-    if (this.leading && isOnlyVoter && log.appliedIndex === log.commitIndex) return undefined;
-    const round = this.#reads.join(this.options.clock.monotonicMs() + this.options.requestTimeoutMs);
-    this.#scheduleReads();
-    return round.over;
-  }
-
-  /** Like `linearize`. It does not wait for a large deletion, unless an entry may change whether the lease exists. */
-  #linearizeLease(lease: bigint): MaybePromise<void> {
-    const over = this.linearize();
-    if (over === undefined || !this.#applyLoop.isInterrupted) return over;
-    const isUnaffected = (): boolean =>
-      this.#applyLoop.isInterrupted && this.options.leases.has(lease) && !this.#applyLoop.mayRevoke(lease);
-    return Promise.race([over, this.#reads.nextConfirmed().then(() => (isUnaffected() ? undefined : over))]);
-  }
-
-  /** Reads of the same turn share a round. */
-  #scheduleReads(): void {
-    if (this.#readsScheduled) return;
-    this.#readsScheduled = true;
-    this.options.clock.atTurnEnd(() => {
-      this.#readsScheduled = false;
-      if (!this.#stopped) this.#pump();
-    });
+    return this.#linearizer.linearize();
   }
 
   /**
@@ -258,14 +198,6 @@ export class Replica {
     this.#pump();
   }
 
-  connected(member: bigint): void {
-    this.#raft.connected(member);
-  }
-
-  disconnected(member: bigint): void {
-    this.#raft.disconnected(member);
-  }
-
   /** Continues after a call on the core, such as a transfer. */
   wake(): void {
     if (!this.#stopped) this.#pump();
@@ -284,7 +216,6 @@ export class Replica {
     const stopped = apiError('stopped');
     this.#reads.failAll(stopped);
     this.#forwarder.failAll(stopped);
-    this.#appliedWaiters.failAll(stopped);
     await this.#logRelease.stop();
   }
 
@@ -292,21 +223,8 @@ export class Replica {
 
   #tick(): void {
     if (this.#stopped) return;
-    this.#stepDownIfDiskStalls();
-    this.#raft.tick(this.#patientTicks >= 1 || this.#applyLoop.isInterrupted);
-    this.#patientTicks = Math.max(0, this.#patientTicks - 1);
+    this.#ticks.tick(this.#logWrites.tick(), this.#applyLoop.isInterrupted);
     this.#pump();
-  }
-
-  /** Another member may be able to write and could lead instead (etcd-io/etcd#13527, #15247). */
-  #stepDownIfDiskStalls(): void {
-    const forMs = this.#logWrites.tick() * this.options.tickMs;
-    if (this.#raft.role !== 'leader' || this.options.members().voters.length === 1) return;
-    if (forMs <= this.options.electionMs) return;
-    this.options.logger.warn('the log has not been written for longer than an election timeout: stepping down', {
-      forMs: Math.round(forMs),
-    });
-    this.#raft.stepDown();
   }
 
   #expire(): void {
@@ -314,7 +232,6 @@ export class Replica {
     this.#proposer.expire(nowMs);
     this.#reads.expire(nowMs);
     this.#forwarder.expire(nowMs, this.#raft.leader);
-    this.#appliedWaiters.expire(nowMs);
     this.knownLeader.look();
   }
 
@@ -322,10 +239,8 @@ export class Replica {
    * Transfers leadership to the most up-to-date member; resolves when it has taken over, or after
    * an election timeout.
    */
-  async handOver(): Promise<void> {
-    if (this.#raft.role !== 'leader' || !beginHandOver(this.#raft)) return;
-    this.wake();
-    await handedOver(this.#raft, this.options.clock, this.options.electionMs);
+  handOver(): Promise<void> {
+    return handOver(this.options, () => this.wake());
   }
 
   /**
@@ -415,7 +330,7 @@ export class Replica {
         this.#raft.applied(position.index);
         this.#proposer.superseded(position.index);
         this.#reads.applied(position.index);
-        this.#appliedWaiters.reached(position.index);
+        this.#forwarder.applied(position.index);
         this.#applyLoop.release();
         this.#pump();
       },
@@ -440,32 +355,15 @@ export class Replica {
     rows.entryApplied(entry.index, entry.term);
     this.#raft.applied(entry.index);
     if (entry.kind === 'membership') this.#raft.setMembers(members().voters, members().learners);
-    this.#discardApplied(entry.index);
+    this.#logRelease.discardApplied(entry.index);
     onApplied();
     this.#proposer.applied(entry, results);
     this.#reads.applied(entry.index);
-    this.#appliedWaiters.reached(entry.index);
+    this.#forwarder.applied(entry.index);
     if (!this.leading && this.#raft.role === 'leader' && entry.term === this.#raft.currentTerm) {
       this.leading = true;
       this.options.onLeading(true);
     }
     this.#logRelease.maybeStart();
-  }
-
-  /**
-   * Keeps some applied entries in memory for followers that are slightly behind; none in a cluster
-   * of one member.
-   */
-  #discardApplied(applied: number): void {
-    const { members, retainedEntries } = this.options;
-    const { voters, learners } = members();
-    const { log } = this.#raft;
-    const newer = log.bytesAfter(applied);
-    const keep = retainedCount({
-      countMax: voters.length + learners.length > 1 ? Math.min(retainedEntries, applied - log.firstIndex + 1) : 0,
-      lacked: Math.max(0, ...this.#raft.memberStatus().map(({ matchIndex }) => applied - matchIndex)),
-      bytesOf: (count) => log.bytesAfter(applied - count) - newer,
-    });
-    if (applied > keep) log.discardTo(applied - keep);
   }
 }

@@ -266,11 +266,11 @@ export class SimMember implements Station {
   }
 
   connected(member: bigint): void {
-    this.process?.run(() => this.node?.replica.connected(member));
+    this.process?.run(() => this.node?.raft.connected(member));
   }
 
   disconnected(member: bigint): void {
-    this.process?.run(() => this.node?.replica.disconnected(member));
+    this.process?.run(() => this.node?.raft.disconnected(member));
   }
 
   unreachable(member: bigint): void {

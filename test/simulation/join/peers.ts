@@ -90,14 +90,14 @@ export class SimPeers {
     nodes[removed]?.removed();
     if (removed >= 0) return;
     this.#links.push({ ends: [one, other], nodes, sinceMs: one.world.timeline.nowMs });
-    for (const at of [0, 1]) nodes[at]!.replica.connected(nodes[1 - at]!.identity.memberId);
+    for (const at of [0, 1]) nodes[at]!.raft.connected(nodes[1 - at]!.identity.memberId);
   }
 
   #drop(link: Link): void {
     this.#links = this.#links.filter((other) => other !== link);
     for (const [at, end] of link.ends.entries()) {
       const node = link.nodes[at]!;
-      if (end.node === node) end.process!.run(() => node.replica.disconnected(link.nodes[1 - at]!.identity.memberId));
+      if (end.node === node) end.process!.run(() => node.raft.disconnected(link.nodes[1 - at]!.identity.memberId));
     }
   }
 

@@ -1,0 +1,38 @@
+// Decides what a tick means for the core. The silence of other members does not count while they may
+// be applying a long entry, and a leader whose disk has stalled steps down. The driver (replica.ts)
+// has the timer, and carries out what follows from a tick.
+
+import type { ReplicaOptions } from './replica-options.ts';
+
+const patienceMsMax = 10_000;
+
+export class Ticks {
+  readonly #options: ReplicaOptions;
+  /** Members of 0.3.0 are silent while they apply a long entry, and that does not count. */
+  #patientTicks = 0;
+
+  constructor(options: ReplicaOptions) {
+    this.#options = options;
+  }
+
+  /** Excuses the others for twice the time that a long entry took here. */
+  longEntryOver(tookMs: number): void {
+    const { tickMs } = this.#options;
+    this.#patientTicks = Math.min(patienceMsMax, this.#patientTicks * tickMs + 2 * tookMs) / tickMs;
+  }
+
+  /** Advances the core's time. `stalledTicks` is for how long the log's disk has completed nothing. */
+  tick(stalledTicks: number, isMidEntry: boolean): void {
+    const { electionMs, logger, members, raft, tickMs } = this.#options;
+    const forMs = stalledTicks * tickMs;
+    // Another member may be able to write and could lead instead (etcd-io/etcd#13527, #15247).
+    if (raft.role === 'leader' && members().voters.length !== 1 && forMs > electionMs) {
+      logger.warn('the log has not been written for longer than an election timeout: stepping down', {
+        forMs: Math.round(forMs),
+      });
+      raft.stepDown();
+    }
+    raft.tick(this.#patientTicks >= 1 || isMidEntry);
+    this.#patientTicks = Math.max(0, this.#patientTicks - 1);
+  }
+}
