@@ -37,6 +37,7 @@ async function host(t: ExecutionContext) {
   const open = (id = 'home', reports = new Map<string, CheckMemory>()) =>
     openCheckStates({
       reported: reports,
+      random: seededRandom(1),
       files,
       home: { id, uptimeMs: () => uptimeMs },
       clock: Object.assign(Object.create(clock) as SimulatedClock, { ...bound(clock), wallMs: () => wallMs }),
@@ -105,6 +106,22 @@ test('a change is saved at once, and a thousand changes a second cost a few save
   t.true(collected <= 5, `${collected} saves`);
   await states.close();
   t.is(clock.pendingTimers, 0);
+});
+
+test('a save that fails is repeated without another change', async (t) => {
+  const { clock, dataDir, open } = await host(t);
+  const states = await open();
+  let collected = 0;
+  states.begin(() => {
+    if (++collected === 1) throw new Error('not now');
+    return { checks: [reported('passing')], services: [] };
+  });
+  await eventually('the second attempt', async () => {
+    await clock.runFor(200);
+    return (await readFile(join(dataDir, 'checks.json'), 'utf8').catch(() => '')).includes('passing');
+  });
+  t.true(collected > 1);
+  await states.close();
 });
 
 test('a broken file, and one that cannot be written, are as good as none', async (t) => {

@@ -37,7 +37,8 @@ async function begin(
   { endpoint = 'http://10.0.0.1:2379', prefix = skydns, clusterId = 7n as bigint | undefined } = {},
 ) {
   const values = { dataDir, staleFor: 24 * minuteMs, endpoints: [endpoint], discoverySrv: '' };
-  const copy = (await openRegistryCopy({ service: { ...etcd.service, clusterId }, values, clock, log }))!;
+  const service = { ...etcd.service, clusterId };
+  const copy = (await openRegistryCopy({ service, values, clock, random: seededRandom(1), log }))!;
   const feed = new Datacenter({
     name: 'dc1',
     layouts: [rollcallLayout(), skydnsLayout(prefix)],
@@ -215,14 +216,14 @@ test('changes cost a save every ten seconds, and a disk that fails one message',
     return gunzipSync(await readFile(join(dataDir, 'registry.gz'))).includes(`"port":${port},`);
   });
   await rm(dataDir, { recursive: true });
-  const failures = () => log.lines.filter(({ message }) => message.startsWith('cannot save a copy')).length;
-  await eventually('saving fails', async () => {
+  const failures = () => log.lines.filter(({ message }) => message.startsWith('cannot save a copy'));
+  await eventually('saving fails three times', async () => {
     await changeFor(1);
-    return failures() === 1;
+    return failures().length >= 3;
   });
   await changeFor(100);
   await end();
-  t.is(failures(), 1);
+  t.is(failures().filter(({ level }) => level !== 'debug').length, 1);
   await t.throwsAsync(stat(dataDir), { code: 'ENOENT' });
 });
 
@@ -231,8 +232,13 @@ test('without a usable directory the process starts, and saves once the director
   await writeFile(join(here.dataDir, 'file'), '');
   const dataDir = join(here.dataDir, 'file', 'dns');
   const values = { dataDir, staleFor: minuteMs, endpoints: ['127.0.0.1:1'], discoverySrv: '' };
-  const options = { service: here.etcd.service, clock: here.clock, log: here.log };
-  const copy = await openRegistryCopy({ ...options, random: seededRandom(1), values });
+  const options = {
+    service: { ...here.etcd.service, clusterId: 7n },
+    clock: here.clock,
+    random: seededRandom(1),
+    log: here.log,
+  };
+  const copy = await openRegistryCopy({ ...options, values });
   t.regex(
     here.log.texts.join('\n'),
     /^warn: cannot save a copy of the registry.*the directory .* cannot be written.*$/,
