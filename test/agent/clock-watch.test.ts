@@ -1,5 +1,7 @@
 import test from 'ava';
 import { watchClock } from '../../agent/clock-watch.ts';
+import { silentLogger } from '../../common/log.ts';
+import { seededRandom } from '../../common/runtime/random.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 
 test('a clock is wrong if no core node agrees with it', async (t) => {
@@ -8,6 +10,8 @@ test('a clock is wrong if no core node agrees with it', async (t) => {
   const results: (string | undefined)[] = [];
   const stop = watchClock({
     clock,
+    random: seededRandom(1),
+    log: silentLogger,
     endpoints: () => Object.keys(offsets),
     ask: async (endpoint) => {
       const offset = offsets[endpoint];

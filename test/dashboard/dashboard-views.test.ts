@@ -20,8 +20,10 @@ test('tokens with equal rules share a view, and a view that nobody asks for make
   const parts = { clock, log: silentLogger, random: seededRandom(1), service: new ModelEtcd().service };
   const views = new DashboardViews({
     ...parts,
-    hello: {},
+    hello: { version: '0.0.0', role: 'agent', name: 'host-a', showsAllKeys: false },
     registry: new OnDemandRegistry(parts),
+    cluster: undefined,
+    accessFiles: { directory: '', readFile: (path) => t.fail(`${path} is read`) },
     foreignLayouts: [],
     datacenters: async () => new Map(),
   });

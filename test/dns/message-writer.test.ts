@@ -30,7 +30,7 @@ test('a query that dns2 has written gets an answer in which dns2 finds what was 
     const name = `${service}.Service.rollcall.internal`;
     const query = new Packet();
     query.header.id = id;
-    query.questions.push({ name, type: Packet.TYPE.SRV, class: Packet.CLASS.IN });
+    query.questions.push(new Packet.Question(name, Packet.TYPE.SRV, Packet.CLASS.IN));
     const response = Packet.parse(zone.respond(query.toBuffer(), { transport: 'tcp', address: '192.0.2.1' }));
     t.deepEqual([response.header.id, response.header.rcode, response.questions[0].name], [id, 0, name]);
     const addresses = new Map(response.additionals.map((record) => [record.name, record.address]));

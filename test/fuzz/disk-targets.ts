@@ -130,6 +130,7 @@ async function loadState(unsorted: readonly Row[]): Promise<void> {
     indexPageBytes: 100,
     unwrittenBytesMax: 1_000,
     gatherMs: 0,
+    manyKeys: 1,
     leaseCheckpointMs: 1_000,
     onFailure: () => undefined,
   });

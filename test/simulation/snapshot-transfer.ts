@@ -24,7 +24,7 @@ export interface ReceivingEnd extends TransferEnd {
 
 export interface TransferParts {
   readonly timeline: Timeline;
-  readonly network: SimNetwork;
+  readonly network: Pick<SimNetwork, 'isCut' | 'delayMs'>;
   readonly from: TransferEnd;
   readonly to: ReceivingEnd;
   readonly source: SnapshotSource;

@@ -9,6 +9,7 @@ import test, { type ExecutionContext } from 'ava';
 import { extract } from 'tar-stream';
 import { silentLogger } from '../../common/log.ts';
 import { dataFormat } from '../../common/runtime/data-format.ts';
+import { seededRandom } from '../../common/runtime/random.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { openRegistryCopy } from '../../registry/follow/registry-copy.ts';
 import { parseHeldRecord } from '../../registry/model/held-record.ts';
@@ -95,8 +96,9 @@ async function savedCopy(directory: string, expected: Expected) {
   const values = { dataDir: directory, staleFor: Infinity, endpoints: [expected.endpoint], discoverySrv: '' };
   const copy = await openRegistryCopy({
     values,
-    service: new ModelEtcd().service,
+    service: { ...new ModelEtcd().service, clusterId: undefined },
     clock: realClock,
+    random: seededRandom(1),
     log: silentLogger,
   });
   const saved = (await copy!.read(defaultPrefix, true))!;

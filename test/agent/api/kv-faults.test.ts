@@ -19,14 +19,16 @@ function serving(t: ExecutionContext) {
   const closeListeners: (() => void)[] = [];
   /** A key that ends with a slash is a prefix. */
   const get = async (key: string, query: Record<string, string> = {}) => {
-    const context = { query, res: { once: (_: string, listener: () => void) => closeListeners.push(listener) } };
+    const res = { once: (_: string, listener: () => void) => closeListeners.push(listener) };
+    // A caller whose rights never change.
+    const context = { query, res, state: { caller: { indexOf: ({ index }: { index: number }) => index } } };
     const isTree = key.endsWith('/');
     const read = (reading: Reading): Promise<KvEntries> =>
       isTree ? kv.store.tree(key, reading) : kv.store.key(key, reading);
     const modified = ({ entries }: KvEntries): number[] => entries.map(({ modifyIndex }) => modifyIndex);
     const { ageMs, answer, index } = await waits.answer(
       context as never,
-      { key: dataKey(key), isTree },
+      { key: dataKey(key), isTree, isFiltered: isTree },
       read,
       modified,
     );

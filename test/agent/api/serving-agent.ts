@@ -23,6 +23,7 @@ import { MetricsRegistry } from '../../../common/metrics/metrics.ts';
 import { BodyReader } from '../../../common/port/gateway/request-body.ts';
 import { BrowserPolicy } from '../../../common/port/routes/browser-policy.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { publicTls } from '../../../common/tls/client-tls.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
 import { Registrar } from '../../../registry/publish/registrar.ts';
@@ -97,7 +98,9 @@ export async function serving(
         external: new ExternalNodes(catalogParts),
         kv,
         upstream:
-          forwardTo === undefined ? undefined : new ConsulUpstream({ url: new URL(forwardTo), tls: {}, clock, log }),
+          forwardTo === undefined
+            ? undefined
+            : new ConsulUpstream({ url: new URL(forwardTo), tls: publicTls, clock, log }),
         transactions: new Transactions({ ...catalogParts, datacenter, store: kv.store }),
         sessionChecks: sessionChecks('host-a', agent, registry),
         dashboard: { addRoutes: () => {} },

@@ -216,7 +216,7 @@ test('requests beyond the limit get 429, and do not take the places of blocking 
 });
 
 test('the URL must be an origin, and https if there are certificates', (t) => {
-  const none = { consulForward: '', consulCacert: '', consulCert: '', consulKey: '' };
+  const none = { consulForward: '', consulCacert: '', consulCert: '', consulKey: '', consulTlsServerName: '' };
   t.is(forwardUrl(none), undefined);
   t.is(forwardUrl({ ...none, consulForward: '127.0.0.1:8501' })?.origin, 'http://127.0.0.1:8501');
   t.throws(() => forwardUrl({ ...none, consulForward: 'http://a:1/v1' }), { message: /^--consul-forward: expected/ });

@@ -22,6 +22,7 @@ function lightActor(script: Script, port: number, cleanup: Cleanup): Actor {
   let ready: () => void;
   const client = new LightClient(identity, {
     script,
+    hosts: 1,
     ports: [port],
     secureContext: undefined,
     onReady: () => ready(),

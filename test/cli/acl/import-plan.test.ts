@@ -13,7 +13,15 @@ import fc from '../../harness/fast-check.ts';
 import { type Row, tokenRow } from '../../registry/acl/records.ts';
 
 const idOf = (kind: number, at: number): string => `${kind}0000000-0000-0000-0000-${String(at).padStart(12, '0')}`;
-const nothing: ConsulAcls = { policies: [], roles: [], tokens: [], queries: [], authMethods: [], bindingRules: [] };
+const nothing: ConsulAcls = {
+  policies: [],
+  roles: [],
+  tokens: [],
+  tokensIndex: 0,
+  queries: [],
+  authMethods: [],
+  bindingRules: [],
+};
 const policy = (at: number, Rules = '') => ({ ID: idOf(1, at), Name: `p${at}`, Rules });
 const token = (at: number, more = {}) => ({ AccessorID: idOf(3, at), SecretID: `secret-${at}`, ...more });
 const putRow = (table: AclTable, [key, value]: Row) =>

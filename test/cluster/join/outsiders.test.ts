@@ -9,7 +9,7 @@ import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
 import { pemTls } from '../../../common/tls/client-tls.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
-import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
+import { AuthenticateResponse, PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { parseDatacenter } from '../../../registry/model/datacenter-record.ts';
 import { remoteAccess } from '../../../registry/sites/remote-access.ts';
 import { LoginLanes } from '../../../server/auth/login-lanes.ts';
@@ -18,6 +18,7 @@ import { runToEnd } from '../../cli/verb-run.ts';
 import { eventually } from '../../harness/eventually.ts';
 import type { Machine } from '../../harness/joined-cluster.ts';
 import { call, foundCluster, hostNode } from '../../harness/joined-cluster.ts';
+import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { nextEvent } from '../../harness/next-event.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -87,9 +88,15 @@ test.serial('before its login, a client without a certificate gets only the page
 
 test('a guesser gets one answer a second, and holds up nobody at another address', async (t) => {
   const clock = new SimulatedClock();
-  const authenticate = async ({ password }) => (password === 'right' ? {} : Promise.reject(apiError('authFailed')));
+  const authenticate = async ({ password }) =>
+    password === 'right' ? AuthenticateResponse.create() : Promise.reject(apiError('authFailed'));
   const { service } = new GuestAccess(
-    { hasUsers: true, onUsersChange() {}, service: { authenticate } },
+    {
+      hasUsers: true,
+      onUsersChange() {},
+      requireUser: () => t.fail('a login needs no user'),
+      service: { ...new ModelEtcd(clock).service, authenticate },
+    },
     new LoginLanes({ clock, log: silentLogger }),
     () => true,
   );
@@ -118,7 +125,7 @@ test.serial('a link only reads, survives rotations, and ends with its token', as
   const record = async () =>
     parseDatacenter(await home.run('get', '--print-value-only', '/rollcall/routing/datacenters/dc2'), 'dc2').value;
   const clientOf = (stored) => {
-    const client = remoteAccess(stored, { directory: '' }).open({
+    const client = remoteAccess(stored, { directory: '', readFile: (path) => t.fail(`${path} is read`) }).open({
       clock: realClock,
       random: systemRandom,
       log: silentLogger,

@@ -9,6 +9,7 @@ import { ConsulClient } from '../../../common/consul/consul-client.ts';
 import { consulTls } from '../../../common/consul/consul-options.ts';
 import { HttpTimeout } from '../../../common/http/http-error.ts';
 import { fetchText, sendRequest } from '../../../common/http/send-request.ts';
+import { realClock } from '../../../common/runtime/real-clock.ts';
 import { publicTls, readClientTls } from '../../../common/tls/client-tls.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { nextEvent } from '../../harness/next-event.ts';
@@ -71,6 +72,7 @@ test('a 429 with a short Retry-After is waited out three times, within the deadl
   });
   const pauses: number[] = [];
   const clock = {
+    ...realClock,
     wallMs: () => 0,
     after: (ms, then) => {
       const timer = ms === 3_000 ? setImmediate(then, pauses.push(ms)) : undefined;

@@ -38,7 +38,7 @@ test('a command does not repeat a token that is in the wrong place', async (t) =
 
 test('the services of a token are compared as readers see them, and only * is special', (t) => {
   const allowed = (pattern: string, ...names: string[]): string[] =>
-    names.filter((name) => allowsService({ services: [pattern], kv: false }, name));
+    names.filter((name) => allowsService({ services: [pattern] }, name));
   t.deepEqual(allowed('web', 'web', 'webs', 'a-web', 'Web'), ['web', 'Web']);
   t.deepEqual(allowed('billing-*', 'billing-', 'billing-api', 'billing', 'billing-!'), ['billing-api']);
   t.deepEqual(allowed('*-db', '-db', '.-db', 'a-db'), ['a-db']);

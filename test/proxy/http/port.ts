@@ -50,7 +50,7 @@ function withRealTurns(clock: Clock): Clock {
 
 export async function startPort(
   t: Scope,
-  values: Partial<HttpPortValues> = {},
+  values: Partial<HttpPortValues & HttpValues> = {},
   clock: Clock = realClock,
 ): Promise<Port> {
   const registry = new Registry();

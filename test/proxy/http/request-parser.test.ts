@@ -24,7 +24,7 @@ function read(text, cuts = []) {
   return requests;
 }
 
-const textOf = (characters, limits) => fc.string({ unit: fc.constantFrom(...characters), ...limits });
+const textOf = (characters, limits = {}) => fc.string({ unit: fc.constantFrom(...characters), ...limits });
 const blanks = textOf(' \t', { maxLength: 2 });
 const field = fc.record({
   name: textOf('aB-_1', { maxLength: 5 }).map((name) => `X${name}`),

@@ -2,7 +2,7 @@
 // once in thousands of runs.
 
 import test from 'ava';
-import { tokenIdOf } from '../../../common/join/join-token.ts';
+import { type JoinToken, tokenIdOf } from '../../../common/join/join-token.ts';
 import { KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import { admitHost } from '../../../registry/identity/admit-host.ts';
 import { isTokenUnheard } from '../../../registry/identity/host-machine.ts';
@@ -15,7 +15,7 @@ function cluster() {
   const write = (key, record) =>
     records.set(key, record && KeyValue.create({ value: Buffer.from(JSON.stringify(record)), modRevision: 1 }));
   for (const secret of ['web', 'db']) {
-    const token = { kind: 'host', services: [secret], kv: false, digest: tokenDigest(secret), createdMs: 0 };
+    const token = { kind: 'host', services: [secret], kv: false, digest: tokenDigest(secret, false), createdMs: 0 };
     write(tokenRecordKey(tokenIdOf(secret)), token);
   }
   const facts = { records, live: [], role: [], hasUser: false, ownsByHand: false, signer: 'ca', clusterId: '1' };
@@ -57,13 +57,18 @@ test('a host that has returned to its token is safe from the request with the ot
 });
 
 test('a host shows its token again if the cluster has not judged it', (t) => {
-  const self = { node: 'a', token: { secret: 'db' } };
-  const state = { tokenId: tokenIdOf('web'), tokenTurn: 3 };
+  const self = { node: 'a', home: 'home', token: { secret: 'db' } as JoinToken };
+  const answer = { certificate: '', trusted: '', signer: 'ca', serial: 1, services: ['web'], endpoints: [] };
+  const own = { kind: 'host', cluster: 'c', node: 'a', home: 'home', issuedMs: 0, dueMs: 1 } as const;
+  const state = { ...answer, ...own, tokenId: tokenIdOf('web'), tokenTurn: 3 };
 
-  t.true(isTokenUnheard(state, self, { wasRemoved: true, tokenTurn: 3 }));
-  t.true(isTokenUnheard(state, self, { secret: 'db', tokenTurn: 2 }));
-  t.false(isTokenUnheard({ ...state, tokenId: tokenIdOf('db') }, self, { secret: 'db', tokenTurn: 2 }));
-  t.false(isTokenUnheard({ ...state, tokenTurn: undefined }, self, { secret: 'db', tokenTurn: 0 }), 'a core of 0.3.0');
+  t.true(isTokenUnheard(state, self, { node: 'a', wasRemoved: true, tokenTurn: 3 }));
+  t.true(isTokenUnheard(state, self, { node: 'a', secret: 'db', tokenTurn: 2 }));
+  t.false(isTokenUnheard({ ...state, tokenId: tokenIdOf('db') }, self, { node: 'a', secret: 'db', tokenTurn: 2 }));
+  t.false(
+    isTokenUnheard({ ...state, tokenTurn: undefined }, self, { node: 'a', secret: 'db', tokenTurn: 0 }),
+    'a core of 0.3.0',
+  );
 });
 
 test('a name in another case waits until the keys of its last owner are deleted', (t) => {

@@ -1,6 +1,7 @@
 // What the keeper reads of the stored journal.
 
 import test from 'ava';
+import { RequestOp } from '../../../common/wire/api/generated/messages.ts';
 import { batchKey, formatBatch } from '../../../registry/journal/journal-batch.ts';
 import { JournalStore } from '../../../registry/journal/journal-store.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
@@ -18,6 +19,7 @@ test('some batches are read without those after them, which may be many megabyte
   const store = new JournalStore({ ...etcd.service, range }, '/rollcall/', {
     isOver: false,
     revision: 1,
+    caughtUp: RequestOp.create(),
     write: async () => undefined,
   });
   const visited: number[] = [];

@@ -59,7 +59,7 @@ export class ThreeSites {
         discoverySrv: '',
         dataDir: medium ? '/data' : '',
       },
-      medium,
+      ...(medium && { medium }),
       access: (record) => ({ fingerprint: JSON.stringify(record), open: () => this.#client(record.name as Name) }),
     });
     const { resolver } = this.registry;

@@ -27,6 +27,7 @@ test('no snapshot is received while old stores are being removed, because its st
     indexPageBytes: 100,
     unwrittenBytesMax: 1,
     gatherMs: 0,
+    manyKeys: 1,
     leaseCheckpointMs: 1_000,
     onFailure: (error: Error) => t.fail(error.message),
   };

@@ -131,12 +131,14 @@ test('the number of watches is limited; further ones are refused until others en
     progressIntervalMs: 60_000,
     recent: { eventsMax: 10, bytesMax: 1000 },
     watchersMax: 2,
+    manyEvents: 2_000,
     fragmentBytes: 1_000_000,
     onFailure: (error) => t.fail(error.message),
   });
   const owner = {
     refusal: () => undefined,
     ended: () => undefined,
+    hasChanged: () => false,
     takeWatch: () => true,
     releaseWatches: () => {},
   };
