@@ -1,5 +1,5 @@
 // Data that earlier releases wrote opens whole. Each file in fixtures/ is from write-fixture.ts,
-// or from write-joined-fixture.ts.
+// write-joined-fixture.ts or write-virtual-fixture.ts.
 
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,19 +16,25 @@ import { parseHeldRecord } from '../../registry/model/held-record.ts';
 import { defaultPrefix } from '../../registry/model/key-kinds.ts';
 import { parseUsageRecord } from '../../registry/model/usage-record.ts';
 import { eventually } from '../harness/eventually.ts';
+import { missingIsolation } from '../harness/isolated-machine.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
-import { execute, memoryDirectory, rollcallBin } from '../harness/rollcall.ts';
+import { execute, memoryDirectory, rollcallBin, temporaryDirectory } from '../harness/rollcall.ts';
 import { missingTools, testUnless } from '../harness/tools.ts';
+import { dial, resolve } from '../virtual/virtual-world.ts';
 import { base64, Installation, plain } from './installation.ts';
 import { type JoinedExpected, namespaceFlags } from './joined-site.ts';
 import { accessData, agentData, type Expected, history, loginData, routingData, storeData } from './stored-data.ts';
+import { ports, type VirtualExpected, VirtualSite, virtualNames } from './virtual-site.ts';
 
 const fixtures = join(import.meta.dirname, '../../../test/upgrade/fixtures');
 
 const named = (prefix: string): string[] => readdirSync(fixtures).filter((name) => name.startsWith(prefix));
 
-async function extracted<T>(t: ExecutionContext, name: string): Promise<{ directory: string; expected: T }> {
-  const directory = memoryDirectory(t);
+async function extracted<T>(
+  t: ExecutionContext,
+  name: string,
+  directory = memoryDirectory(t),
+): Promise<{ directory: string; expected: T }> {
   const entries = extract();
   entries.end(gunzipSync(readFileSync(join(fixtures, name))));
   for await (const entry of entries) {
@@ -147,5 +153,31 @@ for (const name of named('joined-')) {
     const { ofCores, ofHost } = JSON.parse(stdout) as JoinedExpected;
     t.deepEqual(ofCores, expected.ofCores);
     t.like(ofHost, expected.ofHost as object);
+  });
+}
+
+const isolated = testUnless(missingIsolation('curl'));
+/** Each port sends its own number. */
+const instances = `Promise.all(process.argv.slice(1).map((port) => new Promise((listens) =>
+  net.createServer((socket) => socket.on('error', () => {}).end(port)).listen(port, '127.0.0.1', listens)))).then(() => console.log('ready'))`;
+
+for (const name of named('virtual-')) {
+  isolated.serial(`${name}: names keep their virtual addresses, and the token of a login its rights`, async (t) => {
+    // The machine has a /dev/shm of its own.
+    const { directory, expected } = await extracted<VirtualExpected>(t, name, temporaryDirectory(t));
+    const site = await VirtualSite.at(t, { bin: rollcallBin, directory });
+    await site.machine.start([process.execPath, '-e', instances, ...Object.values(ports).map(String)]).waitFor('ready');
+    await site.startCore();
+    await site.startHost();
+    await site.answered('GET /v1/query/writer/execute', '');
+
+    // Before any query: an address comes from the hash of its name, so a query would hide a lost table.
+    for (const [virtual, address] of Object.entries(expected.addresses)) {
+      t.is(await dial(site.machine, address), String(virtualNames[virtual]), virtual);
+    }
+    t.deepEqual(await resolve(site.machine, ...Object.keys(expected.addresses)), Object.values(expected.addresses));
+    const rights = await site.loginRights(expected.login);
+    t.like(rights, expected.rights as object);
+    t.like(rights, { services: { web: 200, db: 403 }, keys: { app: 200, other: 403 } });
   });
 }
