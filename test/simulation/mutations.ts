@@ -32,11 +32,6 @@ import { crowdedWorld, greedyWorld, noFaults, securedWorld, type WorldOverrides 
 export interface SimulatedMutation extends Mutation {
   /** A world in which it has an effect. */
   readonly world?: WorldOverrides;
-  /**
-   * The seed that detected it when this was written: it is tried first, before the others from 1
-   * on.
-   */
-  readonly seed?: number;
 }
 
 const nothing: (original: Method) => Method = () => () => undefined;
@@ -123,7 +118,6 @@ export const mutations: readonly SimulatedMutation[] = [
   },
   {
     title: 'a vote is answered before it is durable',
-    seed: 7,
     target: Outbox,
     member: 'sendAfterPersist',
     mutate: hasten('voteAnswer'),
@@ -152,7 +146,6 @@ export const mutations: readonly SimulatedMutation[] = [
   },
   {
     title: 'reads are served without confirmation by a majority',
-    seed: 14,
     target: ReadRounds,
     member: 'takeConfirmed',
     mutate: () =>
@@ -165,7 +158,6 @@ export const mutations: readonly SimulatedMutation[] = [
   },
   {
     title: 'read rounds have equal numbers',
-    seed: 14,
     target: ReadRounds,
     member: 'openRound',
     mutate: (original) =>
@@ -188,7 +180,6 @@ export const mutations: readonly SimulatedMutation[] = [
   },
   {
     title: 'a forwarded write with an unknown outcome is sent again',
-    seed: 17,
     target: Forwarder,
     member: 'propose',
     mutate: (original) =>
@@ -221,7 +212,6 @@ export const mutations: readonly SimulatedMutation[] = [
   },
   {
     title: 'rows that a crash kept from being deleted count as in use after a restart',
-    seed: 31,
     target: LogicalSize,
     member: 'compact',
     mutate: (original) =>
@@ -271,7 +261,6 @@ export const mutations: readonly SimulatedMutation[] = [
   },
   {
     title: 'entries that were waiting are applied on top of a snapshot',
-    seed: 14,
     target: ApplyLoop,
     member: 'isSuperseded',
     mutate: () => () => false,
@@ -305,7 +294,6 @@ export const mutations: readonly SimulatedMutation[] = [
   },
   {
     title: 'watchers that fell behind skip to the newest events',
-    seed: 2,
     target: WatchHub,
     member: 'fallBehind',
     mutate: () =>
@@ -318,7 +306,6 @@ export const mutations: readonly SimulatedMutation[] = [
   },
   {
     title: 'an expiry that a leader of an earlier term decided is executed',
-    seed: 17,
     target: Applier,
     member: 'checkExpiry',
     mutate: () => () => {},
@@ -326,7 +313,6 @@ export const mutations: readonly SimulatedMutation[] = [
   },
   {
     title: 'a checkpoint that a leader of an earlier term decided is executed',
-    seed: 6,
     target: Applier,
     member: 'leaseCheckpoint',
     mutate: (original) =>
@@ -338,7 +324,6 @@ export const mutations: readonly SimulatedMutation[] = [
   },
   {
     title: 'a renewed lease keeps its old checkpoint',
-    seed: 12,
     target: Lessor,
     member: 'renew',
     mutate: (original) =>
@@ -352,7 +337,6 @@ export const mutations: readonly SimulatedMutation[] = [
   },
   {
     title: 'keepalives are acknowledged by a leader that may have been replaced',
-    seed: 50,
     target: Replica,
     member: 'renewLease',
     mutate: (original) =>
@@ -388,7 +372,6 @@ export const mutations: readonly SimulatedMutation[] = [
   },
   {
     title: 'a watch goes on after its permission was revoked',
-    seed: 5,
     target: WatchHub,
     member: 'permissionsChanged',
     mutate: nothing,

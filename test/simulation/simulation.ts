@@ -70,6 +70,14 @@ export class SimulationFailure extends Error {
   }
 }
 
+/** Resolves with the rule that a run has broken, if any. Other errors reject. */
+export function failureOf(run: Promise<unknown>): Promise<string | undefined> {
+  return run.then(
+    () => undefined,
+    (error: Error) => (error instanceof SimulationFailure ? error.message : Promise.reject(error)),
+  );
+}
+
 export async function simulate(options: RunOptions): Promise<RunOutcome> {
   const run = new Run(options);
   const onRejection = (reason: unknown): void => run.fail(reason instanceof Error ? reason : new Error(String(reason)));

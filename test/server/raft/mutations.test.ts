@@ -18,6 +18,7 @@ import { Replication } from '../../../server/raft/replication.ts';
 import type { Entry, Position } from '../../../server/raft/types.ts';
 import fc from '../../harness/fast-check.ts';
 import { countUnstable, hasten, type Inside, type Mutation, plant } from '../../harness/mutation.ts';
+import { findPlanted } from '../../harness/planted-seeds.ts';
 import { filmFolder, replay } from './film-file.ts';
 import { Breach } from './invariants.ts';
 import { play, type Setup, schedules } from './schedule.ts';
@@ -236,22 +237,20 @@ const mutations: readonly CoreMutation[] = [
 const runsMax = 12_000;
 
 for (const mutation of mutations.filter(({ film }) => film === undefined)) {
-  test(`found by random schedules: ${mutation.title}`, (t) => {
+  test.serial(`found by random schedules: ${mutation.title}`, async (t) => {
     const setup: Setup = { voters: 3, learners: 0, appendBytesMax: 8, ...mutation.setup };
-    const takeOut = plant(mutation);
-    try {
-      const property = fc.property(
-        fc.integer(),
-        schedules(mutation.steps ?? 1_000),
-        (random, schedule) => void play(setup, random, schedule),
-      );
-      const details = fc.check(property, { seed: mutation.seed ?? 7, numRuns: runsMax, endOnFailure: true });
-      const { errorInstance } = details as { errorInstance?: Error };
-      t.true(details.failed, `not found in ${runsMax} schedules`);
-      t.log(`schedule ${details.numRuns}: ${errorInstance?.message}`);
-    } finally {
-      takeOut();
-    }
+    t.teardown(plant(mutation));
+    const property = fc.property(
+      fc.integer(),
+      schedules(mutation.steps ?? 1_000),
+      (random, schedule) => void play(setup, random, schedule),
+    );
+    // What is recorded is the number of the schedule among those of fast-check's seed.
+    await findPlanted(t, `raft: ${mutation.title}`, { first: 0, count: runsMax }, async ({ first, count }) => {
+      const limits = { path: String(first), numRuns: count, endOnFailure: true };
+      const { failed, counterexamplePath, errorInstance } = fc.check(property, { seed: mutation.seed ?? 7, ...limits });
+      return failed ? { seed: Number(counterexamplePath), report: String(errorInstance) } : undefined;
+    });
   });
 }
 

@@ -2,14 +2,13 @@
 
 import test from 'ava';
 import { keepRejections, plant } from '../../harness/mutation.ts';
-import { SimulationFailure } from '../simulation.ts';
+import { findPlanted, seedBySeed } from '../../harness/planted-seeds.ts';
+import { failureOf } from '../simulation.ts';
 import { edgeMutations } from './mutations.ts';
 import { simulateEdge } from './simulation.ts';
 
 /** A bug that one seed in ten finds escapes these seeds about once in a billion changes of the product. */
 const seedsMax = 200;
-/** For one run, which takes about a second. */
-const runTimeoutMs = 120_000;
 const failoverSeeds = { min: 2, max: 20 } as const;
 
 test.serial('agents and readers keep their promises under faults', async (t) => {
@@ -36,15 +35,10 @@ for (const mutation of edgeMutations) {
   test.serial(`found out: ${mutation.title}`, async (t) => {
     t.teardown(plant(mutation));
     t.teardown(keepRejections());
-    let found = '';
-    for (let seed = 1; seed <= seedsMax && !found.includes(mutation.breaks); seed++) {
-      t.timeout(runTimeoutMs);
-      found = await simulateEdge(seed, mutation.faults, 1, { hasSyncs: false, ...mutation.world }).then(
-        () => '',
-        (error: Error) => (error instanceof SimulationFailure ? error.message : Promise.reject(error)),
-      );
-    }
-    t.log(found);
-    t.true(found.includes(mutation.breaks), `not found out by ${seedsMax} seeds`);
+    const search = seedBySeed(t, async (seed) => {
+      const failure = await failureOf(simulateEdge(seed, mutation.faults, 1, { hasSyncs: false, ...mutation.world }));
+      return failure?.includes(mutation.breaks) ? failure : undefined;
+    });
+    await findPlanted(t, `edge: ${mutation.title}`, { first: 1, count: seedsMax }, search);
   });
 }

@@ -2,6 +2,7 @@
 
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
+import { findPlanted } from '../../harness/planted-seeds.ts';
 import { execute } from '../../harness/rollcall.ts';
 import { oldFaults } from './old-faults.ts';
 
@@ -28,8 +29,13 @@ test.serial('the rules of joining hold under faults', async (t) => {
 
 for (const [fault, { rule, seed }] of Object.entries(oldFaults)) {
   test.serial(`it finds the fault ${fault}`, async (t) => {
-    t.timeout(300_000);
-    const { stderr } = await simulate(seed, 150, fault);
-    t.regex(/^seed \d+: .*/m.exec(stderr)?.[0] ?? stderr, rule);
+    await findPlanted(t, `join: ${fault}`, { first: seed, count: 150 }, async ({ first, count }) => {
+      t.timeout(300_000);
+      const { stderr } = await simulate(first, count, fault);
+      const [report, failed] = /^seed (\d+): .*/m.exec(stderr) ?? [];
+      if (report !== undefined && rule.test(report)) return { seed: Number(failed), report };
+      if (stderr !== '') t.log(`expected ${rule}: ${report ?? stderr}`);
+      return undefined;
+    });
   });
 }

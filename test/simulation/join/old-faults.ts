@@ -7,7 +7,7 @@ import { type LoadHook, register } from 'node:module';
 import { isMainThread } from 'node:worker_threads';
 
 interface OldFault {
-  /** The rule that the simulator must report, and a seed from which it soon does. */
+  /** The rule that the simulator must report, and the seed at which a search for it begins. */
   readonly rule: RegExp;
   readonly seed: number;
   readonly edits: readonly (readonly [file: string, right: string, wrong: string])[];
