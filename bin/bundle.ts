@@ -5,7 +5,7 @@
 
 import { copyFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { type BuildOptions, build } from 'esbuild';
+import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { sourceCommit } from './source-commit.ts';
 
 const compiled = join(import.meta.dirname, '..');
@@ -28,6 +28,22 @@ const lateModules = ['agent/definitions/hcl-library.cjs', 'proxy/http/llhttp-cod
  * only the tools of development do.
  */
 export const unbundled = ['koffi', 'supports-color'];
+
+/**
+ * An import of one of Node's modules reads all its exports. For these two, that loads a WebSocket client and
+ * the system's certificates at every start, so the bundle gets them with `require`.
+ */
+const lazyExports: Plugin = {
+  name: 'lazy-exports',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^node:(http|tls)$/ }, ({ kind, path }) =>
+      kind === 'import-statement' ? { path, namespace: 'required' } : undefined,
+    );
+    bundler.onLoad({ filter: /./, namespace: 'required' }, ({ path }) => ({
+      contents: `module.exports = require('${path}');`,
+    }));
+  },
+};
 
 const programOptions = {
   entryPoints: ['bin/main.js', ...threads].map((path) => join(compiled, path)),
@@ -65,8 +81,9 @@ export async function programFiles(
   options: Pick<BuildOptions, 'external' | 'plugins' | 'sourcemap'> = {},
 ): Promise<readonly ProgramFile[]> {
   const define = { bundledCommit: JSON.stringify(sourceCommit(join(compiled, '..'))) };
+  const plugins = [lazyExports, ...(options.plugins ?? [])];
   const results = await Promise.all(
-    [programOptions, lateOptions].map((each) => build({ ...each, ...options, define, write: false })),
+    [programOptions, lateOptions].map((each) => build({ ...each, ...options, define, plugins, write: false })),
   );
   return results
     .flatMap(({ outputFiles }) => outputFiles)
