@@ -30,6 +30,9 @@ const loggedRefusals = { burst: 100, perSecond: 2 } as const;
 /** The middle of the accessors that hosts make. With it, a host can tell another host's login from a deleted token. */
 const accessorMark = '-0000-8000-8000-';
 
+/** A host with more tokens than these removes the dead ones only at some logins, so that a login stays cheap. */
+const looksPerLogin = 100;
+
 export interface LoginsOptions extends RoleEnvironment {
   readonly acls: HostAcls;
   readonly store: AclStore;
@@ -45,6 +48,8 @@ export class Logins {
   /** By the name of the method, in lower case. */
   readonly #running = new Map<string, number>();
   readonly #logged: TokenBucket;
+  /** The logins since all tokens were last looked at. */
+  #sinceSweep = 0;
 
   constructor(options: LoginsOptions) {
     const { acls, clock } = options;
@@ -73,7 +78,7 @@ export class Logins {
       await this.#saved(acls.logins.add(token));
       this.#options.problems.set('login file', []);
       this.#options.log.info('a client has logged in', { method: judgement.method.name, accessor: token.id, by });
-      this.#report();
+      if (this.#sinceSweep === 0 || !this.#options.problems.bySubject.get('logins')?.length) this.#report();
       return { ...tokenShape(token, acls.rules.table), SecretID: ids.secret };
     } finally {
       const left = this.#running.get(name)! - 1;
@@ -171,6 +176,8 @@ export class Logins {
 
   async #makeRoom(): Promise<void> {
     const { acls, clock } = this.#options;
+    if (acls.logins.size < loginsMax && ++this.#sinceSweep * looksPerLogin < acls.logins.size) return;
+    this.#sinceSweep = 0;
     const wallMs = clock.wallMs();
     const dead = acls.logins.all().flatMap((token) => (acls.rules.table.isDead(token, wallMs) ? token.id : []));
     await this.#saved(acls.logins.remove(dead));
