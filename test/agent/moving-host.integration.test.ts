@@ -10,6 +10,7 @@ import type { ExecutionContext } from 'ava';
 import { parseInstance } from '../../registry/model/key-layout.ts';
 import { eventually } from '../harness/eventually.ts';
 import { nextName } from '../harness/lan.ts';
+import { inTime } from '../harness/next-event.ts';
 import { rollcallBin } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
 
@@ -36,7 +37,7 @@ class Network {
     this.#names = { core: nextName(), host: nextName() };
     const { core, host } = this.#names;
     t.teardown(async () => {
-      await Promise.all(this.#processes.map(stopped));
+      for (const child of this.#processes.toReversed()) await stopped(child);
       for (const name of [core, host]) ip('netns', 'del', name);
     });
     for (const name of [core, host]) ip('netns', 'add', name);
@@ -72,8 +73,9 @@ class Network {
 async function stopped(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
   const exited = new Promise((resolve) => child.once('exit', resolve));
-  child.kill('SIGKILL');
-  await exited;
+  // After SIGKILL, the command of `rollcall run` would stay.
+  child.kill('SIGTERM');
+  await inTime('the end of a process', exited);
 }
 
 test('a host publishes the address that faces the cluster, and moves its services when it gets another', async (t) => {
