@@ -38,6 +38,7 @@ export class Installation {
   readonly ports: Readonly<Record<Port, number>>;
   /** Once it is set, every role and call is root's. */
   rootPassword: string | undefined;
+  #login: Record<string, string> | undefined;
 
   private constructor(t: Scope, bin: string, directory: string, ports: Readonly<Record<Port, number>>) {
     this.#t = t;
@@ -124,11 +125,14 @@ export class Installation {
   /** A call of etcd's API that must succeed. */
   async v3<T>(path: string, body: object = {}): Promise<T> {
     const { rootPassword: password } = this;
-    const login = { name: 'root', password };
-    const answer =
-      password === undefined ? undefined : await this.request('server', 'POST /v3/auth/authenticate', login);
-    const headers = answer === undefined ? {} : { authorization: succeeded<{ token: string }>('login', answer).token };
-    return succeeded(path, await this.request('server', `POST /v3/${path}`, body, headers));
+    const ask = (): Promise<Answer> => this.request('server', `POST /v3/${path}`, body, this.#login);
+    if (password === undefined) return succeeded(path, await ask());
+    // Each login costs a hash, so the last token is tried first.
+    const first = this.#login && (await ask());
+    if (first?.status === 200) return succeeded(path, first);
+    const login = await this.request('server', 'POST /v3/auth/authenticate', { name: 'root', password });
+    this.#login = { authorization: succeeded<{ token: string }>('login', login).token };
+    return succeeded(path, await ask());
   }
 
   /** `prefix` ends with a slash. */

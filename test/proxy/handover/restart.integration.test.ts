@@ -55,26 +55,33 @@ test('routes, tunnels and upgrades keep every byte, whether they flow, stand sti
         const [writer, reader] = at === 0 ? [client, instance] : [instance, client];
         const flow = { source: new Source(writer), checker: new Checker(reader), reader, manner };
         if (manner === 'ends') flow.source.end();
-        if (manner === 'stalls') reader.pause();
-        else reader.resume();
+        if (manner === 'ends') reader.resume();
+        else reader.pause();
         flows.push(flow);
       }
     }
   }
   const stalled = flows.filter(({ manner }) => manner === 'stalls');
-  for (let round = 0; round < 3; round++) {
-    await untilStalled(stalled.map(({ source }) => source));
-    await host.unit.restart();
-    t.regex(host.unit.process.output(), /took over the connections.*connections\W+15/);
-    // The next restart finds other bytes in the buffers.
-    for (const { checker, reader } of stalled) {
+  const flowing = flows.filter(({ manner }) => manner === 'flows');
+  /** Reads five more megabytes of each. */
+  const advance = (some: typeof flows) =>
+    some.map(({ checker, reader }) => {
       const enough = checker.bytes + 5_000_000;
-      await new Promise<void>((resolve) => {
+      return new Promise<void>((resolve) => {
         const look = () => checker.bytes >= enough && resolve(void reader.off('data', look).pause());
         reader.on('data', look).resume();
         void checker.outcome.then(() => resolve());
       });
-    }
+    });
+  for (let round = 0; round < 3; round++) {
+    await untilStalled(stalled.map(({ source }) => source));
+    // They flow at full speed during a restart. In between, they would only take the processor from other tests.
+    await Promise.all(advance(flowing));
+    for (const { reader } of flowing) reader.resume();
+    await host.unit.restart();
+    t.regex(host.unit.process.output(), /took over the connections.*connections\W+15/);
+    // The next restart finds other bytes in the buffers.
+    await Promise.all(advance([...flowing, ...stalled]));
   }
   for (const { reader, source } of flows) {
     source.end();
