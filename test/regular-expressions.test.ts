@@ -1,12 +1,15 @@
 // No regular expression in the source may take more than linear time. Which of them see outside
 // input changes with every caller, so all are checked. recheck proves it, or finds a slow input.
+// That takes most of a minute, so `npm test` leaves out the expressions whose digests are in linear-patterns.txt.
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'acorn';
 import { simple } from 'acorn-walk';
 import test from 'ava';
 import { check } from 'recheck';
+import { isQuick, missingTools, testUnless } from './harness/tools.ts';
 
 const compiled = join(import.meta.dirname, '..');
 const root = join(compiled, '..');
@@ -30,7 +33,12 @@ function sources(): string[] {
  */
 const limits = { timeout: 60_000, seedingTimeout: null, incubationTimeout: null, attackTimeout: null };
 
-/** Many patterns stand in several files. */
+const listPath = join(root, 'test/linear-patterns.txt');
+const listed = new Set(isQuick ? readFileSync(listPath, 'utf8').match(/\w+/g) : []);
+/** More new expressions than these would slow `npm test` down. */
+const unlistedMax = 60;
+
+/** By digest. Many patterns stand in several files. */
 const verdicts = new Map<string, Awaited<ReturnType<typeof check>>>();
 
 async function slowOnes(file: string, code: string): Promise<string[]> {
@@ -42,23 +50,27 @@ async function slowOnes(file: string, code: string): Promise<string[]> {
   });
   const slow: string[] = [];
   for (const { pattern, flags } of literals) {
-    const verdict = verdicts.get(`${pattern}/${flags}`) ?? (await check(pattern, flags, limits));
-    verdicts.set(`${pattern}/${flags}`, verdict);
+    const digest = createHash('sha256').update(`${pattern}/${flags}`).digest('hex').slice(0, 12);
+    if (listed.has(digest)) continue;
+    const verdict = verdicts.get(digest) ?? (await check(pattern, flags, limits));
+    verdicts.set(digest, verdict);
     if (verdict.status === 'vulnerable') slow.push(`${file}: /${pattern}/: ${verdict.attack.pattern}`);
   }
   return slow;
 }
 
-test('every regular expression takes linear time', async (t) => {
+test.serial('every regular expression takes linear time', async (t) => {
   const slow: string[] = [];
   for (const file of sources()) {
     t.timeout(240_000);
     slow.push(...(await slowOnes(file, readFileSync(join(compiled, file.replace(/ts$/, 'js')), 'utf8'))));
   }
   t.deepEqual(slow, []);
+  if (process.env.ROLLCALL_WRITE_PATTERNS) writeFileSync(listPath, `${[...verdicts.keys()].sort().join('\n')}\n`);
+  if (isQuick) t.true(verdicts.size <= unlistedMax, 'run this file with ROLLCALL_WRITE_PATTERNS=1');
 });
 
-test('exponential and quadratic ones are found', async (t) => {
+testUnless(missingTools())('exponential and quadratic ones are found', async (t) => {
   t.is((await slowOnes('a.ts', String.raw`[/"(?:[^"\\]+|\\.)*"/, /0+$/, /(?<!0)0+$/]`)).length, 2);
   // Recheck has no proof for a pattern with a lookbehind, and searches for a slow input.
   t.is((await slowOnes('a.ts', '/(?<!a)0+$/')).length, 1);
