@@ -33,6 +33,7 @@ export function memberArgs({ name, directory, endpoint, listenPeerUrl, peerUrl }
     `--advertise-client-urls=${endpoint}`,
     `--listen-peer-urls=${listenPeerUrl}`,
     `--initial-advertise-peer-urls=${peerUrl}`,
+    '--bcrypt-cost=4',
   ];
 }
 

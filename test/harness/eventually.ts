@@ -2,7 +2,7 @@
 // sleeping for a guessed time.
 
 const pauseMsMin = 10;
-const pauseMsMax = 250;
+const pauseMsMax = 1_000;
 /** Generous, because test machines are busy: a test that passes never waits this long. */
 export const deadlineMs = 60_000;
 

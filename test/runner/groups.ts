@@ -29,47 +29,70 @@ export function textsOf(tests: string, file: string, without: string): string[] 
   return [...used.values()];
 }
 
-/** Signs that a file does more than compute, and could disturb another or be disturbed by it. */
+/** Signs that a file needs a process of its own. */
 const ownProcessSigns = [
-  // Real time, sockets, processes and threads.
-  /'node:(child_process|dgram|https?|http2|net|tls|v8|worker_threads)'/,
-  /\b(eventually|realClock|RealClock|setTimeout|setInterval|fetch|t\.timeout)\b/,
-  /\b(withTools|withEtcd|withOpenssl|testUnless|startRollcall|spawnRollcall|spawnProgram|execute)\(/,
-  // What a whole process shares.
-  /\b(memoryUsage|collectGarbage|processorMs|plant|test\.(before|after)\w*|t\.snapshot)\b/,
-  /process\.(chdir|umask|on|once|emit|exitCode|env\.\w+ = )/,
+  // It uses what a whole process shares.
+  /\b(memoryUsage|collectGarbage|processorMs|cpuUsage|plant|metricsPage|test\.(before|after)\w*|t\.snapshot)\b/,
+  /process\.(chdir|umask|on|once|emit|exitCode|pid|stdout|stderr|getActive\w+|env\.\w+ = )|\/proc\/self/,
+  /'node:(test|v8)'|\bglobalThis\b/,
   // Ava wants all tests declared in one turn of the event loop.
   /^(\w[^\n{>]*)?\bawait /m,
 ];
+/** Signs of real time, sockets, processes and threads. A neighbor that computes for long would disturb such a file. */
+const realSigns = [
+  /'node:(child_process|dgram|https?|http2|net|tls|worker_threads)'/,
+  /\b(eventually|realClock|RealClock|setTimeout|setInterval|fetch|t\.timeout)\b/,
+  /\b(withTools|withEtcd|withOpenssl|testUnless|startRollcall|spawnRollcall|spawnProgram|execute)\(/,
+];
 /** Its functions that start processes are signs themselves. */
 const processHarness = 'harness/rollcall.js';
-const groupMax = 16;
+/** The most files in a group, by their kind. */
+const groupMax = { computes: 16, real: 3 } as const;
+/** A file with real time is in a group only if it takes no more processor time than this. */
+const realSecondsMax = 2;
 
-/**
- * The jobs for these files, which are compiled into `tests`. Files of the main suite that only compute
- * are imported by groups, which this function writes. Other files stay alone, so that CI can repeat one.
- */
+interface Group {
+  readonly rows: Row[];
+  readonly titles: string[];
+}
+
+/** Undefined for a file that stays alone. Those of the long suites do, so that CI can repeat one. */
+function kindOf(tests: string, { busySeconds, file, suites }: Row): keyof typeof groupMax | undefined {
+  if (suites[0] !== 'main') return undefined;
+  const texts = textsOf(tests, `${file}.test.js`, processHarness);
+  const has = (signs: readonly RegExp[]): boolean => texts.some((text) => signs.some((sign) => sign.test(text)));
+  if (has(ownProcessSigns)) return undefined;
+  if (!has(realSigns)) return 'computes';
+  return busySeconds <= realSecondsMax ? 'real' : undefined;
+}
+
+/** The jobs for these files, which are compiled into `tests`. It writes a file for each group, which imports its members. */
 export function jobsOf(tests: string, rows: readonly Row[]): Job[] {
   const jobs: Job[] = [];
-  const groups: { rows: Row[]; titles: string[] }[] = [];
+  const groups: Record<keyof typeof groupMax, Group[]> = { computes: [], real: [] };
   for (const row of rows) {
     const file = `${row.file}.test.js`;
-    const disturbs = (text: string): boolean => ownProcessSigns.some((sign) => sign.test(text));
-    if (row.suites[0] !== 'main' || textsOf(tests, file, processHarness).some(disturbs)) {
+    const kind = kindOf(tests, row);
+    if (kind === undefined) {
       jobs.push(jobOf(`${tests}/${file}`, [row]));
       continue;
     }
     // Ava refuses a title that a process has already.
-    const titles = [...textOf(tests, file).matchAll(/\btest(?:\.serial)?\(\s*(.+?['"`]),/g)].map(([, title]) => title!);
-    const last = groups.at(-1);
-    if (last === undefined || last.rows.length === groupMax || titles.some((title) => last.titles.includes(title)))
-      groups.push({ rows: [], titles: [] });
-    groups.at(-1)!.rows.push(row);
-    groups.at(-1)!.titles.push(...titles);
+    const declarations = textOf(tests, file).matchAll(/(?:\btest(?:\.serial)?|^\w+|\))\(\s*(['"`].+?['"`]),/gm);
+    const titles = [...declarations].map(([, title]) => title!);
+    const last = groups[kind].at(-1);
+    if (
+      last === undefined ||
+      last.rows.length === groupMax[kind] ||
+      titles.some((title) => last.titles.includes(title))
+    )
+      groups[kind].push({ rows: [], titles: [] });
+    groups[kind].at(-1)!.rows.push(row);
+    groups[kind].at(-1)!.titles.push(...titles);
   }
   rmSync(join(tests, 'groups'), { recursive: true, force: true });
   mkdirSync(join(tests, 'groups'));
-  for (const { rows: members } of groups) {
+  for (const { rows: members } of Object.values(groups).flat()) {
     const path = `${tests}/groups/from-${members[0]!.file.replaceAll('/', '-')}.test.js`;
     writeFileSync(path, members.map(({ file }) => `import '../${file}.test.js';\n`).join(''));
     jobs.push(jobOf(path, members));

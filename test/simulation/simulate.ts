@@ -5,7 +5,7 @@
 // command that replays it.
 
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';
-import { type EdgeOutcome, simulateEdge } from './edge/simulation.ts';
+import type { EdgeOutcome } from './edge/simulation.ts';
 import type { JoinOutcome } from './join/simulation.ts';
 import { simulateJoin } from './join/simulation.ts';
 import { crowdedWorld, greedyWorld, proxiedWorld, securedWorld } from './options.ts';
@@ -97,7 +97,7 @@ for (let next = seed; next < seed + count; next++) {
     const outcome = await (values.join
       ? simulateJoin(next, count === 1 ? 5_000 : undefined)
       : isEdge
-        ? simulateEdge(next, undefined, values.sites ? 2 : 1)
+        ? (await import('./edge/simulation.ts')).simulateEdge(next, undefined, values.sites ? 2 : 1)
         : simulate({ seed: next, steps, world: { ...world, ...(values.greedy && greedyWorld(next)) } }));
     add(outcome);
     if (count === 1) console.log(JSON.stringify(outcome, null, 2));
