@@ -16,10 +16,13 @@ import { checkRows, longestFirst, type Row, readTable, rowsOf, testFiles } from 
 const usage = `usage: npm run check -- [--since COMMIT] [--minutes N] [--plan]
   --since    what the changed files are compared with (default: where the branch has left main)
   --minutes  the time for everything; the main suite always runs to its end (default: 10)
-  --plan     only lists the long files in the order of their importance`;
+  --plan     runs nothing, and names the long files that would probably run`;
 
 /** For the build before this process, and for ending the tests that still run. */
 const reserveSeconds = 30;
+const verifySeconds = 15;
+/** This many files of the main suite start first, because they are the likeliest to fail. */
+const likelyMax = 20;
 /** Where `.ci/run` installs the programs that Debian lacks. */
 const installed = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'rollcall/conda/bin');
 
@@ -75,11 +78,18 @@ async function check(verdicts: Verdict[]): Promise<void> {
   const candidates = rowsOf(table, ['long', 'packages', 'rest']);
   const failed = lastFailures();
   const again = candidates.filter(({ file }) => failed.includes(file));
-  const wanted = [...new Set([...again, ...ranked(candidates, change.files, projectImporters())])];
+  const importers = projectImporters();
+  const wanted = [...new Set([...again, ...ranked(candidates, change.files, importers)])];
+  const unconcerned = candidates.filter((row) => !wanted.includes(row));
   console.log(`${change.files.size} files have changed since ${change.base}`);
   if (plan) {
-    for (const { busySeconds, file, seconds } of wanted) console.log(`${file}\t${seconds}\t${busySeconds}`);
-    return;
+    const mainSeconds = jobOf('', rowsOf(table, ['main'])).busySeconds / 2;
+    const chosen = fitting(wanted, minutes * 60 - reserveSeconds - verifySeconds - mainSeconds);
+    printFiles('would run after the main suite', chosen);
+    return printLeftOut(
+      wanted.filter((row) => !chosen.includes(row)),
+      unconcerned,
+    );
   }
 
   process.env.PATH = `${installed}${delimiter}${process.env.PATH}`;
@@ -90,7 +100,10 @@ async function check(verdicts: Verdict[]): Promise<void> {
 
   announce('the main suite');
   const main = longestFirst(jobsOf(tests, rowsOf(table, ['main'])));
-  const first = main.filter(({ rows }) => rows.some(({ file }) => failed.includes(file)));
+  const likely = ranked(rowsOf(table, ['main']), change.files, importers).slice(0, likelyMax);
+  const first = [...failed, ...likely.map(({ file }) => file)].flatMap((name) =>
+    main.filter(({ rows }) => rows.some(({ file }) => file === name)),
+  );
   verdicts.push(await runJobs([...new Set([...first, ...main])], { isQuick: true, failsFast: true }));
   if (verdicts[0]!.failures.length > 0) return console.log('left out: the rest of the main suite, and all long files');
 
@@ -109,7 +122,7 @@ async function check(verdicts: Verdict[]): Promise<void> {
   announce('the end');
   printLeftOut(
     wanted.filter((row) => !done.has(row)),
-    candidates.filter((row) => !wanted.includes(row)),
+    unconcerned,
   );
 }
 
