@@ -107,23 +107,22 @@ async function check(verdicts: Verdict[]): Promise<void> {
   verdicts.push(await runJobs([...new Set([...first, ...main])], { isQuick: true, failsFast: true }));
   if (verdicts[0]!.failures.length > 0) return console.log('left out: the rest of the main suite, and all long files');
 
-  const seconds = minutes * 60 - reserveSeconds - process.uptime();
-  const jobs = fitting(wanted, seconds).map((row) => jobOf(`${tests}/${row.file}.test.js`, [row]));
-  const done = new Set<Row>();
-  if (jobs.length > 0) {
-    announce(`${jobs.length} of ${candidates.length} long files`);
+  let open = wanted;
+  // Files that are skipped, or quicker than the table says, leave time for another round.
+  while (verdicts.at(-1)!.failures.length === 0) {
+    const seconds = minutes * 60 - reserveSeconds - process.uptime();
+    const jobs = fitting(open, seconds).map((row) => jobOf(`${tests}/${row.file}.test.js`, [row]));
+    if (jobs.length === 0) break;
+    announce(`${jobs.length} of ${open.length} long files`);
     const verdict = await runJobs(jobs, { failsFast: true, withinMs: seconds * 1000 });
     verdicts.push(verdict);
-    for (const { path, rows } of jobs) {
-      const outcome = verdict.files.get(path);
-      if (outcome && (outcome.hasEnded || outcome.problems.length > 0)) done.add(rows[0]!);
-    }
+    open = open.filter(({ file }) => {
+      const outcome = verdict.files.get(`${tests}/${file}.test.js`);
+      return !outcome || (!outcome.hasEnded && outcome.problems.length === 0);
+    });
   }
   announce('the end');
-  printLeftOut(
-    wanted.filter((row) => !done.has(row)),
-    unconcerned,
-  );
+  printLeftOut(open, unconcerned);
 }
 
 const verdicts: Verdict[] = [];

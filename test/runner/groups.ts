@@ -93,11 +93,21 @@ export function jobsOf(tests: string, rows: readonly Row[]): Job[] {
   rmSync(join(tests, 'groups'), { recursive: true, force: true });
   mkdirSync(join(tests, 'groups'));
   for (const { rows: members } of Object.values(groups).flat()) {
+    if (members.length === 1) {
+      jobs.push(jobOf(`${tests}/${members[0]!.file}.test.js`, members));
+      continue;
+    }
     const path = `${tests}/groups/from-${members[0]!.file.replaceAll('/', '-')}.test.js`;
     writeFileSync(path, members.map(({ file }) => `import '../${file}.test.js';\n`).join(''));
     jobs.push(jobOf(path, members));
   }
   return jobs;
+}
+
+/** The file of a job that declares the test with this title. Undefined if no file spells the title out. */
+export function pathWith(tests: string, { rows }: Job, title: string): string | undefined {
+  const file = rows.map((row) => `${row.file}.test.js`).find((each) => textOf(tests, each).includes(title));
+  return file && `${tests}/${file}`;
 }
 
 export function jobOf(path: string, rows: readonly Row[]): Job {

@@ -2,7 +2,7 @@
 // suites where that is asked for, and tells results.ts about each file as soon as it has ended.
 
 import { readFileSync } from 'node:fs';
-import type { Job } from './groups.ts';
+import { type Job, pathWith } from './groups.ts';
 import { notePassed, noteResult } from './results.ts';
 import { type AvaOptions, type FileOutcome, runAva } from './run-ava.ts';
 
@@ -62,8 +62,9 @@ export async function runJobs(jobs: readonly Job[], options: RunOptions = {}): P
     const hasFailed = failuresOf(outcome).length > 0;
     if (!hasFailed && avaArgs.length > 0) return;
     for (const { file, suites } of jobs.find((job) => job.path === path)?.rows ?? []) {
-      // A quick run leaves out some tests of these files.
-      if (hasFailed || !(isQuick && suites.includes('rest'))) noteResult(file, hasFailed);
+      // A test that was skipped may be the one that failed last time.
+      const isPartial = outcome.passed === 0 || (isQuick && suites.includes('rest'));
+      if (hasFailed || !isPartial) noteResult(file, hasFailed);
       if (!hasFailed && settings.stage) notePassed(settings.stage, file);
     }
   };
@@ -72,10 +73,14 @@ export async function runJobs(jobs: readonly Job[], options: RunOptions = {}): P
   const { files, problems, notes } = await runAva([...avaArgs, ...paths], { ...options, env, fileCount, onOutcome });
   if (repeatSeconds && problems.length === 0) notes.push(...(await repeatFailed(jobs, files, { env, onOutcome })));
   const outcomes = [...files.values()];
+  const named = (path: string, failure: string): string => {
+    const job = jobs.find((each) => each.path === path);
+    return `${(job && pathWith(tests, job, failure)) ?? path}: ${failure}`;
+  };
   return {
     passed: outcomes.reduce((sum, { passed }) => sum + passed, 0),
     skips: outcomes.flatMap(({ skips }) => skips.filter(isExpected)),
-    failures: [...[...files].flatMap(([path, it]) => failuresOf(it).map((text) => `${path}: ${text}`)), ...problems],
+    failures: [...[...files].flatMap(([path, it]) => failuresOf(it).map((text) => named(path, text))), ...problems],
     notes,
     files,
   };
