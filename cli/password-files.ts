@@ -18,7 +18,7 @@ export const exposedUsers: readonly string[] = Object.keys(published);
 /** The password in the file of a new user. Undefined if there is none, or if it must be replaced. */
 export async function reusablePassword(path: string, out: Output): Promise<string | undefined> {
   const password = await firstLine(path);
-  if (password === '') return undefined;
+  if (password.trim() === '') return undefined;
   if (isPublished(password)) {
     out.complain(`Warning: ${path} has a published password, which is never used. The user gets a new one.`);
     return undefined;

@@ -10,7 +10,7 @@ import { ExitError, exitCodes } from './exit-error.ts';
 /** Undefined if there is no such file. */
 export async function textOfFile(path: string): Promise<string | undefined> {
   return readUserTextLater(path).catch((error: NodeJS.ErrnoException) =>
-    error.code === 'ENOENT' ? undefined : failed(error),
+    error.code === 'ENOENT' ? undefined : failed(error.path ? error : new Error(`${path}: ${error.message}`)),
   );
 }
 

@@ -60,6 +60,16 @@ test('a password file is reused with a remark, and with a warning if others can 
   t.deepEqual([await accepts('rollcall-dns', 'mine-rollcall-dns'), await accepts('rollcall-dns', 'x')], [true, false]);
 });
 
+test('a blank file gets a password, and a file that cannot be read is named', async (t) => {
+  const { path, saved, setup, write } = await start(t);
+  write('root', ' \n');
+  mkdirSync(path('rollcall-dns'));
+  const { exitCode, stderr } = await setup();
+  t.not(exitCode, 0);
+  t.regex(stderr, /^Error: \S+\/rollcall-dns: /);
+  t.regex(saved('root'), /^\w{32}$/);
+});
+
 testUnless(isRoot ? undefined : 'only root can give a file away')('the owner of a file can read it', async (t) => {
   const { path, setup, write } = await start(t);
   write('root', 'planted\n');
@@ -94,7 +104,7 @@ testUnless(noHistory)('no user gets a published password, whatever its file is c
 const withShell = testUnless(missingTools('git', 'openssl') ?? noHistory);
 
 withShell('the upgrade notes find the users with a published password, and change it', async (t) => {
-  const { accepts, endpoint, home, path, run, saved, setup, write } = await start(t);
+  const { accepts, endpoint, home, path, run, setup, write } = await start(t);
   for (const index of [0, 2]) {
     await run('user', 'add', `${exposedUsers[index]}:${published[index]}`);
     write(exposedUsers[index]!, `${published[index]}\n`);
@@ -116,5 +126,8 @@ withShell('the upgrade notes find the users with a published password, and chang
   t.is((await execute('sh', ['-c', change!, home], { env })).stdout, 'Password updated\n'.repeat(3));
   const after = await execute('sh', ['-c', check!, home], { env });
   t.deepEqual([after.stdout, after.stderr.match(/^Error: .*authentication failed/gm)?.length], ['', 3]);
-  for (const user of exposedUsers) t.true(await accepts(user, saved(user)), user);
+  for (const user of exposedUsers) {
+    const file = join(home, 'new-passwords', user);
+    t.deepEqual([await accepts(user, readFileSync(file, 'utf8').trim()), statSync(file).mode & 0o777], [true, 0o600]);
+  }
 });
