@@ -71,5 +71,6 @@ test('a file that takes longer than the table says is ended in time, and named',
   write('server/node.ts', '');
   const { code, stdout } = await check('--minutes=0.75');
   t.is(code, 0, stdout);
+  t.regex(stdout, /^still running when the time was over, .*: cluster\/a /m);
   t.regex(stdout, /^left out, the most important first:\n {2}cluster\/a$/m);
 });

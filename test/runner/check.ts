@@ -116,6 +116,11 @@ async function check(verdicts: Verdict[]): Promise<void> {
     announce(`${jobs.length} of ${open.length} long files`);
     const verdict = await runJobs(jobs, { failsFast: true, withinMs: seconds * 1000 });
     verdicts.push(verdict);
+    for (const { file, seconds: usual } of open) {
+      const outcome = verdict.files.get(`${tests}/${file}.test.js`);
+      if (outcome?.hasEnded === false && verdict.failures.length === 0)
+        console.log(`still running when the time was over, so without an answer: ${file} (usually ${usual} s)`);
+    }
     open = open.filter(({ file }) => {
       const outcome = verdict.files.get(`${tests}/${file}.test.js`);
       return !outcome || (!outcome.hasEnded && outcome.problems.length === 0);

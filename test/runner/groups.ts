@@ -35,6 +35,8 @@ const ownProcessSigns = [
   /\b(memoryUsage|collectGarbage|processorMs|cpuUsage|plant|metricsPage|test\.(before|after)\w*|t\.snapshot)\b/,
   /process\.(chdir|umask|on|once|emit|exitCode|pid|stdout|stderr|getActive\w+|env\.\w+ = )|\/proc\/self/,
   /'node:(test|v8)'|\bglobalThis\b/,
+  // It would leave out the tests of its neighbors.
+  /\.only\(/,
   // Ava wants all tests declared in one turn of the event loop.
   /^(\w[^\n{>]*)?\bawait /m,
 ];

@@ -122,17 +122,18 @@ function progressOf({ files }: AvaRun, fileCount: number | undefined): string {
 /** Prints ava's report without the tests that pass. Returns the messages of the errors. */
 async function showFailures(lines: AsyncIterable<string>, isStopped: () => boolean): Promise<string[]> {
   const reasons: string[] = [];
-  let [isHidden, hasFailed] = [false, false];
+  let [isHidden, hasFailed, wasBlank] = [false, false, false];
   for await (const line of lines) {
     // Ava's marks: passed, failed, not ended, and skipped. It has others for terminals without Unicode.
     const [, sign] = /^ {2}([✔√✘×◌]|\( \)|- \[skip\]) /.exec(line) ?? [];
-    const isPending = /^ {2}(◌|\( \)) |tests? were pending in|Exiting due to SIGINT/.test(line);
+    const isPending = /^ {2}(◌|\( \)) |tests? were pending in|Exiting due to SIGINT|Failed to exit/.test(line);
     // What a test has logged follows its result, and is of interest only if it has failed.
     isHidden = sign === undefined ? isHidden && line.startsWith('    ') : '✔√'.includes(sign);
     hasFailed ||= sign === '✘' || sign === '×';
-    if (isHidden || (isPending && isStopped()) || (line === '' && !hasFailed)) continue;
+    if (isHidden || ((isPending || (line === '' && wasBlank)) && isStopped()) || (line === '' && !hasFailed)) continue;
     if (line.endsWith('(only in the full run)') || line.includes('Experiments are enabled')) continue;
     if (hasFailed && /^ +message: /.test(line) && reasons.length < reasonsMax) reasons.push(line.slice(0, 300));
+    wasBlank = line === '';
     console.log(line);
   }
   return reasons;

@@ -63,7 +63,8 @@ export async function runJobs(jobs: readonly Job[], options: RunOptions = {}): P
     if (!hasFailed && avaArgs.length > 0) return;
     for (const { file, suites } of jobs.find((job) => job.path === path)?.rows ?? []) {
       // A test that was skipped may be the one that failed last time.
-      const isPartial = outcome.passed === 0 || (isQuick && suites.includes('rest'));
+      const lacksProgram = !settings.stage && outcome.skips.some((title) => /\((not installed|needs)\b/.test(title));
+      const isPartial = lacksProgram || (isQuick && suites.includes('rest'));
       if (hasFailed || !isPartial) noteResult(file, hasFailed);
       if (!hasFailed && settings.stage) notePassed(settings.stage, file);
     }

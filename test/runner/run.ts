@@ -67,6 +67,8 @@ async function run(): Promise<Verdict> {
   const isSuite = isQuick || full !== null;
   const files = isSuite ? [] : [...new Set(args.flatMap((argument) => fileOf(argument) ?? []))];
   const avaArgs = isSuite ? args.slice(1) : args.filter((argument) => fileOf(argument) === undefined);
+  const missing = avaArgs.find((argument) => /^[^-*]\S*\.test\.[jt]s$/.test(argument) && !existsSync(argument));
+  if (missing !== undefined && !missing.includes('*')) throw new Error(`there is no file ${missing}`);
   if (records && avaArgs.length > 0) throw new Error(`--record takes only test files, not ${avaArgs[0]}`);
   const table = isSuite || files.length > 0 ? readTable() : [];
   const named = files.map((file) => table.find((row) => row.file === file) ?? newRow(tests, file));
