@@ -57,7 +57,7 @@ export class CatchUpWait {
    * number is the same as well, none was deleted. The count ignores filter and limit.
    */
   async compare(): Promise<void> {
-    const { clock, metadata, onCaughtUp, position, range, service } = this.#options;
+    const { metadata, onCaughtUp, position, range, service } = this.#options;
     const { keyCount, revision } = position();
     const request = RangeRequest.create({ ...range, keysOnly: true, limit: 1, minModRevision: revision + 1 });
     this.#call = outgoingCall({ metadata, timeoutMs: patienceMs });
@@ -68,7 +68,12 @@ export class CatchUpWait {
     } catch {
       // If reads go on failing, the load after the deadline reports why.
     }
-    if (!this.#isClosed) this.#pause = clock.after(this.#backoff.nextMs(), () => void this.compare());
+    this.compareAfter(this.#backoff.nextMs());
+  }
+
+  /** Gives the server's progress this long before it reads. */
+  compareAfter(pauseMs: number): void {
+    if (!this.#isClosed) this.#pause = this.#options.clock.after(pauseMs, () => void this.compare());
   }
 
   close(): void {

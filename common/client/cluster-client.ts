@@ -3,10 +3,12 @@
 // the calls, and endpoint-pool.ts decides where they go.
 
 import { atMost } from '../runtime/at-most.ts';
+import type { Clock } from '../runtime/clock.ts';
+import { Fifo } from '../runtime/fifo.ts';
 import type { TaskEnvironment } from '../runtime/task.ts';
 import { type ClientTls, defaultClientTls } from '../tls/client-tls.ts';
 import type { Call, Outbound } from '../wire/api/call.ts';
-import type { Member } from '../wire/api/generated/messages.ts';
+import type { LeaseKeepAliveResponse, Member } from '../wire/api/generated/messages.ts';
 import { type MethodName, methods, type Service } from '../wire/api/generated/service.ts';
 import type { Method } from '../wire/api/method.ts';
 import { proxyPathName } from '../wire/api/proxy-path.ts';
@@ -25,7 +27,7 @@ import { RetryBudget } from './retry-budget.ts';
 import { isRepeatable } from './retry-policy.ts';
 import type { Credentials } from './token-keeper.ts';
 import { afterFailure, UnaryAttempts } from './unary-attempts.ts';
-import { UpstreamStream } from './upstream-stream.ts';
+import { UpstreamStream, type UpstreamStreamOptions } from './upstream-stream.ts';
 import { WatchConnections, type WatchProof } from './watch-connections.ts';
 
 const connectTimeoutDefaultMs = 2_000;
@@ -207,6 +209,8 @@ export function createClient(options: ClientOptions): ClusterClient {
   return {
     ...service,
     watchesProvenAtMs: () => watches.watchesProvenAtMs(),
+    watchesCurrentAtMs: () => watches.watchesCurrentAtMs(),
+    datedRevision: () => watches.datedRevision(),
     endpoints: addresses.map(({ url }) => url),
     listedMembers: () => tracker?.members ?? [],
     endpointStatus: () =>
@@ -248,6 +252,18 @@ interface PoolServiceOptions {
   readonly connectTimeoutMs: number;
   readonly leader?: LeaderRoute | undefined;
   readonly watches: WatchConnections;
+}
+
+/** Tells `watches` of the answers on one stream of keepalives. Each request gets one. */
+function timedRenewals(watches: WatchConnections, clock: Clock): Pick<UpstreamStreamOptions, 'onSent' | 'onMessage'> {
+  const sent = new Fifo<number>();
+  return {
+    onSent: () => sent.push(clock.monotonicMs()),
+    onMessage({ client }, message) {
+      const revision = (message as LeaseKeepAliveResponse).header?.revision ?? 0;
+      watches.renewed(client, { revision, sentMs: sent.shift() ?? Number.NEGATIVE_INFINITY });
+    },
+  };
 }
 
 /** The whole `Service`, generated from the method table. */
@@ -294,7 +310,7 @@ function poolService({ pool, guard, options, connectTimeoutMs, leader, watches }
       acquire: (acquirer) => pool.acquire(Math.min(connectTimeoutMs, call.timeoutMs ?? connectTimeoutMs), acquirer),
       isMovable: method.name === 'leaseKeepAlive' && pool.endpoints.length > 1,
       onOpen: method.name === 'watch' ? ({ client }) => watches.add(client) : undefined,
-      onMessage: method.name === 'leaseKeepAlive' ? ({ client }) => watches.renewed(client) : undefined,
+      ...(method.name === 'leaseKeepAlive' && timedRenewals(watches, options.clock)),
       failed: ({ endpoint }, error) => afterFailure(pool, endpoint, error),
     });
     upstream.start();

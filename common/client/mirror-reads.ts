@@ -36,6 +36,11 @@ export class MirrorReads {
     return found?.[1] ?? this.#gatherer.send(pageOf(range));
   }
 
+  /** Any other read, which shares a transaction with those of the same turn. */
+  range(request: RangeRequest): Promise<RangeResponse> {
+    return this.#gatherer.send(request);
+  }
+
   /** Resolves with the responses to `ranges` and then to `others`. Mirrors that are opened at once need no read. */
   async ahead(
     ranges: readonly KeyRange[],

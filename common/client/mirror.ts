@@ -15,7 +15,7 @@ import {
   type ResponseHeader,
 } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
-import { CatchUpWait } from './catch-up-wait.ts';
+import { CatchUpWait, type CatchUpWaitOptions } from './catch-up-wait.ts';
 import { copyOfEvent, copyOfKeyValue } from './event-copy.ts';
 import { advanceMark, type HistoryMark, historyIsBroken, judgeHeader } from './history-check.ts';
 import { isDenied } from './is-denied.ts';
@@ -23,6 +23,7 @@ import { type MirrorReads, pageKeysDefault, readTimeoutMs } from './mirror-reads
 import { type OutgoingCall, outgoingCall } from './outgoing-call.ts';
 import type { Pace } from './pace.ts';
 import { type KeyRange, prefixRange } from './prefix-range.ts';
+import type { WatchedView } from './view-age.ts';
 import { WatchStream } from './watch-stream.ts';
 import { createWatcher, requireLeader, type Watcher } from './watcher.ts';
 
@@ -38,6 +39,8 @@ const reloadMaxMs = 5_000;
 const snapshotFreshMs = 1_000;
 /** A watch that resumes further back makes etcd search its history for longer than a read takes. */
 const behindRevisionsMax = 100_000;
+/** How long `reach` waits for the server's progress, which may never come, before it reads. */
+const progressPatienceMs = 100;
 
 export interface MirrorOptions extends TaskEnvironment {
   /** With it, a denial shows as a failing task of this name. */
@@ -84,7 +87,7 @@ export interface MirrorOptions extends TaskEnvironment {
   readonly onConnection?: (state: MirrorState, error?: Error) => void;
 }
 
-export interface Mirror {
+export interface Mirror extends WatchedView {
   readonly state: MirrorState;
   /** The revision reached by everything delivered so far; 0 before the first snapshot. */
   readonly revision: number;
@@ -102,6 +105,8 @@ export function createMirror(service: Service, options: MirrorOptions): Mirror &
 interface Snapshot {
   readonly kvs: readonly KeyValue[];
   readonly header: ResponseHeader;
+  /** When the first page was asked for. */
+  readonly askedAtMs: number;
   /** When the first page arrived, on the monotonic clock. */
   readonly readAtMs: number;
 }
@@ -121,6 +126,11 @@ class PrefixMirror implements Mirror {
   /** The watch is open, but only a read can show that it leads to the cluster. */
   #awaitsCluster = false;
   #catchUp: CatchUpWait | undefined;
+  /** The calls of `reach` in progress, each with what resolves it. */
+  readonly #reaching = new Map<CatchUpWait, () => void>();
+  /** A read has shown that the keys are as they were at this revision. */
+  #comparedRevision = 0;
+  #currentAtMs = Number.NEGATIVE_INFINITY;
   /** When the snapshot was read; undefined once its watch has been confirmed. */
   #readAtMs: number | undefined;
   #keyCount = 0;
@@ -140,13 +150,45 @@ class PrefixMirror implements Mirror {
     this.#stream = options.stream ?? new WatchStream(service, { ...options, asksProgress: true });
   }
 
+  get currentAtMs(): number {
+    const isFollowed = this.state === 'live' && this.#watcher !== undefined;
+    return isFollowed ? Math.max(this.#currentAtMs, this.#stream.currentAtMs) : this.#currentAtMs;
+  }
+
+  /** Also resolves when the mirror is closed. It needs no watch if the keys have not changed. */
+  reach(target: number): Promise<void> {
+    const isOver = this.#generation === 0 || this.#options.isOnce === true;
+    if (isOver || Math.max(this.revision, this.#comparedRevision) >= target) return Promise.resolve();
+    return new Promise((resolve, reject) => {
+      const wait = this.#waitFor(target, {
+        service: this.#options.reads ?? this.#service,
+        onCaughtUp: () => {
+          this.#reaching.delete(wait);
+          this.#comparedRevision = target;
+          resolve();
+        },
+        onOverdue: () => {
+          this.#reaching.delete(wait);
+          reject(new Error('this host is behind the cluster'));
+        },
+      });
+      this.#reaching.set(wait, resolve);
+      wait.compareAfter(this.state === 'live' && this.#stream.askProgress() ? progressPatienceMs : 0);
+    });
+  }
+
   close(): void {
     this.#stop();
     this.#denial?.unlist();
     this.#generation = 0;
+    for (const [wait, resolve] of this.#reaching) {
+      wait.close();
+      resolve();
+    }
   }
 
   #stop(): void {
+    this.#currentAtMs = this.currentAtMs;
     this.#generation++;
     this.#watcher?.close();
     this.#watcher = undefined;
@@ -178,6 +220,7 @@ class PrefixMirror implements Mirror {
     if (pace !== undefined) await pace.room(this.#key);
     if (generation !== this.#generation) return undefined;
     const range = { key: this.#key, rangeEnd: this.#rangeEnd };
+    const askedAtMs = this.#options.clock.monotonicMs();
     const first = await (this.#options.reads?.firstPage(range) ?? this.#readPage(this.#key, 0));
     const readAtMs = this.#options.clock.monotonicMs();
     const header = first.header;
@@ -195,7 +238,7 @@ class PrefixMirror implements Mirror {
       page = await this.#readPage(Buffer.concat([page.kvs.at(-1)!.key, Buffer.of(0)]), header.revision);
       add(page);
     }
-    return { kvs, header, readAtMs };
+    return { kvs, header, askedAtMs, readAtMs };
   }
 
   async #readPage(key: Buffer, revision: number): Promise<RangeResponse> {
@@ -204,14 +247,17 @@ class PrefixMirror implements Mirror {
     return this.#service.range(RangeRequest.create({ key, rangeEnd: this.#rangeEnd, revision, limit }), this.#call);
   }
 
-  #loaded({ kvs, header, readAtMs }: Snapshot): void {
+  #loaded({ askedAtMs, kvs, header, readAtMs }: Snapshot): void {
     if (this.#isRefused(kvs)) return;
     const generation = this.#generation;
     this.#mark = header;
     this.#readAtMs = readAtMs;
     this.#keyCount = kvs.length;
     this.revision = header.revision;
+    this.#comparedRevision = 0;
+    this.#currentAtMs = askedAtMs;
     this.#options.onSnapshot(kvs, header.revision);
+    this.#advanced();
     if (generation !== this.#generation) return;
     const { clock, isOnce, random } = this.#options;
     if (isOnce === true) {
@@ -229,14 +275,15 @@ class PrefixMirror implements Mirror {
       onEvents: (events, revision) => {
         if (this.#isRefused(events.flatMap(({ type, kv }) => (type === EventEventType.PUT && kv) || []))) return;
         this.revision = revision;
+        this.#comparedRevision = 0;
         for (const { type, kv } of events)
           this.#keyCount += type === EventEventType.PUT ? Number(kv?.version === 1) : -1;
         this.#options.onChange(events.map(copyOfEvent), revision);
-        this.#catchUp?.advanced();
+        this.#advanced();
       },
       onProgress: (revision) => {
         this.revision = revision;
-        this.#catchUp?.advanced();
+        this.#advanced();
       },
       onLost: (error) => {
         this.#awaitsCluster = false;
@@ -252,6 +299,11 @@ class PrefixMirror implements Mirror {
     // A service in this process answers at once, so the mirror may have stopped by now.
     if (generation === this.#generation) this.#watcher = watcher;
     else watcher.close();
+  }
+
+  #advanced(): void {
+    this.#catchUp?.advanced();
+    for (const wait of this.#reaching.keys()) wait.advanced();
   }
 
   #isRefused(kvs: readonly KeyValue[]): boolean {
@@ -281,7 +333,7 @@ class PrefixMirror implements Mirror {
 
   /** `target` is Infinity if the confirmation had no revision. */
   #catchUpTo(target: number): void {
-    const { clock, log, random } = this.#options;
+    const { clock, log } = this.#options;
     const readAtMs = this.#readAtMs;
     this.#readAtMs = undefined;
     const isFresh = readAtMs !== undefined && clock.monotonicMs() - readAtMs <= snapshotFreshMs;
@@ -300,19 +352,22 @@ class PrefixMirror implements Mirror {
       return;
     }
     this.#catchUp?.close();
-    const wait = new CatchUpWait({
-      service: this.#service,
+    const wait = this.#waitFor(target, { service: this.#service, onCaughtUp: () => this.#live(), onOverdue: reload });
+    this.#catchUp = wait;
+    if (!isKnown || !this.#stream.askProgress()) void wait.compare();
+  }
+
+  #waitFor(target: number, parts: Pick<CatchUpWaitOptions, 'service' | 'onCaughtUp' | 'onOverdue'>): CatchUpWait {
+    const { clock, random } = this.#options;
+    return new CatchUpWait({
+      ...parts,
       clock,
       random,
       range: { key: this.#key, rangeEnd: this.#rangeEnd },
       metadata: this.#metadata,
       target,
       position: () => ({ revision: this.revision, keyCount: this.#keyCount }),
-      onCaughtUp: () => this.#live(),
-      onOverdue: reload,
     });
-    this.#catchUp = wait;
-    if (!isKnown || !this.#stream.askProgress()) void wait.compare();
   }
 
   #live(): void {
@@ -362,6 +417,7 @@ class PrefixMirror implements Mirror {
 
   #become(state: MirrorState, error?: Error): void {
     if (state === this.state && isDenied(error) === this.#isDenied) return;
+    this.#currentAtMs = this.currentAtMs;
     [this.state, this.#isDenied] = [state, isDenied(error)];
     if (error === undefined) this.#options.onConnection?.(state);
     else this.#options.onConnection?.(state, error);

@@ -30,7 +30,9 @@ export interface UpstreamStreamOptions {
   readonly isMovable?: boolean;
   /** Called when the stream has its connection; the result is called when the stream is over. */
   readonly onOpen?: ((connection: Connection) => () => void) | undefined;
-  readonly onMessage?: ((connection: Connection) => void) | undefined;
+  /** Called for each request, when it is sent. */
+  readonly onSent?: (() => void) | undefined;
+  readonly onMessage?: ((connection: Connection, message: unknown) => void) | undefined;
   /** The stream failed; returns the error for the caller. */
   readonly failed: (connection: Connection, error: Error) => Error;
 }
@@ -66,7 +68,7 @@ export class UpstreamStream implements Inbound<unknown> {
     const stream = connection.client.open(method, options, {
       message: (message) => {
         this.#stopAwaiting(true);
-        this.#options.onMessage?.(connection);
+        this.#options.onMessage?.(connection, message);
         // Pass the back-pressure on, so that messages for a slow caller stay at the server.
         if (!this.#over && !out.send(message)) this.#stream?.pause();
       },
@@ -103,6 +105,7 @@ export class UpstreamStream implements Inbound<unknown> {
       stream.cancel();
       this.#fail(movedAway());
     });
+    this.#options.onSent?.();
     stream.send(message);
   }
 

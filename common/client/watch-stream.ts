@@ -28,6 +28,8 @@ const proofGraceMs = 1_000;
 const provenSilencesMax = 9;
 /** A shorter loss is a change to another member, which must be quick. */
 export const outageMs = 5_000;
+/** A member that is cut off ends its streams within this time, with etcd's default election timeout. */
+const leaderlessMs = 5_000;
 const noWatchId = -1;
 /**
  * etcd's WithRequireLeader: the server ends the stream with `no leader` instead of going silent.
@@ -89,6 +91,9 @@ export class WatchStream {
   /** The last response, or the request that began the wait for one. */
   #silentSinceMs = 0;
   #lastHeardMs = 0;
+  /** The first request after the last answer. */
+  #askedAtMs: number | undefined;
+  #currentAtMs = Number.NEGATIVE_INFINITY;
   /** Undefined while the server answers. */
   #lostAtMs: number | undefined;
   /** Counts the streams that have ended. */
@@ -117,6 +122,12 @@ export class WatchStream {
       message: (response) => this.#message(response),
       lost: (error) => this.#lost(error),
     });
+  }
+
+  /** A watch that is open and has caught up has got all that was acknowledged before this time. */
+  get currentAtMs(): number {
+    const renewedAtMs = this.#isProxied ? undefined : this.#service.watchesCurrentAtMs?.();
+    return Math.max(this.#currentAtMs, renewedAtMs ?? this.#currentAtMs);
   }
 
   add(watch: CarriedWatch): void {
@@ -179,7 +190,11 @@ export class WatchStream {
   #startProgress(): void {
     this.#progress = new StreamProgress({
       clock: this.#clock,
-      send: () => void this.#stream.send(WatchRequest.create({ progressRequest: {} })),
+      send: () => {
+        // The first request has no watches, and gets no answer.
+        if (this.#byId.size > 0) this.#askedAtMs ??= this.#clock.monotonicMs();
+        this.#stream.send(WatchRequest.create({ progressRequest: {} }));
+      },
       isSettled: () => this.#unconfirmed.size === 0 && !this.#isCreatingAll && this.#byId.size > 0,
       isProven: () => this.#provenForMs() > 0,
     });
@@ -213,6 +228,7 @@ export class WatchStream {
       this.#silentSinceMs = this.#clock.monotonicMs();
       this.#armTimer(answerMs);
     }
+    this.#askedAtMs ??= this.#clock.monotonicMs();
     this.#unconfirmed.add(createRequest.watchId);
     this.#stream.send(WatchRequest.create({ createRequest }));
   }
@@ -229,6 +245,7 @@ export class WatchStream {
       this.drop(new Error('the server of the watch stream has gone back in its history'));
       return;
     }
+    if (created || response.watchId === noWatchId) this.#answered(response);
     if (response.watchId === noWatchId && !created && !canceled) {
       this.#progressed(response.header?.revision ?? 0);
       return;
@@ -246,6 +263,13 @@ export class WatchStream {
     // A probe, or a watch that was removed before its confirmation.
     else if (created && !canceled) this.#cancel(watchId);
     if (created) this.#progress?.askIfWanted();
+  }
+
+  /** etcd's grpc-proxy also answers while its cluster is away, but without a revision. */
+  #answered({ header }: WatchResponse): void {
+    if (this.#askedAtMs !== undefined && (header?.revision ?? 0) > 0)
+      this.#currentAtMs = this.#askedAtMs - leaderlessMs;
+    this.#askedAtMs = undefined;
   }
 
   /**
@@ -271,6 +295,7 @@ export class WatchStream {
     this.#timer?.cancel();
     this.#progress?.stop();
     this.#progress = undefined;
+    this.#askedAtMs = undefined;
     this.#lastIncludedId = 0;
     this.#isProxied = false;
     this.#byId.clear();
