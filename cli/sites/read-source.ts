@@ -44,6 +44,14 @@ export class ReadSource implements Source {
     return this.#options.enter((session) => this.#load(session));
   }
 
+  ageMs(): number {
+    return 0;
+  }
+
+  confirm(): Promise<void> {
+    return this.read();
+  }
+
   obstacleTo(): Obstacle | undefined {
     if (this.freshness === 'live') return undefined;
     const { problem } = this;

@@ -75,6 +75,15 @@ export class FollowedAcls {
     return { mode: this.mode, ...(this.#trouble && { trouble: this.#trouble }) };
   }
 
+  /** The table has every change that was acknowledged longer ago than this. */
+  get ageMs(): number {
+    return this.#options.clock.monotonicMs() - (this.#mirror?.currentAtMs ?? Number.NEGATIVE_INFINITY);
+  }
+
+  get isLive(): boolean {
+    return this.#mirror?.state === 'live';
+  }
+
   /** See `DefaultToken`. */
   get defaultSinceRevision(): number {
     return this.#defaultToken?.sinceRevision ?? 0;

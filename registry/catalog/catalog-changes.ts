@@ -70,8 +70,10 @@ export class CatalogChanges {
     return this.#subscribers.add(partTopics[part], listener);
   }
 
-  /** Like `subscribe`, for a node and the instances on it. Ask for its index first. */
+  /** Like `subscribe`, for a node and the instances on it. */
   subscribeToNode(name: string, listener: () => void): () => void {
+    // Changes of nodes are tracked from the first question on.
+    this.ofNode(name);
     return this.#subscribers.add(nodeTopic(dnsLabel(name)), listener);
   }
 

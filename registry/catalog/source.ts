@@ -75,6 +75,13 @@ export interface Source {
   readonly lostForMs: number;
   /** Why the cluster cannot be read; undefined while it can, or may. */
   readonly problem: string | undefined;
+  /**
+   * The catalog has every change that was acknowledged longer ago than this. Unlike `lostForMs`, it also grows
+   * before a loss is noticed. `service`: the answer has the instances of this service.
+   */
+  ageMs(service?: string): number;
+  /** Resolves when the catalog has every change that was acknowledged before this call, or rejects. */
+  confirm(service?: string): Promise<void>;
   /** Undefined if the catalog has what is needed, and is not too old. Counts as a use. */
   obstacleTo(need: Need): Obstacle | undefined;
   /** The catalog that has what is needed, if that is not `catalog`. It does not change. */

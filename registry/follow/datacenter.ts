@@ -12,6 +12,7 @@ import type { Freshness, Need, Obstacle, ServiceNeed, Source, Topic } from '../c
 import { labelOfService } from '../model/dns-label.ts';
 import type { KeyLayout } from '../model/key-layout.ts';
 import type { ReadPosition } from '../model/reader-record.ts';
+import { CatalogAge } from './catalog-age.ts';
 import { CopyUse } from './copy-use.ts';
 import { Coverage, wholeKey } from './coverage.ts';
 import { Feed, type FeedOptions } from './feed.ts';
@@ -62,6 +63,7 @@ export class Datacenter implements Source {
   jitterMs = 0;
   readonly #options: DatacenterOptions;
   readonly #ages: ReadonlyMap<KeyLayout, LayoutAge>;
+  readonly #age: CatalogAge;
   readonly #loads: SlicedLoads;
   readonly #waits: Waits;
   readonly #copyUse: CopyUse;
@@ -95,6 +97,7 @@ export class Datacenter implements Source {
     const ageOf = (layout: KeyLayout): LayoutAge =>
       new LayoutAge({ clock, staleForMs, onExpired: () => this.#loads.after(() => this.#expired(layout)) });
     this.#ages = new Map(layouts.map((layout) => [layout, ageOf(layout)]));
+    this.#age = new CatalogAge({ clock, source: this, ages: this.#ages, loads: this.#loads, waits: this.#waits });
   }
 
   /** The catalog is taking in a large snapshot. */
@@ -115,6 +118,14 @@ export class Datacenter implements Source {
     return Math.max(...counted.map(({ lostForMs }) => lostForMs));
   }
 
+  ageMs(service?: string): number {
+    return this.#age.ageMs(service);
+  }
+
+  confirm(service?: string): Promise<void> {
+    return this.#age.confirm(service);
+  }
+
   /** Which marks of drained instances the answers contain. */
   get position(): ReadPosition {
     const { catalog, coverage, subscriptions } = this;
@@ -122,7 +133,7 @@ export class Datacenter implements Source {
     const newest = catalog.drains.newestByService();
     const names = subscriptions.services().flatMap(({ service }) => {
       const label = labelOfService(service);
-      return [catalog.service(label)?.name ?? service, ...this.#feed!.partial!.namesOf(label)];
+      return [catalog.service(label)?.name ?? service, ...this.#feed!.partial!.followed(label).map(({ name }) => name)];
     });
     return { revision: catalog.revision, follows: Object.fromEntries(names.map((it) => [it, newest.get(it) ?? 0])) };
   }
@@ -157,6 +168,7 @@ export class Datacenter implements Source {
       onJitter: (jitterMs) => (this.jitterMs = jitterMs),
       onConnection: (layout, state, error) => this.#onConnection(layout, state, error),
     });
+    this.#age.follow({ feed: this.#feed, service });
   }
 
   /** Stops reading for this reason. The last known state stays, and grows old. */
@@ -216,6 +228,7 @@ export class Datacenter implements Source {
 
   /** Stops reading because nobody asks. After the next `connect`, it is loading again. */
   pause(): void {
+    this.#age.follow(undefined);
     this.#feed?.close();
     this.#feed = undefined;
     this.#waits.close();
@@ -242,6 +255,7 @@ export class Datacenter implements Source {
 
   #hangUp(state: MirrorState, error?: Error): void {
     if (this.#feed === undefined && error === undefined) return;
+    this.#age.follow(undefined);
     this.#feed?.close();
     this.#feed = undefined;
     // Later, because the caller may be in the middle of an answer.
@@ -311,6 +325,7 @@ export class Datacenter implements Source {
     for (const layout of unread) {
       catalog.restore(layout, entries, Math.max(revision, catalog.revision));
       this.#ages.get(layout)!.stale(ageMs);
+      this.#age.restored(layout, ageMs);
     }
     if (hasOwn) coverage.set(isWhole ? [wholeKey] : [...empty, ...ownLabels(entries, unread[0]!)]);
     const ageSeconds = Math.round(ageMs / 1000);

@@ -3,6 +3,7 @@
 
 import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
 import { Pace } from '../../common/client/pace.ts';
+import type { WatchedView } from '../../common/client/view-age.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -41,7 +42,8 @@ export interface FeedOptions extends RoleEnvironment {
 export class Feed {
   /** Undefined if the catalog always has everything. */
   readonly partial: PartialFeed | undefined;
-  readonly #parts: Pick<Mirror, 'close'>[] = [];
+  readonly views = new Map<KeyLayout, WatchedView & Pick<Mirror, 'close'>>();
+  readonly #ownPace: Pace | undefined;
 
   /** Starts reading and returns at once. */
   constructor(options: FeedOptions) {
@@ -78,17 +80,18 @@ export class Feed {
         onConnection: (state, error) => loads.after(() => onConnection(layout, state, error)),
       } satisfies MirrorOptions;
       if (follow === 'all' || holdsExpired === undefined) {
-        this.#parts.push(createMirror(service, mirrored));
+        this.views.set(layout, createMirror(service, mirrored));
       } else {
         this.partial = new PartialFeed({ ...options, ...mirrored, holdsExpired, mode: follow, onRead: onChange });
-        this.#parts.push(this.partial);
+        this.views.set(layout, this.partial);
       }
     }
     if (this.partial === undefined) coverage.set([wholeKey]);
-    if (pace !== options.pace) this.#parts.push(pace);
+    if (pace !== options.pace) this.#ownPace = pace;
   }
 
   close(): void {
-    for (const part of this.#parts) part.close();
+    for (const view of this.views.values()) view.close();
+    this.#ownPace?.close();
   }
 }

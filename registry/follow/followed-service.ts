@@ -30,6 +30,8 @@ export interface FollowedServiceOptions extends SlotDoubtsOptions {
 
 export class FollowedService {
   isLoaded = false;
+  /** While a change waits to be passed on: when the catalog last had all. Otherwise infinite. */
+  settledAtMs = Number.POSITIVE_INFINITY;
   readonly name: string;
   readonly #options: FollowedServiceOptions;
   readonly #mirrors: readonly Mirror[];
@@ -63,6 +65,13 @@ export class FollowedService {
   /** Every registration and deregistration up to this revision has been passed on. */
   get revision(): number {
     return this.#doubts.settledUpTo(this.#mirrors[0]!.revision);
+  }
+
+  /** Reads what its watches have left open. Returns a test of whether that has been passed on. */
+  hurry(): () => boolean {
+    const isDone = this.#doubts.hurry();
+    this.#go();
+    return isDone;
   }
 
   has(slot: Slot): boolean {
@@ -179,6 +188,8 @@ export class FollowedService {
   /** Passes on what has changed, and asks about what is in doubt. */
   #go(): void {
     this.#doubts.takeDecisions(this.#mirrors[0]!.revision);
+    const watchedAtMs = this.isLoaded && !this.#doubts.isSettled ? this.#mirrors[0]!.currentAtMs : undefined;
+    this.settledAtMs = watchedAtMs === undefined ? Number.POSITIVE_INFINITY : Math.min(this.settledAtMs, watchedAtMs);
     const isFirst = !this.isLoaded && this.#mirrors.every(({ revision }) => revision > 0) && this.#doubts.areAsked;
     if (isFirst) this.isLoaded = true;
     const events = this.isLoaded ? this.#shown.takeEvents() : [];

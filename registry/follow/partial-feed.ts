@@ -18,6 +18,7 @@ import {
 } from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { type Coverage, wholeKey } from './coverage.ts';
+import type { FollowedService } from './followed-service.ts';
 import { MirrorSwitch, type Receiver } from './mirror-switch.ts';
 import { PartialMirror } from './partial-mirror.ts';
 import { countInstances, isSmall } from './registry-size.ts';
@@ -79,9 +80,20 @@ export class PartialFeed {
     void options.isPrepared.then(() => this.#start());
   }
 
-  /** The names that are followed for a label. */
-  namesOf(label: string): readonly string[] {
-    return this.#partial?.followed(label).map(({ name }) => name) ?? [];
+  get currentAtMs(): number {
+    return this.#mirrors.current?.currentAtMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  async reach(revision: number): Promise<void> {
+    const { current } = this.#mirrors;
+    if (current === undefined) throw new Error('the registry is being read again');
+    await current.reach(revision);
+    if (current !== this.#mirrors.current) await this.reach(revision);
+  }
+
+  /** The spellings that are followed for a label; none while the whole registry is. */
+  followed(label: string): readonly FollowedService[] {
+    return this.#partial?.followed(label) ?? [];
   }
 
   /** The catalog has the registrations of this service up to here; undefined: ask the catalog. */

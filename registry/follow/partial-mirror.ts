@@ -74,6 +74,8 @@ export class PartialMirror implements Mirror {
   readonly #copies: CopiedKeys;
   readonly #reads: TokenBucket;
   readonly #firstReads: MirrorReads;
+  /** The earliest `currentAtMs` of the mirrors that have delivered something and are not live. */
+  #laggingAtMs = Number.POSITIVE_INFINITY;
   #isClosed = false;
 
   constructor(options: PartialMirrorOptions) {
@@ -113,6 +115,15 @@ export class PartialMirror implements Mirror {
     });
     const others = [oneKey(formatKey(prefix)), ...[routingPrefix(prefix), drainedNodesPrefix(prefix)].map(prefixRange)];
     for (const range of [ofKeeper, ...others]) this.#copies.add(always, range);
+  }
+
+  get currentAtMs(): number {
+    return this.isLoaded ? Math.min(this.#stream.currentAtMs, this.#laggingAtMs) : Number.NEGATIVE_INFINITY;
+  }
+
+  /** What a mirror brings may open others, which then read a later state. */
+  async reach(revision: number): Promise<void> {
+    await Promise.all(Array.from(this.#mirrors, (mirror) => mirror.reach(revision)));
   }
 
   /** The names that are followed for a label, with their progress. */
@@ -266,6 +277,10 @@ export class PartialMirror implements Mirror {
       get revision() {
         return mirror.revision;
       },
+      get currentAtMs() {
+        return mirror.currentAtMs;
+      },
+      reach: (revision) => mirror.reach(revision),
       close: () => {
         mirror.close();
         this.#mirrors.delete(mirror);
@@ -284,6 +299,8 @@ export class PartialMirror implements Mirror {
     if (this.#isClosed) return;
     const mirrors = [...this.#mirrors];
     if (!this.isLoaded && mirrors.every(({ revision }) => revision > 0)) this.#deliver();
+    const lagging = mirrors.filter(({ revision, state }) => revision > 0 && state !== 'live');
+    this.#laggingAtMs = Math.min(...lagging.map(({ currentAtMs }) => currentAtMs));
     const isLost = mirrors.some(({ state }) => state === 'lost');
     // A service that is only being added does not make the others less current.
     const isLive = this.isLoaded && (this.state === 'live' || mirrors.every(({ state }) => state === 'live'));

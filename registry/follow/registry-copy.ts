@@ -85,7 +85,10 @@ export interface RestoredRegistry {
   readonly ageMs: number;
 }
 
-type FollowedRegistry = Pick<Datacenter, 'catalog' | 'coverage' | 'isLoading' | 'lostForMs' | 'subscriptions'>;
+type FollowedRegistry = Pick<
+  Datacenter,
+  'catalog' | 'coverage' | 'isLoading' | 'lostForMs' | 'ageMs' | 'subscriptions'
+>;
 
 /** Never rejects. Undefined if no copy is wanted, or a newer release has saved one. */
 export async function openRegistryCopy(
@@ -267,10 +270,9 @@ export class RegistryCopy {
     return this.#task.isStopped || catalog.version !== this.#savedVersion || isOld;
   }
 
-  async *#textOf(
-    { catalog, coverage, lostForMs, subscriptions }: FollowedRegistry,
-    home: DataHome,
-  ): AsyncGenerator<string> {
+  async *#textOf(registry: FollowedRegistry, home: DataHome): AsyncGenerator<string> {
+    const { catalog, coverage, lostForMs, subscriptions } = registry;
+    const ageMs = registry.ageMs();
     const { clock, service } = this.#options;
     const learned = service.endpointStatus?.().map(({ endpoint }) => placeOf(endpoint)) ?? [];
     const header: CopyHeader = {
@@ -283,7 +285,7 @@ export class RegistryCopy {
       empty: coverage.labels.filter((label) => catalog.service(label) === undefined),
       revision: catalog.revision,
       savedAt: timeToSave(home, clock),
-      ageMs: lostForMs,
+      ageMs: Number.isFinite(ageMs) ? Math.ceil(ageMs) : lostForMs,
     };
     const entries = catalog.entries();
     let text = `${JSON.stringify(header)}\n`;

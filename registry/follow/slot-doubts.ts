@@ -86,6 +86,21 @@ export class SlotDoubts {
     return this.#due.size === 0 && !this.#isAsking;
   }
 
+  get isSettled(): boolean {
+    return this.#doubts.size + this.#awaited.size === 0;
+  }
+
+  /**
+   * Makes all unsettled slots due, and returns a test of whether they have been read. An instance whose
+   * lease has expired stays until the keeper has decided, for every reader.
+   */
+  hurry(): () => boolean {
+    const slots = [...this.#doubts.keys(), ...this.#awaited.keys()].filter((slot) => !this.#hasExpired(slot));
+    for (const slot of slots) if (!this.#doubts.has(slot)) this.doubt(slot);
+    for (const slot of slots) this.#due.add(slot);
+    return () => this.#isClosed || slots.every((slot) => !this.#doubts.has(slot) || this.#hasExpired(slot));
+  }
+
   /** Lowers a revision to before each deletion that may be a deregistration and has not been passed on. */
   settledUpTo(revision: number): number {
     let settled = revision;
@@ -159,7 +174,7 @@ export class SlotDoubts {
   /** Reads the slots that are due, now or later. Before the service is loaded, that takes nothing from the budget. */
   ask(isLoaded: boolean): void {
     if (this.#isClosed || this.#isAsking) return;
-    if (this.#doubts.size + this.#awaited.size === 0) {
+    if (this.isSettled) {
       this.#retry?.cancel();
       this.#retry = undefined;
       this.#retries = 0;
@@ -170,6 +185,11 @@ export class SlotDoubts {
   close(): void {
     this.#isClosed = true;
     this.#retry?.cancel();
+  }
+
+  #hasExpired(slot: Slot): boolean {
+    const deletion = this.deletionOf(slot);
+    return deletion !== undefined && deletion.record === undefined;
   }
 
   #askLater(isNeeded: boolean): void {

@@ -9,27 +9,34 @@ import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../../common
 import type { Service } from '../../common/wire/api/generated/service.ts';
 
 /**
- * Resolves when there is a response for every lease, including expired ones, or after `timeoutMs`.
- * Never rejects.
+ * Resolves with true when there is a response for every lease, including expired ones. Resolves with false
+ * when the stream ends before that, or after `timeoutMs`. Never rejects.
  */
-export function renewLeases(
+export async function renewLeases(
   service: Service,
   leaseIds: readonly bigint[],
   { clock, timeoutMs }: { readonly clock: Clock; readonly timeoutMs: number },
-): Promise<unknown> {
+): Promise<boolean> {
+  let hasEnded = false;
   const unanswered = new Set(leaseIds);
   const changes: Changes = (look) => {
-    const answered = (ids: readonly bigint[]): void => {
-      for (const id of ids) unanswered.delete(id);
-      look();
-    };
     const stream = consumeStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
       (call, out) => service.leaseKeepAlive(call, out),
       { metadata: requireLeader },
-      { message: ({ id }) => answered([id]), end: () => answered(leaseIds) },
+      {
+        message({ id }) {
+          unanswered.delete(id);
+          look();
+        },
+        end() {
+          hasEnded = true;
+          look();
+        },
+      },
     );
     for (const id of leaseIds) stream.send(LeaseKeepAliveRequest.create({ id }));
     return () => stream.cancel();
   };
-  return waitUntil(clock, { isMet: () => unanswered.size === 0, changes, timeoutMs });
+  await waitUntil(clock, { isMet: () => hasEnded || unanswered.size === 0, changes, timeoutMs });
+  return unanswered.size === 0;
 }

@@ -3,7 +3,7 @@
 
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Versioned } from '../catalog/selection.ts';
-import type { Obstacle } from '../catalog/source.ts';
+import type { Obstacle, Source } from '../catalog/source.ts';
 import type { Choice, SelectedTier } from './choice.ts';
 import type { Selector } from './selector.ts';
 
@@ -50,7 +50,7 @@ export type Resolution = Known | Pending | Unavailable;
 export interface Listing {
   readonly kind: 'found';
   readonly catalog: Catalog;
-  readonly lostForMs: number;
+  readonly source: Source;
 }
 
 /** `placement`: given if the choice has a history, on which the answer then depends. */

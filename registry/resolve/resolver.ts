@@ -74,7 +74,7 @@ export class Resolver implements Versioned {
   }
 
   /** The state of our own datacenter, for operators. Answers do not follow from it. */
-  get status(): Pick<Source, 'catalog' | 'freshness' | 'lostForMs' | 'problem'> {
+  get status(): Pick<Source, 'name' | 'catalog' | 'freshness' | 'lostForMs' | 'problem' | 'ageMs' | 'confirm'> {
     return this.#own;
   }
 
@@ -135,7 +135,7 @@ export class Resolver implements Versioned {
     if (source === undefined) return this.#withoutSource(datacenter, mayWait);
     const obstacle = source.obstacleTo(need);
     if (obstacle !== undefined) return blockedBy([obstacle], mayWait);
-    return { kind: 'found', catalog: source.catalogFor?.(need) ?? source.catalog, lostForMs: source.lostForMs };
+    return { kind: 'found', catalog: source.catalogFor?.(need) ?? source.catalog, source };
   }
 
   /**

@@ -15,6 +15,8 @@ export function fixedResolver(catalog: Catalog, freshness: () => Freshness): Res
       return freshness();
     },
     lostForMs: 0,
+    ageMs: () => 0,
+    confirm: async () => {},
     problem: undefined,
     obstacleTo() {
       const cause = causes[freshness()];

@@ -253,7 +253,7 @@ test('without a usable directory the process starts, and saves once the director
     subscriptions,
     coverage: { isWhole: true, labels: [] },
     isLoading: false,
-    lostForMs: 0,
+    ageMs: () => 0,
   } as never);
   await rm(join(here.dataDir, 'file'));
   await eventually('the copy is saved', async () => {
