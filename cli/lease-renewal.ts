@@ -41,6 +41,8 @@ export interface RenewedLease {
    * first renewal.
    */
   readonly deadlineMs?: number;
+  /** The lease counts as gone this much earlier still, so that its owner has stopped when it ends. */
+  readonly leadMs?: number;
 }
 
 export function renewLease(
@@ -48,12 +50,12 @@ export function renewLease(
   lease: RenewedLease,
   listener: LeaseRenewalListener,
 ): LeaseRenewal {
-  const { id } = lease;
+  const { id, leadMs = 0 } = lease;
   let deadlineMs = lease.deadlineMs ?? uptimeMs() + firstAnswerMsMax;
   let next: Timer | undefined;
   /** When the renewal was sent that has not been answered yet. */
   let sentMs: number | undefined;
-  const isOver = (): boolean => uptimeMs() + lookEveryMs >= deadlineMs;
+  const isOver = (): boolean => uptimeMs() + lookEveryMs + leadMs >= deadlineMs;
   const close = (): void => {
     next?.cancel();
     look.cancel();

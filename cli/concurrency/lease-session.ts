@@ -10,6 +10,8 @@ import { keyFrom, untilDeleted } from './contender.ts';
 
 /** clientv3's concurrency.defaultSessionTTL. */
 export const sessionTtlSeconds = 60;
+/** A holder that cannot renew its lease stops a tenth of the TTL early, but not more than this. */
+const leadMsMax = 5_000;
 
 export interface LeaseSession {
   readonly lease: bigint;
@@ -53,7 +55,8 @@ export async function openLeaseSession(
   const lost = new AbortController();
   const lostError = new ExitError(exitCodes.error, lostMessage);
   const lose = (): void => lost.abort(lostError);
-  const renewal = renewLease(session, { id, deadlineMs: askedMs + ttl * 1000 }, { renewed: () => {}, gone: lose });
+  const lease = { id, deadlineMs: askedMs + ttl * 1000, leadMs: Math.min(ttl * 100, leadMsMax) };
+  const renewal = renewLease(session, lease, { renewed: () => {}, gone: lose });
   session.onInterrupt(() => interrupted.abort(new ExitError(exitCodes.error, 'context canceled')));
   const signal = AbortSignal.any([lost.signal, interrupted.signal]);
   const closed = new AbortController();
