@@ -77,6 +77,12 @@ export const options = defineOptions({
     help: 'exit code after "consul leave", by which a service manager knows not to start the process again',
   },
   'lease-ttl': { ...leaseTtl, section, help: 'how long registrations remain after the agent has crashed' },
+  'sessions-end-with-node': {
+    kind: 'boolean',
+    default: false,
+    section,
+    help: "as in Consul, the sessions of this host's programs end when the host fails, also those with a TTL; their locks then pass on after about 20 s",
+  },
   'drop-expired': dropExpired(
     'drop the instances of this agent as soon as its lease expires; by default, if a service loses most or all of its instances at once, they stay available while they accept connections',
   ),

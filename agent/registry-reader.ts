@@ -14,6 +14,7 @@ import type { WrittenChanges } from '../registry/publish/written-changes.ts';
 import { type Listing, settled, type Unavailable } from '../registry/resolve/resolution.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
 import { refusalFor } from './requests/other-datacenters.ts';
+import { refuseUnconfirmed } from './requests/read-age.ts';
 
 /** How long a request waits for earlier changes of this agent. */
 const ownWaitMs = 1000;
@@ -104,6 +105,13 @@ export class RegistryReader implements RegistryView {
     const listing = await this.#listed(need);
     if (listing.kind === 'unavailable') throw refusalFor(listing.obstacle, this.resolver);
     return listing.catalog;
+  }
+
+  /** Like `current`, with every change that has been acknowledged. */
+  async confirmed(need: Need): Promise<Catalog> {
+    await this.current(need);
+    await this.resolver.status.confirm().catch(refuseUnconfirmed);
+    return this.current(need);
   }
 
   /** Their names; none if the registry cannot be read. */

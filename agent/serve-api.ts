@@ -32,6 +32,7 @@ import { ExternalNodes } from './external/external-nodes.ts';
 import { addLeaveRoutes } from './external/leave-routes.ts';
 import { Transactions } from './external/transactions.ts';
 import { ConsulKv } from './kv/consul-kv.ts';
+import { endsWithNodeMs } from './kv/session.ts';
 import type { HttpListener } from './listen.ts';
 import type { ConsulFigures } from './monitoring/consul-figures.ts';
 import { coreSource } from './monitoring/core-source.ts';
@@ -82,6 +83,12 @@ export function serveApi(parts: ApiParts): AgentApi {
   const reviews = reviewReaders(access, parts);
   const bodies = new BodyReader(clock, requestBytesMax);
   const unread = new UnreadSockets(clock);
+  const nodes = sessionChecks(
+    node,
+    agent,
+    registry,
+    values.sessionsEndWithNode ? endsWithNodeMs(values.leaseTtl) : undefined,
+  );
   const kv = new ConsulKv({
     service: client,
     clock,
@@ -89,6 +96,7 @@ export function serveApi(parts: ApiParts): AgentApi {
     log,
     tasks: parts.tasks,
     node,
+    nodes,
     checks: () => ownChecks(agent),
   });
   agent.publisher.onChange = () => kv.keeper.checksChanged();
@@ -102,6 +110,8 @@ export function serveApi(parts: ApiParts): AgentApi {
   });
   const uses = registry.usage && new ReadUses(registry.usage, access);
   const ignored = new IgnoredFields(log);
+  const onChanged = (name: string): Promise<void> => kv.remoteSessions.nodeChanged(name);
+  const catalogParts = { node, service: client, clock, registry, ignored, onChanged };
   const streams: { close(): void }[] = [];
   const routes = agentRequestListener({
     access,
@@ -133,10 +143,10 @@ export function serveApi(parts: ApiParts): AgentApi {
     // Written one after another, most answers find their client awake, which makes them cheaper.
     scheduleHotAnswer: (send) => clock.atTurnEnd(send),
     cluster: client,
-    external: new ExternalNodes({ node, service: client, clock, registry, ignored }),
-    transactions: new Transactions({ node, datacenter, store: kv.store, service: client, registry, clock, ignored }),
+    external: new ExternalNodes(catalogParts),
+    transactions: new Transactions({ ...catalogParts, datacenter, store: kv.store }),
     browsers: new BrowserPolicy({ corsOrigins: values.cors, hostWhitelist: values.hostWhitelist }),
-    sessionChecks: sessionChecks(node, agent, registry),
+    sessionChecks: nodes,
   });
   return {
     routes: routes.declarations,

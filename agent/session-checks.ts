@@ -1,13 +1,14 @@
 // The checks to which sessions can be bound. Those of this agent's own services come from the agent
 // itself, because the registry learns of a change a little later.
 
+import type { Topic } from '../registry/catalog/source.ts';
 import type { CheckStatus } from '../registry/model/instance.ts';
 import type { SessionChecks } from './api/session-routes.ts';
+import type { RegistryReader } from './registry-reader.ts';
 import type { AgentControl } from './requests/agent-control.ts';
 import { catalogReads } from './requests/catalog-reads.ts';
 import type { CatalogCheck } from './requests/catalog-shapes.ts';
 import { readQuery } from './requests/read-query.ts';
-import type { RegistrySource } from './requests/read-sources.ts';
 import { agentCheckId } from './state/running-checks.ts';
 
 type OwnServices = Pick<AgentControl, 'services' | 'nodeHealth'>;
@@ -20,10 +21,31 @@ export function ownChecks(own: OwnServices): ReadonlyMap<string, CheckStatus> {
   return new Map([...checks, ...ofNode]);
 }
 
-export function sessionChecks(node: string, own: OwnServices, registry: RegistrySource): SessionChecks {
+export function sessionChecks(
+  node: string,
+  own: OwnServices,
+  registry: RegistryReader,
+  endsWithNodeMs?: number,
+): SessionChecks {
   const health = catalogReads.find(({ path }) => path === 'health/node');
   return {
     node,
+    endsWithNodeMs,
+    confirm: async () => void (await registry.confirmed('routing')),
+    async failedAt(name) {
+      await registry.current({ node: name });
+      return (await registry.current({ node: name, isFailed: true })).failed.node(name)?.createRevision;
+    },
+    follow(name, { hasChecks }, listener) {
+      const topics: readonly Topic[] = hasChecks ? ['everything'] : [{ node: name }, { node: name, isFailed: true }];
+      const ends = [
+        registry.catalog.changes.subscribeToNode(name, listener),
+        ...topics.map((topic) => registry.resolver.follow(topic)),
+      ];
+      return () => {
+        for (const end of ends) end();
+      };
+    },
     async nodeNamed(name) {
       const isSame = (other: string): boolean => other.toLowerCase() === name.toLowerCase();
       if (isSame(node)) return node;

@@ -21,7 +21,7 @@ import { asked, clientSignal, setIndex } from '../requests/kv-answers.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { noAcls } from '../requests/not-offered.ts';
 import type { KnownDatacenters } from '../requests/other-datacenters.ts';
-import { readQuery } from '../requests/read-query.ts';
+import { type ReadQuery, readQuery } from '../requests/read-query.ts';
 import { answerDone } from '../requests/text-answers.ts';
 import { singular } from './acl-bodies.ts';
 import { AclChanges, type AclRequest, absent, pathNames } from './acl-changes.ts';
@@ -65,12 +65,19 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
     const { index, waitMs } = readQuery(context.query);
     return polls.wait({ key: ':acl', waitMs, isKnown: () => indexNow() === index, signal: clientSignal(context) });
   };
+  /** The host's own table, unless that may be too old for the client. */
+  const tableFor = async (context: RouterContext, { ageMsMax }: Pick<ReadQuery, 'ageMsMax'>): Promise<AclTable> => {
+    const { ageMs, isLive } = acls.rules;
+    const isOwn = ageMsMax > 0 && ageMs <= ageMsMax;
+    const table = isOwn ? acls.rules.table : await store.current();
+    setIndex(context, indexNow(), isOwn ? ageMs : 0, isLive || !isOwn);
+    return table;
+  };
   const read = (handle: (table: AclTable, context: RouterContext) => unknown): Handler =>
     answer(async (context) => {
       await whileKnown(context);
-      const table = readQuery(context.query).consistency === 'stale' ? acls.rules.table : await store.current();
-      setIndex(context, indexNow());
-      return handle(table, context);
+      const query = readQuery(context.query);
+      return handle(await tableFor(context, query.consistency === 'stale' ? query : { ageMsMax: 0 }), context);
     });
   const change = (handle: (id: string, request: AclRequest) => unknown): Handler =>
     answer(async (context) =>
@@ -92,11 +99,11 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
     reads('per row'),
     answer(async (context) => {
       await whileKnown(context);
+      const table = await tableFor(context, readQuery(context.query));
       const token = callerOf(context).holder?.token;
       const secret = tokenIn(context.req.headers);
       if (token === undefined || (token.id === anonymousToken.id && !secret)) throw new Refusal(403, unknownToken);
-      setIndex(context, indexNow());
-      return { ...tokenShape(token, acls.rules.table), ...(secret && { SecretID: secret }) };
+      return { ...tokenShape(token, table), ...(secret && { SecretID: secret }) };
     }),
   );
   for (const list of aclLists) {

@@ -15,7 +15,8 @@ import { agentMember } from '../requests/consul-shapes.ts';
 import { clientSignal } from '../requests/kv-answers.ts';
 import { type CatalogPolls, unsureWaitMs } from '../requests/long-polls.ts';
 import { datacenterIn, otherDatacenter } from '../requests/other-datacenters.ts';
-import { cacheHeaders, first, type ReadQuery, readFilter, readOption, readQuery } from '../requests/read-query.ts';
+import { ageHeaders, cacheHeaders, ReadAge } from '../requests/read-age.ts';
+import { first, type ReadQuery, readFilter, readOption, readQuery } from '../requests/read-query.ts';
 import {
   type Asked,
   type ReadSource,
@@ -91,6 +92,8 @@ export function addCatalogRoutes(
         // The answer may now need something else.
         await source.prepare();
       }
+      const age = new ReadAge(source);
+      await age.limit(query);
       const { near, nodeMeta, passing, peer, pretty, tags } = query;
       const asked = JSON.stringify([
         read.path,
@@ -113,14 +116,10 @@ export function addCatalogRoutes(
       if (!context.writable) return;
       const state = source.state();
       const { catalog, chosen, lostForMs } = state;
-      if (lostForMs > 0 && query.consistency === 'consistent') throw new Refusal(500, 'No cluster leader');
       const index = Math.max(indexNow(), keepsIndex ? credible(state) : 0);
       const headers = {
         'X-Consul-Index': String(index),
-        'X-Consul-KnownLeader': String(lostForMs === 0),
-        'X-Consul-LastContact': String(Math.ceil(lostForMs)),
-        'X-Consul-Effective-Consistency': query.consistency,
-        ...cacheHeaders(context, lostForMs),
+        ...ageHeaders(context, query, { ageMs: age.ageMs, lostForMs }),
       };
       context.set(headers);
       const answer = cacheOf(catalog).get(catalog.version, keyOf(state), () =>
@@ -141,11 +140,13 @@ export function addCatalogRoutes(
       const isShared = other === undefined && source.hasRevisions && lostForMs === 0 && !filtered.has(answer);
       const common = { 'Content-Type': 'application/json; charset=utf-8', Vary: 'Accept-Encoding' };
       // A host that follows only some services learns that an absent one has come only when it is asked again.
-      if (isShared && services?.length !== 0 && source.isWatched()) {
+      if (isShared && services?.length !== 0 && source.isWatched() && !Number.isFinite(query.ageMsMax)) {
+        const service = source.question?.service;
         hot.add(context.req.url ?? '', catalog, {
           answer,
           services,
           use,
+          ageMs: () => registry.resolver.status.ageMs(service),
           read: { subject, index: source.index() },
           headers: { ...headers, 'X-Consul-Index': String(source.index()), ...common },
           unchangedTest() {
@@ -173,7 +174,7 @@ export function addCatalogRoutes(
     router.get(`/v1/${read.path}/*name`, reads('per row'), (context) => handle(context, context.params.name ?? ''));
   }
   router.get('/v1/catalog/datacenters', reads('nothing'), async (context) => {
-    context.set(cacheHeaders(context, 0));
+    context.set(cacheHeaders(context, 0, true));
     context.body = [datacenter, ...(await registry.otherDatacenters())];
   });
   router.get('/v1/agent/members', reads('per row'), async (context) => {

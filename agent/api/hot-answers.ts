@@ -5,6 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { FilteredRead } from '../../registry/acl/rights-indexes.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
+import { lastContactText } from '../requests/read-age.ts';
 import type { ReadUse } from '../requests/read-uses.ts';
 import { type CachedAnswer, cachedOctetsMax, compressedOctetsMin } from './answer-cache.ts';
 
@@ -13,6 +14,8 @@ const urlsMax = 1000;
 const urlLengthMax = 512;
 /** Parameters that need a decision for each request. */
 const isParticular = /[?&](?:index|pretty|token|consistent)\b/;
+/** The age is rounded up to this, so that few requests need new headers. */
+const ageStepMs = 100;
 /** Clients that accept gzip and have no preferences, which is nearly all. */
 const acceptsGzip = /^(?:(?:deflate|br|zstd), ?)*gzip(?:, ?(?:deflate|br|zstd))*$/;
 
@@ -27,10 +30,14 @@ export class HotAnswer {
   readonly use: ReadUse | undefined;
   /** Its index is that in the headers. */
   readonly read: FilteredRead | undefined;
-  readonly #headers: Headers;
+  readonly #ageMs: Sent['ageMs'];
   readonly #body: Buffer;
+  #headers: Headers;
+  /** The age that the headers state. */
+  #statedMs = -1;
 
-  constructor(headers: Headers, body: Buffer, { read, services, use }: Pick<Sent, 'read' | 'services' | 'use'> = {}) {
+  constructor(headers: Headers, body: Buffer, { ageMs, read, services, use }: Omit<Sent, 'answer' | 'headers'>) {
+    this.#ageMs = ageMs;
     this.read = read;
     this.services = services;
     this.use = use;
@@ -40,6 +47,9 @@ export class HotAnswer {
 
   /** `index`: that for the rights of this client. */
   send(response: ServerResponse, index = this.read?.index): void {
+    const ageMs = Math.ceil(this.#ageMs() / ageStepMs) * ageStepMs;
+    if (ageMs !== this.#statedMs) this.#headers = { ...this.#headers, 'X-Consul-LastContact': lastContactText(ageMs) };
+    this.#statedMs = ageMs;
     const isUsual = index === this.read?.index;
     response.writeHead(200, isUsual ? this.#headers : { ...this.#headers, 'X-Consul-Index': String(index) });
     response.end(this.#body);
@@ -60,6 +70,7 @@ interface Sent {
   readonly answer: CachedAnswer;
   /** All that depend on the catalog or the URL. */
   readonly headers: Headers;
+  readonly ageMs: () => number;
   readonly services?: readonly string[] | undefined;
   readonly use?: ReadUse | undefined;
   readonly read?: FilteredRead | undefined;
@@ -81,7 +92,7 @@ export class HotAnswers {
   }
 
   /** Keeps what is being sent. */
-  add(url: string, catalog: Catalog, { answer, headers, read, services, unchangedTest, use }: Sent): void {
+  add(url: string, catalog: Catalog, { answer, headers, unchangedTest, ...about }: Sent): void {
     if (isParticular.test(url) || url.length > urlLengthMax) return;
     const known = this.#catalog === catalog ? this.#valid(url) : undefined;
     if (known !== undefined) {
@@ -99,7 +110,7 @@ export class HotAnswers {
     }
     if (isFull()) return;
     this.#octets += answer.plain.length;
-    const plain = new HotAnswer(headers, answer.plain, { read, services, use });
+    const plain = new HotAnswer(headers, answer.plain, about);
     const variants: Variants = {
       source: answer,
       plain,
@@ -113,7 +124,7 @@ export class HotAnswers {
       return;
     }
     void answer.whenCompressed.then((octets) => {
-      variants.gzip = new HotAnswer({ ...headers, 'Content-Encoding': 'gzip' }, octets, { read, services, use });
+      variants.gzip = new HotAnswer({ ...headers, 'Content-Encoding': 'gzip' }, octets, about);
     });
   }
 

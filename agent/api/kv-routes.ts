@@ -14,8 +14,9 @@ import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { cleanPathOrRedirect } from '../requests/clean-path.ts';
 import { readBody } from '../requests/json-body.ts';
-import { answerJson, askedKv, clientSignal, type KvRoutesOptions, KvWaits, setIndex } from '../requests/kv-answers.ts';
+import { answerJson, askedKv, clientSignal, type KvRoutesOptions, setIndex } from '../requests/kv-answers.ts';
 import { consulEntry, formatExactJson, keyText } from '../requests/kv-shapes.ts';
+import { KvWaits, ofEntries } from '../requests/kv-waits.ts';
 import { readQuery } from '../requests/read-query.ts';
 
 const root = '/v1/kv/';
@@ -35,9 +36,8 @@ export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptio
       return isTree ? kv.store.tree(key, reading) : kv.store.key(key, reading);
     };
     // A single key is shown or refused. Its index stays its `ModifyIndex`, because clients pass it to `?cas`.
-    const topic = { key: dataKey(key), isTree, isFiltered: isTree };
-    const modified = ({ entries }: KvEntries): readonly number[] => entries.map(({ modifyIndex }) => modifyIndex);
-    const { ageMs, answer, index } = await askedKv(kv.node, () => waits.answer(context, topic, read, modified));
+    const asked = { key: dataKey(key), isTree, isFiltered: isTree, read, ...ofEntries };
+    const { ageMs, answer, index } = await askedKv(kv.node, () => waits.answer(context, asked));
     await callerOf(context).whenKnown();
     const entries = callerOf(context).visible(context, answer.entries, (entry) => toRead('key', keyLabel(entry.key)));
     setIndex(context, index, ageMs);

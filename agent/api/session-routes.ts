@@ -5,12 +5,13 @@ import type { Routes } from '../../common/port/routes/routes.ts';
 import { toRead, toWrite } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
 import { sessionsPrefix } from '../../registry/model/key-kinds.ts';
 import { nodeSessionsPrefix, sessionKey } from '../../registry/model/kv-layout.ts';
 import type { Topic } from '../kv/kv-changes.ts';
+import type { NodeStates } from '../kv/remote-sessions.ts';
 import {
   boundChecks,
+  checkProblem,
   consulSession,
   nodeCheck,
   readSettings,
@@ -21,16 +22,17 @@ import type { Sessions } from '../kv/session-store.ts';
 import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { readJsonBody } from '../requests/json-body.ts';
-import { answerJson, askedKv, type KvRoutesOptions, KvWaits, setIndex } from '../requests/kv-answers.ts';
+import { answerJson, askedKv, type KvRoutesOptions, setIndex } from '../requests/kv-answers.ts';
+import { KvWaits, ofSessions } from '../requests/kv-waits.ts';
 import { readQuery } from '../requests/read-query.ts';
 
 /** The checks to which sessions can be bound. */
-export interface SessionChecks {
+export interface SessionChecks extends NodeStates {
   readonly node: string;
+  /** What the sessions of this node get; see `SessionSettings`. */
+  readonly endsWithNodeMs: number | undefined;
   /** The name as the node has it, because clients may write it in other cases. */
   nodeNamed(name: string): Promise<string>;
-  /** The checks of a node and its services, by id; undefined if there is no such node. */
-  of(node: string): Promise<ReadonlyMap<string, CheckStatus> | undefined>;
 }
 
 export interface SessionRoutesOptions extends KvRoutesOptions {
@@ -41,9 +43,8 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
   const { sessions } = kv;
   const waits = new KvWaits(kv, polls);
   const list = async (context: Context, topic: Topic, read: (reading: Reading) => Promise<Sessions>): Promise<void> => {
-    const modified = (found: Sessions): readonly number[] => found.sessions.map(({ createIndex }) => createIndex);
-    const filtered = { ...topic, isFiltered: true };
-    const { ageMs, answer, index } = await askedKv(kv.node, () => waits.answer(context, filtered, read, modified));
+    const asked = { ...topic, isFiltered: true, read, ...ofSessions };
+    const { ageMs, answer, index } = await askedKv(kv.node, () => waits.answer(context, asked));
     setIndex(context, index, ageMs);
     await callerOf(context).whenKnown();
     const visible = callerOf(context).visible(context, answer.sessions, ({ node }) => toRead('session', node));
@@ -54,6 +55,13 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     await callerOf(context).whenKnown();
     callerOf(context).permit(...(session === undefined ? [] : [toWrite('session', session.node)]));
     return session;
+  };
+  // Only a current copy of the registry may refuse or end a session.
+  const problemOf = async (session: SessionSettings): Promise<string | undefined> => {
+    const problem = checkProblem(await checks.of(session.node), session);
+    if (problem === undefined || session.node === checks.node) return problem;
+    await checks.confirm();
+    return checkProblem(await checks.of(session.node), session);
   };
   router.get('/v1/session/list', reads('per row'), (context) =>
     list(context, { key: sessionsPrefix, isTree: true }, (reading) => sessions.all(reading)),
@@ -73,11 +81,18 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     const node = await checks.nodeNamed(read.settings.node);
     await callerOf(context).whenKnown();
     callerOf(context).permit(toWrite('session', node));
-    const found = await checks.of(node);
-    const problem = checkProblem(found, { ...read.settings, node });
+    const problem = await problemOf({ ...read.settings, node });
     if (problem !== undefined) throw new Refusal(400, problem);
-    const hasAgent = node === checks.node || found?.has(nodeCheck) === true;
-    const settings: SessionSettings = { ...read.settings, node, ...(hasAgent ? {} : { isAgentless: true }) };
+    const hasAgent = node === checks.node || (await checks.of(node))?.has(nodeCheck) === true;
+    const { endsWithNodeMs } = checks;
+    const endsWithNode =
+      endsWithNodeMs !== undefined && node === checks.node && read.settings.nodeChecks.includes(nodeCheck);
+    const settings: SessionSettings = {
+      ...read.settings,
+      node,
+      ...(!hasAgent && { isAgentless: true }),
+      ...(endsWithNode && { endsWithNodeMs }),
+    };
     answerJson(context, { ID: await askedKv(kv.node, () => sessions.create(settings)) });
   });
   router.put('/v1/session/renew{/*name}', writes('per change'), async (context) => {
@@ -90,8 +105,7 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     // The agent of its node ends it when a check fails. If that agent is gone, so are the checks,
     // but a session without any stays for as long as its client renews it.
     const isBound = boundChecks(session).length > 0;
-    if (!isBound || checkProblem(await checks.of(session.node), session) === undefined)
-      return askedKv(kv.node, () => sessions.renew(session));
+    if (!isBound || (await problemOf(session)) === undefined) return askedKv(kv.node, () => sessions.renew(session));
     await askedKv(kv.node, () => sessions.end(session));
     return false;
   };
@@ -101,20 +115,6 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     if (session !== undefined) await askedKv(kv.node, () => sessions.end(session));
     answerJson(context, true);
   });
-}
-
-/** Why the session cannot be: its node, or one of its checks. */
-function checkProblem(
-  found: ReadonlyMap<string, CheckStatus> | undefined,
-  session: SessionSettings,
-): string | undefined {
-  if (found === undefined) return `Node: there is no node ${JSON.stringify(session.node)}`;
-  for (const id of boundChecks(session)) {
-    const status = found.get(id);
-    if (status === undefined) return `Checks: the node has no check ${JSON.stringify(id)}`;
-    if (status === 'critical') return `Checks: the check ${JSON.stringify(id)} is critical`;
-  }
-  return undefined;
 }
 
 function nameIn(context: Context, what: string): string {

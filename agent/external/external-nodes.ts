@@ -34,6 +34,8 @@ const retryAfterMs = 100;
 
 export interface ExternalNodesOptions extends HolderSources {
   readonly ignored: IgnoredFields;
+  /** The catalog shows a change of this node. Its client gets the answer when this resolves. */
+  readonly onChanged: (node: string) => Promise<void>;
   readonly registry: {
     current(): Promise<Catalog>;
     /** Resolves when the catalog has this revision of the store, or after `waitMs`. */
@@ -110,6 +112,7 @@ export class ExternalNodes {
       if (parts.success.length === 0 && registry.lostForMs > 0) refuse('it is not reachable');
       const { revision, succeeded } = await this.#write(parts, note);
       await registry.reached(revision, succeeded ? shownWithinMs : retryAfterMs);
+      if (succeeded && parts.success.length > 0) await this.#options.onChanged(before.node?.name ?? name);
       if (succeeded) return;
     }
     throw new Refusal(500, `Node: ${name} is being changed by others; try again`);

@@ -45,6 +45,8 @@ export interface TxnOutcome {
   readonly results: readonly TxnResult[];
   /** If there are any, nothing has changed. */
   readonly failures: readonly TxnFailure[];
+  /** The revision at which its keys were read; absent or 0 if none were. */
+  readonly readAt?: number | undefined;
 }
 
 export interface TxnClient {
@@ -89,7 +91,7 @@ export class Transactions {
     { by, caller }: TxnClient,
     isStale: boolean,
   ) {
-    const { clock, datacenter, ignored, node, registry, store } = this.#options;
+    const { clock, datacenter, ignored, node, onChanged, registry, store } = this.#options;
     const stored = await this.#nodesOf(catalog, operations);
     const draft = new CatalogDraft(stored, clock.wallMs(), datacenter);
     const entries = [...operations.entries()].flatMap(([operation, each]) =>
@@ -114,6 +116,7 @@ export class Transactions {
     ignored.log({ request: 'txn' }, draft.ignored);
     const { revision = 0 } = written;
     await registry.reached(revision, shownWithinMs);
+    if (revision > 0) await Promise.all([...stored.values()].map((each) => each.node && onChanged(each.node.name)));
     const results = entries.flatMap(({ operation, kind, outcome }) => {
       const entry = typeof outcome === 'string' ? undefined : outcome(revision);
       return entry === undefined ? [] : [{ operation, kind, entry }];
@@ -161,6 +164,7 @@ function inPlace({ written, entries, failures }: Parts, positions: readonly numb
   const placed = <T extends TxnFailure | KvResult>(each: T): T => ({ ...each, operation: positions[each.operation]! });
   const results = [...(written?.results ?? []).map(placed), ...entries];
   return {
+    readAt: written?.readAt,
     results: results.sort((a, b) => a.operation - b.operation),
     failures: [...(written?.failures ?? []).map(placed), ...failures],
   };

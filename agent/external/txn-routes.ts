@@ -14,9 +14,11 @@ import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { clientText } from '../requests/client-text.ts';
 import { readJsonBody } from '../requests/json-body.ts';
-import { acceptedAge, answerJson, askedKv, clientSignal, setContact } from '../requests/kv-answers.ts';
+import { acceptedAge, answerJson, askedKv, clientSignal } from '../requests/kv-answers.ts';
 import { consulEntry } from '../requests/kv-shapes.ts';
+import { contactHeaders, ReadAge } from '../requests/read-age.ts';
 import { readQuery } from '../requests/read-query.ts';
+import type { RegistrySource } from '../requests/read-sources.ts';
 import { type CatalogOperation, catalogKinds, serviceOfResult } from './catalog-draft.ts';
 import type { Transactions, TxnOutcome, TxnResult } from './transactions.ts';
 
@@ -31,12 +33,13 @@ interface TxnError {
 export interface TxnRoutesOptions {
   readonly transactions: Pick<Transactions, 'run'>;
   readonly kv: Pick<ConsulKv, 'node' | 'staleReads'>;
+  readonly registry: RegistrySource;
   readonly bodies: BodyReader;
 }
 
-export function addTxnRoutes(router: Routes, { transactions, kv, bodies }: TxnRoutesOptions): void {
+export function addTxnRoutes(router: Routes, { transactions, kv, registry, bodies }: TxnRoutesOptions): void {
   router.put('/v1/txn', writes('per change'), async (context) => {
-    readQuery(context.query);
+    const query = readQuery(context.query);
     const given = await readJsonBody(bodies, context.req, parseExactJson);
     const body = given === null ? [] : given;
     if (!Array.isArray(body)) throw new Refusal(400, 'request body: expected a list of operations');
@@ -54,7 +57,7 @@ export function addTxnRoutes(router: Routes, { transactions, kv, bodies }: TxnRo
       if (What !== undefined) errors.push({ OpIndex, What });
     }
     const onlyReads = operations.every(isRead);
-    if (onlyReads) setContact(context);
+    if (onlyReads) context.set(contactHeaders(0, true));
     if (errors.length > 0) {
       answerErrors(context, errors);
       return;
@@ -63,8 +66,18 @@ export function addTxnRoutes(router: Routes, { transactions, kv, bodies }: TxnRo
       transactions.run(operations, { by: clientText(context), caller }, reading);
     const { failures, results } = await askedKv(kv.node, async () => {
       if (!onlyReads) return run({ signal: clientSignal(context) });
-      const { ageMs, answer } = await kv.staleReads.read(run, acceptedAge(context));
-      setContact(context, ageMs);
+      const { status } = registry.resolver;
+      const bases = operations.some((operation) => 'kind' in operation) ? [{ source: status }] : [];
+      const ofCatalog = new ReadAge({ bases: () => bases, prepare: async () => {} });
+      if (bases.length > 0) await registry.current();
+      await ofCatalog.limit(query);
+      const dated = async (reading: Reading): Promise<TxnOutcome & { readonly revision: number }> => {
+        const outcome = await run(reading);
+        return { ...outcome, revision: outcome.readAt || Number.POSITIVE_INFINITY };
+      };
+      const { ageMs, answer } = await kv.staleReads.read(dated, acceptedAge(context));
+      const hasLeader = ageMs === 0 && bases.every(({ source }) => source.lostForMs === 0);
+      context.set(contactHeaders(Math.max(ageMs, ofCatalog.ageMs), hasLeader));
       return answer;
     });
     if (failures.length > 0) {

@@ -1,12 +1,23 @@
 // The key-value store, locks and sessions, put together for the agent's HTTP API.
 
+import { ViewAge } from '../../common/client/view-age.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { readKeys } from '../../registry/kv/kv-reads.ts';
+import { sessionKey } from '../../registry/model/kv-layout.ts';
 import { EndedLocks } from './ended-locks.ts';
 import { KvChanges } from './kv-changes.ts';
 import { KvStore } from './kv-store.ts';
+import { type NodeStates, RemoteSessions } from './remote-sessions.ts';
+import type { Session } from './session.ts';
 import { SessionKeeper, type SessionKeeperOptions } from './session-keeper.ts';
 import { SessionStore } from './session-store.ts';
 import { StaleReads } from './stale-reads.ts';
+import { StoreContact } from './store-contact.ts';
+import { WaitGuard } from './wait-guard.ts';
+
+export interface ConsulKvOptions extends Omit<SessionKeeperOptions, 'sessions'> {
+  readonly nodes: NodeStates;
+}
 
 export class ConsulKv {
   /** The name of this host. */
@@ -15,29 +26,45 @@ export class ConsulKv {
   readonly sessions: SessionStore;
   readonly changes: KvChanges;
   readonly staleReads: StaleReads;
+  readonly guard: WaitGuard;
   readonly keeper: SessionKeeper;
+  readonly remoteSessions: RemoteSessions;
   readonly #endedLocks: EndedLocks;
 
-  constructor(options: Omit<SessionKeeperOptions, 'sessions'>) {
-    const { log } = options;
-    this.node = options.node;
-    this.#endedLocks = new EndedLocks(options);
-    this.changes = new KvChanges({
+  constructor(options: ConsulKvOptions) {
+    const { clock, log } = options;
+    const contact = new StoreContact(options);
+    const { service } = contact;
+    const endedLocks = new EndedLocks({ clock, service });
+    const changes = new KvChanges({
       ...options,
       onUnlocked: (key, session) => {
         const failed = (error: unknown): void =>
           log.warn('could not free the lock of an ended session; the next reader does', { error: messageOf(error) });
-        this.#endedLocks.free(key, session).catch(failed);
+        endedLocks.free(key, session).catch(failed);
       },
     });
-    this.staleReads = new StaleReads(options.clock, this.changes);
-    const endedLocks = this.#endedLocks;
-    this.store = new KvStore({ ...options, endedLocks, deletions: this.changes.deletions });
-    this.sessions = new SessionStore({ ...options, endedLocks, onCreated: () => this.keeper.lookAgain() });
+    const age = new ViewAge({
+      clock,
+      watchedAtMs: () => changes.currentAtMs,
+      readRevision: async () => (await readKeys(service, [sessionKey('')])).revision,
+      reach: (revision) => changes.reach(revision),
+    });
+    const onSession = (session: Session, revision: number): void => this.remoteSessions.seen(session, revision);
+    const parts = { ...options, service, endedLocks, onSession };
+    this.node = options.node;
+    this.#endedLocks = endedLocks;
+    this.changes = changes;
+    this.staleReads = new StaleReads(clock, contact);
+    this.guard = new WaitGuard({ age, clock, contact });
+    this.store = new KvStore({ ...parts, deletions: changes.deletions });
+    this.sessions = new SessionStore({ ...parts, onCreated: () => this.keeper.lookAgain() });
     this.keeper = new SessionKeeper({ ...options, sessions: this.sessions });
+    this.remoteSessions = new RemoteSessions({ ...options, changes, sessions: this.sessions });
   }
 
   close(): void {
+    this.remoteSessions.close();
     this.keeper.close();
     this.changes.close();
     this.#endedLocks.close();

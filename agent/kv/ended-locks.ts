@@ -10,7 +10,7 @@ import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import { entryOf, readKeys, repeatableCall } from '../../registry/kv/kv-reads.ts';
-import { type LockHolder, storedValue } from '../../registry/model/kv-entry.ts';
+import { storedValue } from '../../registry/model/kv-entry.ts';
 import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
 import { grantLease, revokeLease } from './lease-calls.ts';
 
@@ -29,10 +29,13 @@ export class EndedLocks {
     this.#clock = clock;
   }
 
-  /** Resolves when this session does not hold the key, or exists after all. */
-  async free(key: string, session: string): Promise<void> {
+  /**
+   * Resolves when this session does not hold the key, or exists after all. With `spentMs`, the session is about
+   * to be ended, and this much of its lock delay has passed already.
+   */
+  async free(key: string, session: string, spentMs?: number): Promise<void> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      if (await this.#freeOnce(key, session)) return;
+      if (await this.#freeOnce(key, session, spentMs)) return;
     }
     throw new Error(`the key ${JSON.stringify(key)} is written too often to free its lock`);
   }
@@ -42,18 +45,20 @@ export class EndedLocks {
     for (const timer of this.#timers) timer.cancel();
   }
 
-  async #freeOnce(key: string, session: string): Promise<boolean> {
+  async #freeOnce(key: string, session: string, spentMs: number | undefined): Promise<boolean> {
     const { rows } = await readKeys(this.#service, [dataKey(key), sessionKey(session)]);
     const row = rows.find((each) => each.key === dataKey(key));
     const entry = row === undefined ? undefined : entryOf(row);
-    if (row === undefined || entry?.holder?.session !== session || rows.length === 2) return true;
-    const { behavior, delayMs } = entry.holder;
+    const isAlive = rows.length === 2 && spentMs === undefined;
+    if (row === undefined || entry?.holder?.session !== session || isAlive) return true;
+    const { behavior } = entry.holder;
+    const delayMs = entry.holder.delayMs - (spentMs ?? 0);
     const freed =
       behavior === 'delete'
         ? remove(keyBytes(row.key))
         : put(keyBytes(row.key), storedValue({ ...entry, holder: undefined }));
     const delay =
-      delayMs > 0 ? [put(keyBytes(delayKey(key)), Buffer.from(session), await this.#delayOf(entry.holder))] : [];
+      delayMs > 0 ? [put(keyBytes(delayKey(key)), Buffer.from(session), await this.#delayOf(session, delayMs))] : [];
     const request = TxnRequest.create({
       compare: [isUnchanged(keyBytes(row.key), row.modRevision)],
       success: [freed, ...delay],
@@ -70,7 +75,7 @@ export class EndedLocks {
   }
 
   /** One lease for all keys of a session. */
-  #delayOf({ session, delayMs }: LockHolder): Promise<bigint> {
+  #delayOf(session: string, delayMs: number): Promise<bigint> {
     let lease = this.#delays.get(session);
     if (lease === undefined) {
       lease = this.#beginDelay(session, delayMs);

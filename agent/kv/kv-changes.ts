@@ -4,10 +4,13 @@
 // a loss of the watch: a restored cluster that has passed it looks like the old one.
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { WatchedView } from '../../common/client/view-age.ts';
+import { WatchStream } from '../../common/client/watch-stream.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
+import { toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import type { Event, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { dataPrefix, kvPrefix, locksPrefix } from '../../registry/model/key-kinds.ts';
@@ -22,6 +25,8 @@ const deleteEvent = 1;
  */
 const freeSoonMs = 10;
 const freeLaterMs = 500;
+/** How long the watch may take to reach the revision of a read. */
+const reachMsMax = 1_000;
 const { key: firstKey, rangeEnd } = prefixRange(kvPrefix);
 
 /** What a client waits for: one key, or all keys with a prefix. In latin1, as in the store. */
@@ -39,7 +44,11 @@ export interface KvChangesOptions extends TaskEnvironment {
   readonly onUnlocked: (key: string, session: string) => void;
 }
 
-export class KvChanges {
+export class WatchBehindError extends Error {
+  override readonly name = 'WatchBehindError';
+}
+
+export class KvChanges implements WatchedView {
   readonly deletions = new RecentDeletions();
   readonly pulse: StorePulse;
   readonly #options: KvChangesOptions;
@@ -50,6 +59,9 @@ export class KvChanges {
   readonly #trees = new Map<string, Set<ChangeListener>>();
   /** Timers of locks to free, by key. */
   readonly #unlocked = new Map<string, Timer>();
+  readonly #stream: WatchStream;
+  /** They wait for the watch to advance. */
+  readonly #reaching = new Set<() => void>();
   #watcher: Watcher | undefined;
   #isStarted = false;
   /** The revision after which the watch began. */
@@ -58,14 +70,13 @@ export class KvChanges {
   /** The greatest revision of any answer or event, also of a history that is gone. */
   #greatest = 0;
   #doubtfulUpTo = 0;
-  /** When the watch was last open; undefined while it is. */
-  #lostAtMs: number | undefined;
+  #isOpen = false;
   /** Some changes were missed, and it is not known yet up to which revision. */
   #isBlind = false;
 
   constructor(options: KvChangesOptions) {
     this.#options = options;
-    this.#lostAtMs = options.clock.monotonicMs();
+    this.#stream = new WatchStream(options.service, { ...options, asksProgress: true });
     this.pulse = new StorePulse(options.clock);
     const run = (): Promise<never> =>
       new Promise((_, reject) => {
@@ -80,9 +91,16 @@ export class KvChanges {
     return this.#revision;
   }
 
-  /** When the watch last had a member with a leader, on the monotonic clock; undefined if it has. */
-  get lostAtMs(): number | undefined {
-    return this.#lostAtMs;
+  get currentAtMs(): number {
+    return this.#isOpen ? this.#stream.currentAtMs : Number.NEGATIVE_INFINITY;
+  }
+
+  /** Rejects with a WatchBehindError. With a server whose progress is of no use, an open watch must do. */
+  async reach(revision: number): Promise<void> {
+    const isMet = (): boolean => this.#isOpen && (this.#watcher?.nextRevision ?? 0) > revision;
+    if (isMet() || (this.#isOpen && !this.#stream.askProgress())) return;
+    const wait = { isMet, changes: toldTo(this.#reaching), timeoutMs: reachMsMax };
+    if (!(await waitUntil(this.#options.clock, wait))) throw new WatchBehindError('the watch of the keys is behind');
   }
 
   /** Whether a client's index may be from a history that a restore has replaced. */
@@ -152,11 +170,13 @@ export class KvChanges {
     this.#watcher = createWatcher(service, {
       clock,
       random,
+      stream: this.#stream,
       key: firstKey,
       rangeEnd,
       startRevision,
       onOpen: (header) => this.#opened(header),
       onEvents: (events, revision) => this.#apply(events, revision),
+      onProgress: () => this.#advanced(),
       onLost: () => this.#lost(),
       onCompacted: (compactRevision) => {
         // Listeners know already that changes up to `#since` may be missing.
@@ -175,13 +195,17 @@ export class KvChanges {
     }
     this.#task.worked();
     this.#task.resetPauses();
-    this.#lostAtMs = undefined;
+    this.#isOpen = true;
     if (this.#isBlind) this.#missed(revision);
+  }
+
+  #advanced(): void {
+    for (const look of [...this.#reaching]) look();
   }
 
   #lost(): void {
     this.#isBlind = true;
-    this.#lostAtMs ??= this.#options.clock.monotonicMs();
+    this.#isOpen = false;
   }
 
   /** Watches from now on, because nobody knows what was missed. */
@@ -229,6 +253,7 @@ export class KvChanges {
       for (const listeners of this.#concerned(key)) touched.add(listeners);
     }
     for (const listeners of touched) call(listeners, revision);
+    this.#advanced();
   }
 
   *#concerned(key: string): Iterable<ReadonlySet<ChangeListener>> {

@@ -26,7 +26,7 @@ import {
   pendingIndex,
   runOperations,
 } from './run-operations.ts';
-import { holderOf, readSession } from './session.ts';
+import { holderOf, readSession, type Session } from './session.ts';
 
 /** Attempts to change keys that other clients write all the time. */
 const attemptsMax = 100;
@@ -49,6 +49,8 @@ export interface KvStoreOptions {
   readonly endedLocks: EndedLocks;
   /** Gets the deletions of this agent before their clients get an answer. */
   readonly deletions: RecentDeletions;
+  /** Gets the session of each lock that is read, and the revision at which it existed. */
+  readonly onSession: (session: Session, revision: number) => void;
 }
 
 export interface KvEntries {
@@ -137,7 +139,7 @@ export class KvStore {
     reading: Reading = {},
   ): Promise<KvOutcome | undefined> {
     const state = await this.#read(operations, reading);
-    const outcome = runOperations(state, operations);
+    const outcome = { ...runOperations(state, operations), readAt: state.revision };
     if (outcome.failures.length > 0 || outcome.changes.size + more.success.length === 0) return outcome;
     const revision = await this.#write(state, operations, outcome, more);
     return revision === undefined ? undefined : withRevision(outcome, revision);
@@ -272,10 +274,12 @@ export class KvStore {
    * read cannot write, so it gets the entries as they will be.
    */
   async #withoutEnded(entries: readonly KvEntry[], reading: Reading): Promise<readonly KvEntry[] | undefined> {
-    const { endedLocks, service } = this.#options;
+    const { endedLocks, onSession, service } = this.#options;
     const wanted = new Set(entries.flatMap(({ holder }) => (holder === undefined ? [] : sessionKey(holder.session))));
     if (wanted.size === 0) return entries;
-    const found = new Set((await readKeys(service, [...wanted], reading)).rows.map(({ key }) => key));
+    const { revision, rows } = await readKeys(service, [...wanted], reading);
+    for (const row of rows) onSession(readSession(row), revision);
+    const found = new Set(rows.map(({ key }) => key));
     if (found.size === wanted.size) return entries;
     const hasEnded = ({ holder }: KvEntry): boolean => holder !== undefined && !found.has(sessionKey(holder.session));
     if (reading.isStale) {

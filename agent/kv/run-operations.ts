@@ -63,6 +63,8 @@ export interface KvOutcome {
   readonly failures: readonly KvFailure[];
   /** The new entry of each changed key; undefined if it is deleted. */
   readonly changes: ReadonlyMap<string, KvEntry | undefined>;
+  /** The revision of the state; 0 if the operations needed none. */
+  readonly readAt?: number;
   /** At which the changes were written. */
   readonly revision?: number;
 }

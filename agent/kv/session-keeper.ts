@@ -17,6 +17,8 @@ import type { SessionStore } from './session-store.ts';
 
 const renewPeriodMs = agentSessionTtlMs / 3;
 const renewTimeoutMs = 5000;
+/** A renewal that waited for the next period would leave a holder too little time to notice a later loss. */
+const renewRetryMs = 1000;
 /**
  * Checks start as critical and services may be registered again, so after its own start, the agent
  * waits this long before it believes that a check has failed that it has not seen healthy.
@@ -44,6 +46,8 @@ export class SessionKeeper {
   #healthy = new Set<string>();
   #mirror: Mirror;
   readonly #timers: readonly Timer[];
+  #retry: Timer | undefined;
+  #isClosed = false;
 
   constructor(options: SessionKeeperOptions) {
     const { clock } = options;
@@ -63,10 +67,12 @@ export class SessionKeeper {
   /**
    * Resolves when the sessions that the agent keeps have a whole TTL again, or after a few seconds.
    */
-  renew(): Promise<unknown> {
+  async renew(): Promise<void> {
     const { clock, service } = this.#options;
     const leases = [...this.#sessions.values()].filter(isKeptByAgent).map(({ lease }) => lease);
-    return renewLeases(service, leases, { clock, timeoutMs: renewTimeoutMs });
+    const isRenewed = await renewLeases(service, leases, { clock, timeoutMs: renewTimeoutMs });
+    this.#retry?.cancel();
+    if (!isRenewed && !this.#isClosed) this.#retry = clock.after(renewRetryMs, () => void this.renew());
   }
 
   /** Must be called when `checks` may give another result. */
@@ -100,6 +106,8 @@ export class SessionKeeper {
   }
 
   close(): void {
+    this.#isClosed = true;
+    this.#retry?.cancel();
     this.#mirror.close();
     for (const timer of this.#timers) timer.cancel();
   }

@@ -9,7 +9,7 @@ import { newUuid } from '../../common/runtime/uuid.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { put } from '../../common/wire/api/txn.ts';
-import { countTree, type Reading, readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
+import { countTree, type Reading, type Rows, readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
 import { sessionsPrefix } from '../../registry/model/key-kinds.ts';
 import { keyBytes, nodeSessionsPrefix, sessionKey, sessionLocksPrefix } from '../../registry/model/kv-layout.ts';
 import type { EndedLocks } from './ended-locks.ts';
@@ -29,6 +29,8 @@ export interface SessionStoreOptions {
   readonly random: Random;
   readonly endedLocks: EndedLocks;
   readonly onCreated: () => void;
+  /** Gets each session that is created or read, and the revision at which it existed. */
+  readonly onSession: (session: Session, revision: number) => void;
 }
 
 export interface Sessions {
@@ -55,28 +57,37 @@ export class SessionStore {
     const lease = await grantLease(service, leaseTtlMs(settings));
     const value = storedSession(settings);
     const success = [put(keyBytes(sessionKey(id)), value, lease), put(keyBytes(ofNode + id), value, lease)];
+    let createIndex: number;
     try {
       // Nobody knows the id yet, and a late repeat fails once the lease has ended.
-      await service.txn(TxnRequest.create({ success }), outgoingCall(repeatableCall));
+      const { header } = await service.txn(TxnRequest.create({ success }), outgoingCall(repeatableCall));
+      createIndex = header?.revision ?? 0;
     } catch (error) {
       // If that fails as well, the lease expires by itself.
       await revokeLease(service, lease).catch(() => {});
       throw error;
     }
     this.#options.onCreated();
+    this.#options.onSession({ ...settings, id, lease, createIndex }, createIndex);
     return id;
   }
 
   async get(id: string, reading?: Reading): Promise<Sessions> {
-    return toSessions(await readKeys(this.#options.service, [sessionKey(bytesOf(id))], reading));
+    return this.#found(await readKeys(this.#options.service, [sessionKey(bytesOf(id))], reading));
   }
 
   async all(reading?: Reading): Promise<Sessions> {
-    return toSessions(await readTree(this.#options.service, sessionsPrefix, reading));
+    return this.#found(await readTree(this.#options.service, sessionsPrefix, reading));
   }
 
   async ofNode(node: string, reading?: Reading): Promise<Sessions> {
-    return toSessions(await readTree(this.#options.service, nodeSessionsPrefix(node), reading));
+    return this.#found(await readTree(this.#options.service, nodeSessionsPrefix(node), reading));
+  }
+
+  /** Those of these ids whose sessions exist. */
+  async existing(ids: readonly string[]): Promise<ReadonlySet<string>> {
+    const { rows } = await readKeys(this.#options.service, ids.map(sessionKey));
+    return new Set(rows.map(({ key }) => key.slice(sessionsPrefix.length)));
   }
 
   /** Resolves with whether the session still exists. */
@@ -84,23 +95,28 @@ export class SessionStore {
     return renewLease(this.#options.service, lease);
   }
 
-  /** Resolves when the session has ended and its keys are free. */
-  async end({ id, lease }: Session): Promise<void> {
+  /** Resolves when the session has ended and its keys are free. `spentMs`: see `EndedLocks.free`. */
+  async end({ id, lease }: Session, spentMs?: number): Promise<void> {
     const { endedLocks, service } = this.#options;
     const prefix = sessionLocksPrefix(id);
     const { rows } = await readTree(service, prefix, { keysOnly: true });
+    const keys = rows.map(({ key }) => key.slice(prefix.length));
+    const freeAll = (): Promise<unknown> =>
+      runBounded(
+        keys.map((key) => () => endedLocks.free(key, id, spentMs)),
+        locksFreedAtOnce,
+      );
+    // Once the lease is gone, any other agent may begin the whole delay.
+    if (spentMs !== undefined) await freeAll();
     await revokeLease(service, lease);
-    const tasks = rows.map(
-      ({ key }) =>
-        () =>
-          endedLocks.free(key.slice(prefix.length), id),
-    );
-    await runBounded(tasks, locksFreedAtOnce);
+    if (spentMs === undefined) await freeAll();
   }
-}
 
-function toSessions({ rows, revision }: Awaited<ReturnType<typeof readKeys>>): Sessions {
-  return { sessions: rows.map(readSession), revision };
+  #found({ rows, revision }: Rows): Sessions {
+    const sessions = rows.map(readSession);
+    for (const session of sessions) this.#options.onSession(session, revision);
+    return { sessions, revision };
+  }
 }
 
 function bytesOf(id: string): string {

@@ -2,6 +2,7 @@
 
 import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
 import type { StoredRow } from '../../registry/kv/kv-reads.ts';
+import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { LockHolder, SessionBehavior } from '../../registry/model/kv-entry.ts';
 
 /** The check that every node with an agent has in Consul: the agent lives. */
@@ -23,6 +24,8 @@ export interface SessionSettings {
   readonly serviceChecks: readonly string[];
   /** Its node was registered through the catalog API, so no agent can keep the session alive. */
   readonly isAgentless?: true;
+  /** With `--sessions-end-with-node`: it ends when its host has been listed as failed for this long. */
+  readonly endsWithNodeMs?: number;
 }
 
 export interface Session extends SessionSettings {
@@ -41,6 +44,8 @@ const nameCharsMax = 1024;
 const checksMax = 64;
 /** A session whose owner is the agent of its node outlives a restart of that agent. */
 export const agentSessionTtlMs = 30_000;
+/** No session ends with its host sooner after that has fallen silent, so its holder has stopped. */
+const hostSilenceMs = 18_000;
 /** Ten years, for sessions that only their clients end. */
 const endlessTtlMs = 10 * 365 * 86_400_000;
 
@@ -133,6 +138,30 @@ export function isKeptByAgent({ isAgentless, nodeChecks, serviceChecks, ttlMs }:
 /** The checks that end the session, without that of the node itself. */
 export function boundChecks({ nodeChecks, serviceChecks }: SessionSettings): readonly string[] {
   return [...nodeChecks.filter((check) => check !== nodeCheck), ...serviceChecks];
+}
+
+/** Why the session cannot be: its node, or one of its checks. `found`: the checks of the node, if it exists. */
+export function checkProblem(
+  found: ReadonlyMap<string, CheckStatus> | undefined,
+  session: SessionSettings,
+): string | undefined {
+  if (found === undefined) return `Node: there is no node ${JSON.stringify(session.node)}`;
+  for (const id of boundChecks(session)) {
+    const status = found.get(id);
+    if (status === undefined) return `Checks: the node has no check ${JSON.stringify(id)}`;
+    if (status === 'critical') return `Checks: the check ${JSON.stringify(id)} is critical`;
+  }
+  return undefined;
+}
+
+/** A host renews its lease after a third of the TTL, so it has been silent for the rest when it is listed as failed. */
+export function endsWithNodeMs(leaseTtlMs: number): number {
+  return Math.max(0, hostSilenceMs - Math.floor((2 * leaseTtlMs) / 3));
+}
+
+/** For how long its host may be listed as failed; undefined if that does not end it. The checks go with their host. */
+export function endsWithFailedNodeMs(session: SessionSettings): number | undefined {
+  return session.endsWithNodeMs ?? (session.ttlMs > 0 && boundChecks(session).length > 0 ? hostSilenceMs : undefined);
 }
 
 /** As in Consul, a session ends after twice its TTL, so that a renewal may come late. */

@@ -1,19 +1,19 @@
 // Reads for clients that accept stale data. They get current data if the cluster gives it promptly,
 // so that an answer never lags while the cluster works. Otherwise one member answers from what it
-// has, which needs no majority.
+// has, which needs no majority. The age of that answer follows from its revision.
 
 import type { Clock } from '../../common/runtime/clock.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { ApiError } from '../../common/wire/api/status.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
-import type { KvChanges } from './kv-changes.ts';
+import type { StoreContact } from './store-contact.ts';
 
 /** How long the read that needs a majority has before the other one starts as well. */
 const headStartMs = 250;
 
 export interface Aged<T> {
   readonly answer: T;
-  /** 0 if the answer has every acknowledged write; otherwise the time since a leader was heard. */
+  /** 0 if the answer has every acknowledged write. Otherwise it has those that are older than this. */
   readonly ageMs: number;
 }
 
@@ -25,25 +25,20 @@ export interface AcceptedAge {
 
 export class StaleReads {
   readonly #clock: Clock;
-  readonly #changes: Pick<KvChanges, 'lostAtMs'>;
-  /** When the last read that a majority confirmed began. */
-  #confirmedMs = Number.NEGATIVE_INFINITY;
+  readonly #contact: Pick<StoreContact, 'ageOf'>;
 
-  constructor(clock: Clock, changes: Pick<KvChanges, 'lostAtMs'>) {
+  constructor(clock: Clock, contact: Pick<StoreContact, 'ageOf'>) {
     this.#clock = clock;
-    this.#changes = changes;
+    this.#contact = contact;
   }
 
-  async read<T>(read: (reading: Reading) => Promise<T>, { ageMsMax, signal }: AcceptedAge): Promise<Aged<T>> {
-    const clock = this.#clock;
-    const startMs = clock.monotonicMs();
-    const current = async (reading: Reading): Promise<Aged<T>> => {
-      const answer = await read(reading);
-      this.#confirmedMs = Math.max(this.#confirmedMs, startMs);
-      return { answer, ageMs: 0 };
-    };
-    const heardMs = Math.max(this.#confirmedMs, this.#changes.lostAtMs ?? startMs);
-    if (startMs + headStartMs - heardMs > ageMsMax) return current({ signal });
+  /** `revision` is the one at which the answer was read. */
+  async read<T extends { readonly revision: number }>(
+    read: (reading: Reading) => Promise<T>,
+    { ageMsMax, signal }: AcceptedAge,
+  ): Promise<Aged<T>> {
+    const current = async (reading: Reading): Promise<Aged<T>> => ({ answer: await read(reading), ageMs: 0 });
+    if (ageMsMax === 0 || this.#contact.ageOf(Number.POSITIVE_INFINITY) > ageMsMax) return current({ signal });
     signal.throwIfAborted();
     const both = new AbortController();
     const end = (): void => both.abort();
@@ -51,14 +46,16 @@ export class StaleReads {
     return new Promise<Aged<T>>((resolve, reject) => {
       let stale: Promise<void> | undefined;
       const readStale = (): Promise<void> =>
-        (stale ??= read({ isStale: true, signal: both.signal }).then((answer) =>
-          resolve({ answer, ageMs: Math.max(1, clock.monotonicMs() - heardMs) }),
-        ));
+        (stale ??= read({ isStale: true, signal: both.signal }).then((answer) => {
+          const ageMs = Math.max(1, this.#contact.ageOf(answer.revision));
+          if (ageMs > ageMsMax) throw new Error('there is no leader, and the member that answers has older data');
+          resolve({ answer, ageMs });
+        }));
       // If only the stale read fails, the other may still succeed.
-      const timer = clock.after(headStartMs, () => void readStale().catch(() => {}));
+      const timer = this.#clock.after(headStartMs, () => void readStale().catch(() => {}));
       current({ signal: both.signal })
         .then(resolve, (error: unknown) => {
-          if (!(error instanceof ApiError) || isApiError(error, 'permissionDenied')) throw error;
+          if (!isOfCluster(error)) throw error;
           return readStale();
         })
         .catch(reject)
@@ -68,4 +65,8 @@ export class StaleReads {
       end();
     });
   }
+}
+
+function isOfCluster(error: unknown): boolean {
+  return error instanceof ApiError && !isApiError(error, 'permissionDenied');
 }

@@ -5,6 +5,7 @@ import type { Context } from 'koa';
 import { unmappedAddress } from '../../common/host/address-octets.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { toRead } from '../../registry/acl/rights.ts';
+import type { Source } from '../../registry/catalog/source.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { shownNodeOf } from '../../registry/model/node.ts';
 import { givenNameOf } from '../../registry/model/service-name.ts';
@@ -18,6 +19,7 @@ import type { RegistryReader } from '../registry-reader.ts';
 import { callerOf } from '../requests/caller.ts';
 import { answerTo, catalogReads } from '../requests/catalog-reads.ts';
 import { datacenterIn, refusalFor } from '../requests/other-datacenters.ts';
+import { type Basis, basesOf, type DatedRead } from '../requests/read-age.ts';
 import { first, readOption, readQuery } from '../requests/read-query.ts';
 import { readNodes } from '../requests/read-sources.ts';
 import type { ReadUses } from '../requests/read-uses.ts';
@@ -31,7 +33,7 @@ interface Row {
 }
 
 /** One request that names a query. */
-export class AskedQuery implements Watched {
+export class AskedQuery implements Watched, DatedRead {
   readonly subject: string;
   readonly #registry: RegistryReader;
   readonly #resolver: Resolver;
@@ -55,7 +57,7 @@ export class AskedQuery implements Watched {
   }
 
   /** The same for the instances, and their nodes. */
-  async readInstances(): Promise<void> {
+  async prepare(): Promise<void> {
     await this.readDefinitions();
     const question = this.#found()?.question;
     if (question === undefined) return;
@@ -64,10 +66,25 @@ export class AskedQuery implements Watched {
     if (resolution.kind === 'found') await readNodes(this.#resolver, resolution.tier.place.source, question.service);
   }
 
-  /** Throws a Refusal. */
-  execution(): Execution {
+  /** The datacenter that has the definitions. Throws a Refusal. */
+  origin(): Source {
     const listing = this.#resolver.list('routing', this.#datacenter, false);
     if (listing.kind === 'unavailable') throw refusalFor(listing.obstacle, this.#resolver);
+    return listing.source;
+  }
+
+  bases(): readonly Basis[] {
+    const origin = { source: this.origin() };
+    const question = this.#found()?.question;
+    if (question === undefined) return [origin];
+    const resolution = this.#resolver.resolve(question, false);
+    const tier = resolution.kind === 'found' ? resolution.tier : lastTried(resolution, this.#resolver);
+    return [origin, ...basesOf(tier, resolution.tiers, question.service)];
+  }
+
+  /** Throws a Refusal. */
+  execution(): Execution {
+    this.origin();
     const execution = this.#found();
     if (execution === undefined) throw queryNotFound();
     return execution;

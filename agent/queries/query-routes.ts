@@ -9,11 +9,11 @@ import { toRead, toWrite } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
 import type { QueryTable, StoredQuery } from '../../registry/catalog/query-table.ts';
 import { hiddenToken, isEmptyCollection, isUnnamed } from '../../registry/model/prepared-query.ts';
-import { Refusal } from '../refusal.ts';
 import { type Caller, callerOf } from '../requests/caller.ts';
 import { readJsonBody } from '../requests/json-body.ts';
-import { answerJson, setContact } from '../requests/kv-answers.ts';
-import { cacheHeaders, readQuery } from '../requests/read-query.ts';
+import { answerJson } from '../requests/kv-answers.ts';
+import { ageHeaders, ReadAge } from '../requests/read-age.ts';
+import { readQuery } from '../requests/read-query.ts';
 import type { ReadUses } from '../requests/read-uses.ts';
 import { answerDone } from '../requests/text-answers.ts';
 import { QueryChanges, type QueryChangesOptions, queryNotFound } from './query-changes.ts';
@@ -40,11 +40,13 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
     const caller = callerOf(context);
     const watched = { subject: caller.stamp?.reader ?? '', state: () => `${known.version} ${caller.stamp?.rights}` };
     await waits.whileKnown(context, watched);
-    const isCurrent = readQuery(context.query).consistency !== 'stale' && registry.lostForMs === 0;
-    const table = isCurrent ? await store.current() : known;
+    const query = readQuery(context.query);
+    const age = new ReadAge({ bases: () => [{ source: registry.resolver.status }], prepare: async () => {} });
+    // Those who manage queries expect to see the changes of others, for as long as the cluster can be asked.
+    await age.limit(query.consistency === 'leader' && registry.lostForMs === 0 ? { ageMsMax: 0 } : query);
     context.set('X-Consul-Index', String(waits.indexOf(watched)));
-    setAge(context, registry.lostForMs);
-    return table;
+    context.set(ageHeaders(context, query, { ageMs: age.ageMs, lostForMs: registry.lostForMs }));
+    return known;
   };
 
   router.get('/v1/query', reads('per row'), async (context) => {
@@ -59,27 +61,32 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
   });
   router.get('/v1/query/*name/execute', reads('per row'), async (context) => {
     const asked = new AskedQuery(registry, context.params.name!, context);
-    await asked.readInstances();
+    await asked.prepare();
     if (options.uses !== undefined) asked.countIn(options.uses);
-    if (readQuery(context.query).index > 0) {
+    const [query, age] = [readQuery(context.query), new ReadAge(asked)];
+    if (query.index > 0) {
       await waits.whileKnown(context, asked);
-      await asked.readInstances();
+      await asked.prepare();
     }
+    await age.limit(query);
     if (!turns.hasRoom()) await turns.next();
     // Also for a query that does not exist yet.
     context.set('X-Consul-Index', String(waits.indexOf(asked)));
     const { body, lostForMs } = asked.result(orders);
-    setAge(context, lostForMs);
+    context.set(ageHeaders(context, query, { ageMs: age.ageMs, lostForMs }));
     answerJson(context, body);
   });
   router.get('/v1/query/*name/explain', reads('per row'), async (context) => {
     const asked = new AskedQuery(registry, context.params.name!, context);
     await asked.readDefinitions();
+    const read = readQuery(context.query);
+    const age = new ReadAge({ bases: () => [{ source: asked.origin() }], prepare: () => asked.readDefinitions() });
+    await age.limit(read);
     const [{ query }, caller] = [asked.execution(), callerOf(context)];
     if (!isManager(caller) && isUnnamed(query)) caller.permit(toWrite('acl'));
     permitReading(caller, query);
     context.set('X-Consul-Index', '1');
-    setAge(context, registry.lostForMs);
+    context.set(ageHeaders(context, read, { ageMs: age.ageMs, lostForMs: asked.origin().lostForMs }));
     answerJson(context, { Query: queryShape(query) });
   });
   router.get('/v1/query/:id', reads('per row'), async (context) => {
@@ -96,14 +103,6 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
     await changes.remove(context.params.id!, callerOf(context));
     answerDone(context);
   });
-}
-
-/** Like reads of the catalog, these go on without the cluster, unless the client forbids it. */
-function setAge(context: RouterContext, lostForMs: number): void {
-  const { consistency } = readQuery(context.query);
-  if (lostForMs > 0 && consistency === 'consistent') throw new Refusal(500, 'No cluster leader');
-  setContact(context, lostForMs);
-  context.set({ 'X-Consul-Effective-Consistency': consistency, ...cacheHeaders(context, lostForMs) });
 }
 
 /** As in Consul, `acl = "write"` reads all queries. */

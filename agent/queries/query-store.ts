@@ -12,9 +12,7 @@ import { callTimeoutMs } from '../../registry/kv/kv-reads.ts';
 import { Refusal } from '../refusal.ts';
 import type { RegistryReader } from '../registry-reader.ts';
 import { ChangeQueue } from '../requests/change-queue.ts';
-import { asked } from '../requests/kv-answers.ts';
 
-const catchUp = { attemptsMax: 50, waitMs: 100 } as const;
 /** Each attempt that fails means that another host's change has succeeded. */
 const attemptsMax = 100;
 
@@ -46,26 +44,8 @@ export class QueryStore {
   }
 
   /** With every change that has been acknowledged. */
-  current(): Promise<QueryTable> {
-    return asked(async () => {
-      const { registry, service } = this.#options;
-      const table = await this.known();
-      const newest = m.RangeRequest.create({
-        ...prefixRange(table.prefix),
-        sortTarget: m.RangeRequestSortTarget.MOD,
-        sortOrder: m.RangeRequestSortOrder.DESCEND,
-        keysOnly: true,
-        limit: 1,
-      });
-      for (let attempt = 0; attempt < catchUp.attemptsMax; attempt++) {
-        const { count, kvs } = await service.range(newest, outgoingCall({ timeoutMs: callTimeoutMs }));
-        const revision = kvs[0]?.modRevision ?? 0;
-        const isCurrent = (): boolean => table.size === count && table.newestRevision === revision;
-        await registry.when(isCurrent, catchUp.waitMs);
-        if (isCurrent()) return table;
-      }
-      throw new Error('this host is behind it');
-    });
+  async current(): Promise<QueryTable> {
+    return (await this.#options.registry.confirmed('routing')).routing.queries;
   }
 
   /** `decide` may run several times, and may throw a Refusal. Resolves when this host answers with the change. */

@@ -16,6 +16,8 @@ export interface ReadQuery {
   readonly index: number;
   readonly waitMs: number;
   readonly consistency: Consistency;
+  /** How old an answer may be: 0 with `?consistent`, and infinite unless `?max_stale` limits it. */
+  readonly ageMsMax: number;
   /** As the client wrote it, because only one endpoint reads it, with `readOption`. */
   readonly passing: string | undefined;
   /** In lower case. An instance must have all of them, an empty one as well. */
@@ -40,7 +42,7 @@ export function readQuery(fields: QueryFields): ReadQuery {
   return {
     index: readIndex(first(fields.index)),
     waitMs: readWait(first(fields.wait)),
-    consistency: readConsistency(fields),
+    ...readConsistency(fields),
     passing: first(fields.passing),
     tags: all(fields.tag).map((tag) => tag.toLowerCase()),
     nodeMeta: [...new Map(all(fields['node-meta']).map(readPair))],
@@ -107,7 +109,8 @@ function readWait(text: string | undefined): number {
   return waitMs <= 0 ? pollWait.defaultMs : waitMs;
 }
 
-function readConsistency({ cached, consistent, max_stale: maxStale, stale }: QueryFields): Consistency {
+function readConsistency(fields: QueryFields): Pick<ReadQuery, 'consistency' | 'ageMsMax'> {
+  const { cached, consistent, max_stale: maxStale, stale } = fields;
   if (stale !== undefined && consistent !== undefined) {
     throw new Refusal(400, 'Cannot specify ?stale with ?consistent, conflicting semantics.');
   }
@@ -119,8 +122,9 @@ function readConsistency({ cached, consistent, max_stale: maxStale, stale }: Que
   if (staleMs === undefined) {
     throw new Refusal(400, `Invalid max_stale value ${quote(text)}: expected a duration such as 30s or 5m`);
   }
-  if (stale !== undefined || staleMs > 0) return 'stale';
-  return consistent === undefined ? 'leader' : 'consistent';
+  if (consistent !== undefined) return { consistency: 'consistent', ageMsMax: 0 };
+  if (staleMs > 0) return { consistency: 'stale', ageMsMax: staleMs };
+  return { consistency: stale === undefined ? 'leader' : 'stale', ageMsMax: Number.POSITIVE_INFINITY };
 }
 
 export function readOption(name: string, text: string | undefined): boolean {
@@ -138,11 +142,6 @@ function readPair(text: string): readonly [string, string] {
 
 function quote(text: string): string {
   return JSON.stringify(text.slice(0, 100));
-}
-
-/** For clients that allow cached answers (`?cached`). Every answer comes from our catalog. */
-export function cacheHeaders({ query }: Context, ageMs: number): Record<string, string> {
-  return query.cached === undefined ? {} : { 'X-Cache': 'HIT', Age: String(Math.floor(ageMs / 1000)) };
 }
 
 /** The rest of the path, because Consul's clients do not escape slashes in ids. */

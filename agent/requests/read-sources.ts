@@ -10,6 +10,7 @@ import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { byTagName, byTest, type Selector, wholeService } from '../../registry/resolve/selector.ts';
 import { type CatalogRead, hasTags, indexOf, needOf, subscribeTo } from './catalog-reads.ts';
 import { refusalFor } from './other-datacenters.ts';
+import { basesOf, type DatedRead } from './read-age.ts';
 import type { ReadQuery } from './read-query.ts';
 
 export interface RegistrySource {
@@ -33,7 +34,7 @@ export interface ReadState {
   readonly chosen?: { readonly selection: Selection; readonly key: string };
 }
 
-export interface ReadSource {
+export interface ReadSource extends DatedRead {
   /** Resolves when the answer is known, and rejects with a Refusal if it cannot be. */
   prepare(): Promise<void>;
   /** Throws a Refusal if the answer is not known. */
@@ -77,8 +78,9 @@ function listSource(registry: RegistrySource, { name, read }: Asked, datacenter:
     state() {
       const listing = known(resolver, resolver.list(need, datacenter, false));
       ({ catalog } = listing);
-      return { catalog, datacenter, lostForMs: listing.lostForMs };
+      return { catalog, datacenter, lostForMs: listing.source.lostForMs };
     },
+    bases: () => [{ source: known(resolver, resolver.list(need, datacenter, false)).source }],
     index: () => indexOf(catalog, read, name),
     subscribe: (listener) => subscribeTo(catalog, read, name, listener),
   };
@@ -113,6 +115,11 @@ function serviceSource(registry: RegistrySource, { name, query: { index }, read 
       const state = { catalog, datacenter: tier.datacenter, lostForMs: source.lostForMs };
       if (datacenter !== undefined) return state;
       return { ...state, chosen: { selection: tier.selection, key: `${tier.zone} ${tier.passing}` } };
+    },
+    bases() {
+      const { tier, tiers } = known(resolver, resolver.resolve(query, false));
+      // Our own datacenter has the policy.
+      return [...(datacenter === undefined ? [{ source: resolver.status }] : []), ...basesOf(tier, tiers, service)];
     },
     index: () => (datacenter === undefined ? resolver.indexOf(query) : indexOf(catalog, read, name)),
     subscribe: (listener) => resolver.subscribe(query, listener),

@@ -2,7 +2,7 @@
 
 import test, { type ExecutionContext } from 'ava';
 import type { KvEntries } from '../../../agent/kv/kv-store.ts';
-import { KvWaits } from '../../../agent/requests/kv-answers.ts';
+import { KvWaits, ofEntries } from '../../../agent/requests/kv-waits.ts';
 import { LongPolls } from '../../../agent/requests/long-polls.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import type { Call } from '../../../common/wire/api/call.ts';
@@ -25,13 +25,13 @@ function serving(t: ExecutionContext) {
     const isTree = key.endsWith('/');
     const read = (reading: Reading): Promise<KvEntries> =>
       isTree ? kv.store.tree(key, reading) : kv.store.key(key, reading);
-    const modified = ({ entries }: KvEntries): number[] => entries.map(({ modifyIndex }) => modifyIndex);
-    const { ageMs, answer, index } = await waits.answer(
-      context as never,
-      { key: dataKey(key), isTree, isFiltered: isTree },
+    const { ageMs, answer, index } = await waits.answer(context as never, {
+      key: dataKey(key),
+      isTree,
+      isFiltered: isTree,
       read,
-      modified,
-    );
+      ...ofEntries,
+    });
     return { ageMs, index, text: answer.entries.map(({ value }) => value).join(), entries: answer.entries };
   };
   /** The cluster comes back with this value, at this revision. */

@@ -30,11 +30,12 @@ async function serving(t: ExecutionContext) {
   const bodies = new BodyReader(realClock, requestBytesMax);
   const listener = agentRequestListener({
     control: { polls: new LongPolls(realClock, random) },
-    registry: { otherDatacenters: async () => [] },
+    registry: { otherDatacenters: async () => [], resolver: {} },
     kv,
     transactions: kv.store,
     sessionChecks: {
       node: 'host-a',
+      confirm: async () => {},
       nodeNamed: async (name: string) => name,
       of: async (node: string) => (node === 'host-a' ? new Map([['bad', 'critical']]) : undefined),
     },

@@ -80,11 +80,20 @@ export async function serving(
     }),
     clock,
   );
+  const nodes = sessionChecks('host-a', agent, registry);
   const kv = new ConsulKv({
     ...{ service: cluster.service, clock, random, log: silentLogger, node: 'host-a' },
+    nodes,
     checks: () => ownChecks(agent),
   });
-  const catalogParts = { node: 'host-a', service: cluster.service, clock, registry, ignored: new IgnoredFields(log) };
+  const catalogParts = {
+    node: 'host-a',
+    service: cluster.service,
+    clock,
+    registry,
+    ignored: new IgnoredFields(log),
+    onChanged: (name: string) => kv.remoteSessions.nodeChanged(name),
+  };
   const bodies = new BodyReader(clock, requestBytesMax);
   // As the agent: with Node's 5 s, a busy test process closes connections that a request is on.
   const server = createServer(
@@ -102,7 +111,7 @@ export async function serving(
             ? undefined
             : new ConsulUpstream({ url: new URL(forwardTo), tls: publicTls, clock, log }),
         transactions: new Transactions({ ...catalogParts, datacenter, store: kv.store }),
-        sessionChecks: sessionChecks('host-a', agent, registry),
+        sessionChecks: nodes,
         dashboard: { addRoutes: () => {} },
         bodies,
         clock,

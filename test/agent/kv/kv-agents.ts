@@ -32,6 +32,12 @@ export class KvAgents {
       ...{ service: this.etcd.service, clock: this.clock, random: seededRandom(this.#seed++), log: silentLogger },
       node,
       checks: () => this.checks,
+      nodes: {
+        of: async () => this.checks,
+        failedAt: async () => undefined,
+        confirm: async () => {},
+        follow: () => () => {},
+      },
     });
     this.#t.teardown(() => kv.close());
     return kv;

@@ -1,0 +1,172 @@
+// Ends the sessions that no agent of their own can end: those of nodes without an agent, and those
+// of hosts that have failed. A host judges the sessions that its clients create or read, so whoever
+// holds a lock or waits for it has a judge. session-keeper.ts judges those of this host's own node.
+
+import { runBounded } from '../../common/runtime/run-bounded.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import type { CheckStatus } from '../../registry/model/instance.ts';
+import { sessionKey } from '../../registry/model/kv-layout.ts';
+import type { KvChanges } from './kv-changes.ts';
+import { boundChecks, checkProblem, endsWithFailedNodeMs, type Session } from './session.ts';
+import type { SessionStore } from './session-store.ts';
+
+/** Beyond this, the oldest is judged again only when a client reads it. */
+const judgedMax = 10_000;
+const endedAtOnce = 8;
+/** By default, an agent may not read sessions, and asks again after this time. */
+const deniedPauseMs = 300_000;
+/** The holder on a failed host has had at least this long to notice its loss. */
+const noticedMs = 15_000;
+
+/** The other nodes, as the registry has them. The promises reject if it cannot be read. */
+export interface NodeStates {
+  /** The checks of a node and its services, by id; undefined if there is no such node. */
+  of(node: string): Promise<ReadonlyMap<string, CheckStatus> | undefined>;
+  /** The revision at which its host was listed as failed; undefined if it is not. */
+  failedAt(node: string): Promise<number | undefined>;
+  /** Resolves when both have every change that has been acknowledged. */
+  confirm(): Promise<void>;
+  /** Calls `listener` when `of` or else `failedAt` may have changed, until the result is called. */
+  follow(node: string, { hasChecks }: { readonly hasChecks: boolean }, listener: () => void): () => void;
+}
+
+export interface RemoteSessionsOptions extends TaskEnvironment {
+  readonly node: string;
+  readonly nodes: NodeStates;
+  readonly sessions: Pick<SessionStore, 'end' | 'existing' | 'ofNode'>;
+  readonly changes: Pick<KvChanges, 'follow' | 'revision' | 'subscribe'>;
+}
+
+interface Judged {
+  readonly session: Session;
+  readonly ends: readonly (() => void)[];
+  /** The failure of its host, and when this host first saw it. */
+  failure?: { readonly revision: number; readonly seenMs: number } | undefined;
+}
+
+export class RemoteSessions {
+  readonly #options: RemoteSessionsOptions;
+  readonly #task: Task;
+  readonly #judged = new Map<string, Judged>();
+  /** Their nodes may have changed, or have failed. */
+  readonly #due = new Set<Judged>();
+  /** They may have ended. */
+  readonly #unsure = new Set<string>();
+  #deniedUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: RemoteSessionsOptions) {
+    this.#options = options;
+    this.#task = new Task(options, {
+      name: 'end the sessions of other nodes',
+      isPatient: true,
+      run: () => this.#run(),
+    });
+  }
+
+  /** A read at this revision has found the session. */
+  seen(session: Session, revision: number): void {
+    const { changes, node, nodes } = this.#options;
+    const { id, isAgentless } = session;
+    const canFail = isAgentless ? boundChecks(session).length > 0 : endsWithFailedNodeMs(session) !== undefined;
+    if (!canFail || session.node === node || this.#judged.has(id) || this.#task.isStopped) return;
+    if (this.#judged.size >= judgedMax) this.#forget(this.#judged.keys().next().value!);
+    const look = (): void => {
+      this.#due.add(judged);
+      this.#task.want();
+    };
+    const doubt = (): void => {
+      this.#unsure.add(id);
+      this.#task.want();
+    };
+    const ends = [
+      nodes.follow(session.node, { hasChecks: isAgentless === true }, look),
+      changes.subscribe({ key: sessionKey(id), isTree: false }, doubt),
+    ];
+    const judged: Judged = { session, ends };
+    this.#judged.set(id, judged);
+    if (!changes.follow(revision) || changes.revision > revision) doubt();
+    look();
+  }
+
+  /** A client of this host has changed a node. Resolves when its sessions have been judged once. Never rejects. */
+  async nodeChanged(node: string): Promise<void> {
+    const { clock, sessions } = this.#options;
+    if (clock.monotonicMs() < this.#deniedUntilMs) return;
+    try {
+      await sessions.ofNode(node);
+    } catch (error) {
+      // The hosts whose clients use the sessions judge them too.
+      if (isApiError(error, 'permissionDenied')) this.#deniedUntilMs = clock.monotonicMs() + deniedPauseMs;
+    }
+    if (!this.#task.isIdle) await this.#task.runNow();
+  }
+
+  close(): void {
+    void this.#task.stop();
+    for (const id of [...this.#judged.keys()]) this.#forget(id);
+  }
+
+  /** Resolves with the time until the next session of a failed host is due. */
+  async #run(): Promise<number | undefined> {
+    const [unsure, due] = [[...this.#unsure], [...this.#due]];
+    this.#unsure.clear();
+    this.#due.clear();
+    try {
+      const existing = await this.#options.sessions.existing(unsure);
+      for (const id of unsure) if (!existing.has(id)) this.#forget(id);
+      const failing = await this.#failing(due);
+      // The copy of the registry may be older than a session.
+      if (failing.length > 0) await this.#options.nodes.confirm();
+      const ends = (await this.#failing(failing)).map((judged) => () => this.#end(judged.session));
+      await runBounded(ends, endedAtOnce);
+    } catch (error) {
+      for (const id of unsure) this.#unsure.add(id);
+      for (const judged of due) this.#due.add(judged);
+      throw error;
+    }
+    const waiting = due.filter((judged) => judged.failure !== undefined && this.#judged.has(judged.session.id));
+    for (const judged of waiting) this.#due.add(judged);
+    return waiting.length === 0 ? undefined : Math.min(...waiting.map((judged) => this.#leftMs(judged)));
+  }
+
+  async #failing(candidates: readonly Judged[]): Promise<readonly Judged[]> {
+    const failing: Judged[] = [];
+    for (const judged of candidates) {
+      if (this.#judged.get(judged.session.id) === judged && (await this.#isFailing(judged))) failing.push(judged);
+    }
+    return failing;
+  }
+
+  async #isFailing(judged: Judged): Promise<boolean> {
+    const { clock, nodes } = this.#options;
+    const { failure, session } = judged;
+    if (session.isAgentless) return checkProblem(await nodes.of(session.node), session) !== undefined;
+    const revision = (await nodes.failedAt(session.node)) ?? 0;
+    if (revision <= session.createIndex) judged.failure = undefined;
+    else if (revision !== failure?.revision) judged.failure = { revision, seenMs: clock.monotonicMs() };
+    return this.#leftMs(judged) <= 0;
+  }
+
+  #leftMs({ failure, session }: Judged): number {
+    if (failure === undefined) return Number.POSITIVE_INFINITY;
+    return failure.seenMs + endsWithFailedNodeMs(session)! - this.#options.clock.monotonicMs();
+  }
+
+  async #end(session: Session): Promise<void> {
+    const { log, sessions } = this.#options;
+    const cause = session.isAgentless ? 'its check' : 'its failed host';
+    log.info(`a session ends because of ${cause}`, { session: session.id, node: session.node });
+    await sessions.end(session, session.endsWithNodeMs === undefined ? undefined : noticedMs);
+    this.#forget(session.id);
+  }
+
+  #forget(id: string): void {
+    const judged = this.#judged.get(id);
+    if (judged === undefined) return;
+    for (const end of judged.ends) end();
+    this.#judged.delete(id);
+    this.#due.delete(judged);
+    this.#unsure.delete(id);
+  }
+}
