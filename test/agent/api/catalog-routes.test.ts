@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from 'ava';
 import { turnMsMax } from '../../../common/runtime/shared-turns.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import { eventually } from '../../harness/eventually.ts';
-import { serving } from './serving-agent.ts';
+import { serving, whileTimePasses } from './serving-agent.ts';
 
 type Rows = Record<string, Record<string, unknown>>[];
 
@@ -368,4 +368,33 @@ test('answers that take long leave other work its turn of the event loop', async
     return answered === all.length;
   });
   await Promise.all(all);
+});
+
+test('while the watch is silent, each answer states its age, and none is older than its client accepts', async (t) => {
+  const agent = await reading(t);
+  const { put, get, clock, cluster } = agent;
+  await put('web', '1', web('1'));
+  const paths = ['health/service/web', 'catalog/nodes', 'health/node/host-b'];
+  for (const path of paths) await get(path);
+  for (const stream of cluster.etcd.watchStreams) stream.silent = true;
+  await put('web', '1', web('2'));
+  await clock.runFor(3_000);
+  for (const path of paths) {
+    // The second may be a hot answer.
+    for (const query of ['', '', '?stale', '?max_stale=1m']) {
+      const { status, headers } = await get(path + query);
+      t.true(status === 200 && Number(headers.get('x-consul-lastcontact')) >= 3_000, path + query);
+    }
+  }
+  const strict = ['?consistent', '?max_stale=2s', '?stale&max_stale=2s', '?consistent&max_stale=1h'];
+  const asked = paths.flatMap((path) => strict.map((query) => path + query));
+  const before = agent.parsed();
+  const answers = Promise.all(asked.map((path) => agent.ask('GET', `/v1/${path}`)));
+  await eventually('all have arrived', () => agent.parsed() === before + asked.length);
+  await clock.runFor(7_100);
+  for (const [at, { status, text }] of (await answers).entries()) {
+    t.true(status === 500 && text.startsWith('No cluster leader'), `${asked[at]}: ${text}`);
+  }
+  await clock.runFor(30_000);
+  for (const path of asked) t.is((await whileTimePasses(agent, 'GET', path)).status, 200, path);
 });

@@ -1,12 +1,15 @@
-// Keys and sessions through the agent's API while the cluster is restored, or has no majority.
+// Keys and sessions through the agent's API while the cluster is restored, has no majority, or
+// cannot be reached.
 
 import test, { type ExecutionContext } from 'ava';
 import type { KvEntries } from '../../../agent/kv/kv-store.ts';
 import { KvWaits, ofEntries } from '../../../agent/requests/kv-waits.ts';
 import { LongPolls } from '../../../agent/requests/long-polls.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { sleep } from '../../../common/runtime/wait.ts';
 import type { Call } from '../../../common/wire/api/call.ts';
-import { apiError } from '../../../common/wire/api/errors.ts';
+import { apiError, deadlineExceeded } from '../../../common/wire/api/errors.ts';
+import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
 import type { Reading } from '../../../registry/kv/kv-reads.ts';
 import { dataKey } from '../../../registry/model/kv-layout.ts';
 import { KvAgents, operation } from '../kv/kv-agents.ts';
@@ -62,12 +65,36 @@ function serving(t: ExecutionContext) {
     } satisfies Partial<typeof etcd.service>);
     etcd.cut(apiError('noLeader'));
   };
+  /** Nothing passes until the result is called. */
+  const cutOff = (packets: 'refused' | 'lost'): (() => void) => {
+    const { range } = { ...etcd.service };
+    const lost = (): Promise<never> => new Promise((_, reject) => clock.after(5_000, () => reject(deadlineExceeded())));
+    if (packets === 'lost') Object.assign(etcd.service, { range: lost });
+    etcd.down = new TransportError('connection refused', true);
+    if (packets === 'refused') etcd.cut();
+    for (const stream of etcd.watchStreams) stream.silent = true;
+    return () => {
+      Object.assign(etcd.service, { range });
+      etcd.down = undefined;
+      etcd.cut();
+    };
+  };
+  /** Like Go's lock: resolves with the time at which the holder gives up. */
+  const monitor = async (key: string, retries: number): Promise<number> => {
+    for (let [index, left] = [0, retries]; ; ) {
+      const answer = await get(key, { consistent: '', index: String(index) }).catch(() => undefined);
+      if (answer === undefined ? left-- === 0 : answer.entries[0]?.holder === undefined) return clock.monotonicMs();
+      if (answer === undefined) await sleep(clock, 1_000);
+      else left = retries;
+      index = answer?.index ?? 0;
+    }
+  };
   const leave = (): void => {
     for (const listener of closeListeners) listener();
   };
   etcd.revision = 100;
   etcd.put(dataKey('t/a'), 'old');
-  return { agents, clock, etcd, kv, get, restore, loseMajority, waiting, leave };
+  return { agents, clock, etcd, kv, get, restore, loseMajority, cutOff, monitor, waiting, leave };
 }
 
 for (const key of ['t/a', 't/']) {
@@ -200,4 +227,102 @@ test('a change that meets others is not tried again for a client that has left',
   const change = operation({ verb: 'set', key: 't/a', value: Buffer.from('mine') });
   await t.throwsAsync(clock.outcome(kv.store.run([change], { signal: client.signal })), { any: true });
   t.is(writes, 3);
+});
+
+test('the age of a stale read is that of the member that answers', async (t) => {
+  const { clock, etcd, get, loseMajority } = serving(t);
+  await clock.outcome(get('t/a'));
+  const lagging = etcd.revision;
+  await clock.runFor(5_000);
+  etcd.put(dataKey('t/a'), 'new');
+  await clock.runFor(25_000);
+  await clock.outcome(get('t/a'));
+  loseMajority();
+  const { txn } = { ...etcd.service };
+  const answerAt = (revision: number): void => {
+    etcd.service.txn = async (request, call) => ({
+      ...(await txn(request, call)),
+      header: { ...etcd.header(), revision },
+    });
+  };
+  answerAt(lagging);
+  t.true((await clock.outcome(get('t/a', { stale: '' }))).ageMs >= 30_000);
+  for (const query of [{ max_stale: '10s' }, { max_stale: '10s', stale: '' }])
+    await t.throwsAsync(clock.outcome(get('t/a', query)), { message: /older data/ });
+  answerAt(lagging - 1);
+  t.is((await clock.outcome(get('t/a', { stale: '' }))).ageMs, Number.POSITIVE_INFINITY);
+});
+
+for (const packets of ['refused', 'lost'] as const) {
+  test(`a holder with three retries has stopped 13 s after its host's packets are ${packets}`, async (t) => {
+    for (let phaseMs = 100; phaseMs < 4_200; phaseMs += 450) {
+      const { agents, clock, cutOff, kv, monitor } = serving(t);
+      await agents.locks(kv, await agents.session(kv, { TTL: '1h' }));
+      const stopped = monitor('lock', 3);
+      await clock.runFor(phaseMs);
+      const cutMs = clock.monotonicMs();
+      cutOff(packets);
+      t.true((await clock.outcome(stopped)) - cutMs <= 13_000, `cut after ${phaseMs} ms`);
+    }
+  });
+
+  test(`a holder without retries goes on if packets are ${packets} for 4 s, again and again`, async (t) => {
+    const { agents, clock, cutOff, kv, monitor } = serving(t);
+    await agents.locks(kv, await agents.session(kv, { TTL: '1h' }));
+    let hasStopped = false;
+    void monitor('lock', 0).then(() => (hasStopped = true));
+    for (let round = 0; round < 10; round++) {
+      await clock.runFor(10_300);
+      const heal = cutOff(packets);
+      await clock.runFor(4_000);
+      heal();
+    }
+    t.false(hasStopped);
+  });
+
+  test(`when packets are ${packets}, a wait for a plain key fails within 15 s, unless it is stale`, async (t) => {
+    const { clock, cutOff, get } = serving(t);
+    const index = String((await clock.outcome(get('t/a'))).index);
+    let isStaleOver = false;
+    const waiting = get('t/a', { index }).catch(() => clock.monotonicMs());
+    void get('t/a', { index, stale: '' }).finally(() => (isStaleOver = true));
+    await clock.runFor(20_000);
+    const cutMs = clock.monotonicMs();
+    const heal = cutOff(packets);
+    t.true(Number(await clock.outcome(waiting)) - cutMs < 15_000);
+    t.false(isStaleOver);
+    heal();
+    t.is((await clock.outcome(get('t/a'))).text, 'old');
+  });
+}
+
+test('a holder whose watch has fallen silent still hears within 4 s that its session has ended', async (t) => {
+  const { agents, clock, etcd, kv, monitor } = serving(t);
+  await agents.locks(kv, await agents.session(kv, { TTL: '1h' }));
+  const stopped = monitor('lock', 0);
+  await clock.runFor(1_000);
+  for (const stream of etcd.watchStreams) stream.silent = true;
+  etcd.leases.clear();
+  etcd.put('/other', '');
+  const endedMs = clock.monotonicMs();
+  t.true((await clock.outcome(stopped)) - endedMs < 4_000);
+});
+
+test('all waits for locks share one confirmation, and none ends early', async (t) => {
+  const { agents, clock, etcd, get, kv } = serving(t);
+  await agents.locks(kv, await agents.session(kv, { TTL: '1h' }));
+  const index = String((await clock.outcome(get('lock'))).index);
+  let [ended, reads] = [0, 0];
+  for (let client = 0; client < 100; client++) {
+    void get('lock', { index }).finally(() => ended++);
+    await clock.runFor(37);
+  }
+  const { range } = { ...etcd.service };
+  etcd.service.range = (request, call) => {
+    reads++;
+    etcd.put('/other', '');
+    return range(request, call);
+  };
+  await clock.runFor(60_000);
+  t.deepEqual([ended, reads], [0, 30]);
 });

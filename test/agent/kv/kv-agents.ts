@@ -5,6 +5,7 @@ import type { KvOperation, KvOutcome } from '../../../agent/kv/run-operations.ts
 import { readSettings } from '../../../agent/kv/session.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { toldTo } from '../../../common/runtime/wait.ts';
 import type { CheckStatus } from '../../../registry/model/instance.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import type { Scope } from '../../harness/rollcall.ts';
@@ -20,6 +21,8 @@ export class KvAgents {
   /** The checks of all nodes, by id. */
   readonly checks = new Map<string, CheckStatus>();
   readonly #t: Scope;
+  readonly #ofNodes = new Set<() => void>();
+  #failedAt: number | undefined;
   #seed: number;
 
   constructor(t: Scope, seed = 1) {
@@ -34,13 +37,19 @@ export class KvAgents {
       checks: () => this.checks,
       nodes: {
         of: async () => this.checks,
-        failedAt: async () => undefined,
+        failedAt: async () => this.#failedAt,
         confirm: async () => {},
-        follow: () => () => {},
+        follow: (_node, _what, listener) => toldTo(this.#ofNodes)(listener),
       },
     });
     this.#t.teardown(() => kv.close());
     return kv;
+  }
+
+  /** Whether the registry lists all other hosts as failed. */
+  setFailed(isFailed: boolean): void {
+    this.#failedAt = isFailed ? this.etcd.put('/failure', '') : undefined;
+    for (const listener of this.#ofNodes) listener();
   }
 
   /** The id of a new session. */

@@ -1,0 +1,92 @@
+// Sessions that no agent of their own can end: on nodes without an agent, and on failed hosts.
+
+import test from 'ava';
+import { endsWithNodeMs, readSettings } from '../../../agent/kv/session.ts';
+import { type Serving, serving, whileTimePasses } from '../api/serving-agent.ts';
+import { KvAgents } from './kv-agents.ts';
+
+const put = (agent: Serving, path: string, body?: unknown) => whileTimePasses(agent, 'PUT', path, body);
+const node = (Status: string) => ({ Node: 'db-1', Address: '192.0.2.7', Check: { CheckID: 'up', Name: 'up', Status } });
+
+async function lockedOnExternalNode(t) {
+  const agent = await serving(t);
+  await put(agent, 'catalog/register', node('passing'));
+  const { ID } = (await put(agent, 'session/create', { Node: 'db-1', NodeChecks: ['up'] })).json as { ID: string };
+  await put(agent, `kv/leader?acquire=${ID}`);
+  const hasSession = (): boolean => Object.keys(agent.cluster.etcd.values).some((key) => key.includes(ID));
+  return { agent, hasSession };
+}
+
+const failures = {
+  'a critical check': ['catalog/register', node('critical')],
+  'a removed check': ['catalog/deregister', { Node: 'db-1', CheckID: 'up' }],
+  'a removed node': ['catalog/deregister', { Node: 'db-1' }],
+  'a transaction': ['txn', [{ Check: { Verb: 'set', Check: { Node: 'db-1', ...node('critical').Check } } }]],
+} as const;
+
+for (const [title, [path, body]] of Object.entries(failures)) {
+  test(`${title} has ended the session of a node without an agent when its client gets the answer`, async (t) => {
+    const { agent, hasSession } = await lockedOnExternalNode(t);
+    await put(agent, 'catalog/register', node('warning'));
+    t.true(hasSession());
+    t.is((await put(agent, path, body)).status, 200);
+    t.false(hasSession());
+  });
+}
+
+test('such a session also ends if its node is removed without this host', async (t) => {
+  const { agent, hasSession } = await lockedOnExternalNode(t);
+  await agent.clock.runFor(3_600_000);
+  t.true(hasSession());
+  agent.cluster.etcd.delete('/rollcall/nodes/db-1');
+  await agent.clock.runFor(1_000);
+  t.false(hasSession());
+});
+
+/** A session of host-a holds a lock, which a client of host-b has read. */
+async function contended(t, body: object, more: object = {}) {
+  const agents = new KvAgents(t);
+  agents.checks.set('alive', 'passing');
+  const [a, b] = [agents.start('host-a'), agents.start('host-b')];
+  const { settings } = readSettings({ TTL: '1h', ...body }, 'host-a');
+  const session = await agents.clock.outcome(a.sessions.create({ ...settings, ...more }));
+  await agents.locks(a, session);
+  const next = await agents.session(b, { TTL: '1h' }, 'host-b');
+  a.close();
+  t.false(await agents.locks(b, next));
+  /** The second in which the contender gets the lock, within two minutes. */
+  const passesAfter = async (): Promise<number | undefined> => {
+    for (let second = 0; second < 120; second++) {
+      if (await agents.locks(b, next)) return second;
+      await agents.clock.runFor(1_000);
+    }
+    return undefined;
+  };
+  return { agents, passesAfter };
+}
+
+const endsWithNode = { endsWithNodeMs: endsWithNodeMs(15_000) };
+const cases = [
+  ['by default, never', {}, {}, undefined],
+  ['with --sessions-end-with-node, 8 s later', {}, endsWithNode, 8],
+  ['and after the rest of a longer lock delay', { LockDelay: '20s' }, endsWithNode, 13],
+  ['with a check of the host, after 18 s and the whole delay', { ServiceChecks: ['alive'] }, {}, 33],
+] as const;
+
+for (const [title, body, more, seconds] of cases) {
+  test(`the lock of a failed host passes on: ${title}`, async (t) => {
+    const { agents, passesAfter } = await contended(t, body, more);
+    agents.setFailed(true);
+    const after = await passesAfter();
+    t.true(after === seconds || after === seconds! + 1, `after ${after} s`);
+  });
+}
+
+test('a host that returns in time keeps its sessions', async (t) => {
+  const { agents, passesAfter } = await contended(t, {}, endsWithNode);
+  for (const isFailed of [true, false, true, false]) {
+    agents.setFailed(isFailed);
+    await agents.clock.runFor(7_000);
+  }
+  t.is(await passesAfter(), undefined);
+});
