@@ -12,6 +12,7 @@ export class ClientWatchIds {
 
   /** Returns the id, or the reason for a refusal. 0 requests an id: counts up from 0 and skips ids in use. */
   take(asked: number, inUse: ReadonlyMap<number, unknown>): number | string {
+    if (!Number.isSafeInteger(asked)) return 'rollcall: watch ids beyond 53 bits are not served';
     if (asked !== 0 && inUse.has(asked)) return duplicateId;
     while (asked === 0 && inUse.has(this.#next)) this.#next++;
     const id = asked === 0 ? this.#next++ : asked;

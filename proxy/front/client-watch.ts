@@ -1,6 +1,7 @@
 // One watch of a client: which events it still needs, and in which form. It may move between a
 // shared upstream watch and one of its own; the client does not notice.
 
+import { copyOfEvent } from '../../common/client/event-copy.ts';
 import {
   type Event,
   type ResponseHeader,
@@ -23,6 +24,8 @@ export class ClientWatch {
   announced = false;
   /** The upstream watch that it follows; undefined while it has one of its own. */
   shared: SharedWatch | undefined;
+  /** Fragments from its own upstream stream, until the last one has arrived. */
+  #fragments: WatchResponse[] | undefined;
 
   constructor(id: number, request: WatchCreateRequest) {
     this.id = id;
@@ -54,15 +57,23 @@ export class ClientWatch {
     return this.request.progressNotify ? WatchResponse.create({ header, watchId: this.id }) : undefined;
   }
 
-  /** The response for one from the watch's own upstream stream; undefined for none. */
-  passOwn(response: WatchResponse): WatchResponse | undefined {
-    if (response.events.length === 0 && !response.fragment) {
+  /**
+   * The responses for one from the watch's own upstream stream. Fragments are passed on together,
+   * because Go's client loses a response of another watch that arrives between them.
+   */
+  passOwn(response: WatchResponse): readonly WatchResponse[] {
+    if (response.events.length === 0 && !response.fragment && this.#fragments === undefined) {
       const progress = this.passProgress(response.header!);
-      return progress && { ...progress, header: response.header };
+      return progress === undefined ? [] : [progress];
     }
-    const last = revisionOf(response.events.at(-1));
-    if (!response.fragment && last > 0) this.next = last + 1;
-    return { ...response, watchId: this.id };
+    const events = response.events.filter((event) => revisionOf(event) >= this.next);
+    if (events.length === 0 && this.#fragments === undefined) return [];
+    const parts = this.#fragments ?? [];
+    parts.push({ ...response, watchId: this.id, events: response.fragment ? events.map(copyOfEvent) : events });
+    this.#fragments = response.fragment ? parts : undefined;
+    if (response.fragment) return [];
+    this.next = revisionOf(parts.findLast((part) => part.events.length > 0)?.events.at(-1)) + 1;
+    return parts;
   }
 }
 

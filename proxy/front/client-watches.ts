@@ -3,26 +3,29 @@
 // and sends nothing more to a client that does not read.
 
 import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
-import {
-  type ResponseHeader,
-  type WatchCreateRequest,
-  type WatchRequest,
-  WatchResponse,
-} from '../../common/wire/api/generated/messages.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import { type WatchCreateRequest, type WatchRequest, WatchResponse } from '../../common/wire/api/generated/messages.ts';
+import type { ByteBudget } from '../../common/wire/byte-budget.ts';
 import { ClientWatch } from './client-watch.ts';
 import { ClientWatchIds, invalidWatchId } from './client-watch-ids.ts';
+import { CreationOrder } from './creation-order.ts';
 import { OwnWatches } from './own-watches.ts';
 import type { EventBatch } from './recent-events.ts';
 import type { SeenRevisions } from './seen-revisions.ts';
 import type { Follower } from './shared-watch.ts';
-import type { WatchGroup } from './watch-group.ts';
+import { StreamProgress } from './stream-progress.ts';
+import type { ProgressAsker, WatchGroup } from './watch-group.ts';
 import type { RelayContext } from './watch-relay.ts';
+
+const noRoom = apiError('tooManyRequests').message;
 
 export interface ClientWatchesOptions {
   readonly context: RelayContext;
   readonly seen: SeenRevisions;
   /** The group of the call's credentials. */
   readonly group: WatchGroup;
+  /** Counts the watches of all clients. */
+  readonly room: ByteBudget;
   /** The stream has ended, and no longer uses the group. */
   readonly closed: () => void;
 }
@@ -39,11 +42,20 @@ export class ClientWatches implements Inbound<WatchRequest> {
   #isBlocked = false;
   /** Watches that missed events of their shared watch in the meantime. */
   readonly #lagging = new Set<ClientWatch>();
-  /** How many responses a progress request waits for, and the lowest revision so far. */
-  #progressMissing = 0;
-  #progressHeader: ResponseHeader | undefined;
-  /** The client has asked again, or could not take the response. */
-  #progressAgain = false;
+  /** Watches that are not open yet on the upstream stream that they were last placed on. */
+  readonly #opening = new Set<ClientWatch>();
+  readonly #order = new CreationOrder();
+  readonly #progress: StreamProgress = new StreamProgress({
+    watches: () => this.#byId.values(),
+    isSettled: () => !this.#over && !this.#isBlocked && this.#opening.size === 0 && this.#order.isEmpty,
+    sources: () => (this.#own.size === 0 ? ['shared'] : this.#followers.size === 0 ? ['own'] : ['own', 'shared']),
+    ask: (source) => (source === 'own' ? this.#own.askProgress() : this.#options.group.askProgress(this.#asker)),
+    send: (header) => this.#send(WatchResponse.create({ header, watchId: invalidWatchId })),
+  });
+  readonly #asker: ProgressAsker = {
+    progressed: (header) => this.#progress.responded('shared', header),
+    failed: (error) => this.#fail(error),
+  };
   #over = false;
 
   constructor(options: ClientWatchesOptions, call: Call, out: Outbound<WatchResponse>) {
@@ -57,7 +69,7 @@ export class ClientWatches implements Inbound<WatchRequest> {
       metadata: call.metadata,
       peer: call.peer,
       received: (watch, response) => this.#ownReceived(watch, response),
-      progressed: (header) => this.#progressed(header),
+      progressed: (header) => this.#progress.responded('own', header),
       failed: (error) => this.#fail(error),
     });
     out.onDrain(() => this.#drained());
@@ -70,7 +82,8 @@ export class ClientWatches implements Inbound<WatchRequest> {
     if (this.#over) return;
     if (createRequest !== undefined) this.#create(createRequest);
     else if (cancelRequest !== undefined) this.#cancelWatch(cancelRequest.watchId);
-    else if (progressRequest !== undefined) this.#askProgress();
+    else if (progressRequest !== undefined) this.#progress.requested();
+    this.#progress.resume();
   }
 
   /** As in etcd, a client that has finished sending still gets its events. */
@@ -82,22 +95,30 @@ export class ClientWatches implements Inbound<WatchRequest> {
     const { watches, watchStreams } = this.#options.context.metrics;
     watchStreams.add(-1);
     watches.add(-this.#byId.size);
+    this.#options.room.give(this.#byId.size);
     this.#own.close();
+    this.#options.group.forgetAsker(this.#asker);
     for (const [watch, follower] of this.#followers) watch.shared?.remove(follower);
     this.#followers.clear();
     this.#lagging.clear();
+    this.#opening.clear();
     this.#byId.clear();
     this.#options.closed();
   }
 
   #create(request: WatchCreateRequest): void {
-    const id = this.#ids.take(request.watchId, this.#byId);
+    const { context, room } = this.#options;
+    const id = room.used < room.bytesMax ? this.#ids.take(request.watchId, this.#byId) : noRoom;
     if (typeof id === 'string') {
-      this.#tell({ watchId: invalidWatchId, created: true, canceled: true, cancelReason: id });
+      const refused = {};
+      this.#order.expect(refused);
+      this.#tell(refused, { watchId: invalidWatchId, created: true, canceled: true, cancelReason: id });
     } else {
       const watch = new ClientWatch(id, request);
       this.#byId.set(id, watch);
-      this.#options.context.metrics.watches.add(1);
+      this.#order.expect(watch);
+      room.force(1);
+      context.metrics.watches.add(1);
       this.#place(watch);
     }
   }
@@ -106,25 +127,40 @@ export class ClientWatches implements Inbound<WatchRequest> {
   #cancelWatch(id: number): void {
     const watch = this.#byId.get(id);
     if (watch === undefined) return;
-    if (!watch.announced) this.#tell({ watchId: id, created: true });
+    if (!watch.announced) this.#tell(watch, { watchId: id, created: true });
     this.#forget(watch);
-    this.#tell({ watchId: id, canceled: true });
+    this.#tell(watch, { watchId: id, canceled: true });
   }
 
   #forget(watch: ClientWatch): void {
     this.#leaveShared(watch);
     this.#own.remove(watch);
-    if (this.#byId.delete(watch.id)) this.#options.context.metrics.watches.add(-1);
+    this.#opening.delete(watch);
+    this.#progress.watchesChanged();
+    if (!this.#byId.delete(watch.id)) return;
+    this.#options.room.give(1);
+    this.#options.context.metrics.watches.add(-1);
   }
 
   // ---- where a watch gets its events
 
   #place(watch: ClientWatch): void {
     if (this.#options.group.canShare(watch.request, watch.next)) this.#share(watch);
-    else this.#own.add(watch);
+    else this.#giveOwn(watch);
+  }
+
+  #giveOwn(watch: ClientWatch): void {
+    this.#moves(watch);
+    this.#own.add(watch);
+  }
+
+  #moves(watch: ClientWatch): void {
+    this.#opening.add(watch);
+    this.#progress.watchesChanged();
   }
 
   #share(watch: ClientWatch): void {
+    this.#moves(watch);
     const follower = this.#followerFor(watch);
     this.#followers.set(watch, follower);
     this.#options.group.follow(watch.request, follower, (shared) => {
@@ -142,15 +178,16 @@ export class ClientWatches implements Inbound<WatchRequest> {
         watch.next = revision;
       },
       opened: (header) => this.#announce(watch, WatchResponse.create({ header, created: true })),
+      caughtUp: () => this.#opened(watch),
       take: (batch) => this.#take(watch, batch),
       progress: (header) => {
         if (this.#isBlocked || this.#lagging.has(watch)) return;
         const response = watch.passProgress(header);
-        if (response !== undefined) this.#send(response);
+        if (response !== undefined) this.#pass(watch, response);
       },
       missed: () => {
         leave();
-        if (!this.#over && this.#byId.get(watch.id) === watch) this.#own.add(watch);
+        if (!this.#over && this.#byId.get(watch.id) === watch) this.#giveOwn(watch);
       },
       ended: (response) => {
         leave();
@@ -175,18 +212,20 @@ export class ClientWatches implements Inbound<WatchRequest> {
 
   #take(watch: ClientWatch, batch: EventBatch): void {
     if (this.#isBlocked) this.#lagging.add(watch);
-    else for (const response of watch.pass(batch)) this.#send(response);
+    else for (const response of watch.pass(batch)) this.#pass(watch, response);
   }
 
   #ownReceived(watch: ClientWatch, response: WatchResponse): void {
     if (response.canceled) {
       this.#ended(watch, response);
     } else if (response.created) {
-      if (watch.next === 0) watch.next = response.header!.revision + 1;
-      this.#announce(watch, response);
+      // As for a shared watch, "now" is after everything that a client of this proxy has seen.
+      const header = watch.next === 0 ? this.#options.seen.latest : response.header;
+      watch.next ||= header!.revision + 1;
+      this.#announce(watch, { ...response, header });
+      this.#opened(watch);
     } else {
-      const passed = watch.passOwn(response);
-      if (passed !== undefined) this.#send(passed);
+      for (const passed of watch.passOwn(response)) this.#pass(watch, passed);
       const isWhole = !response.fragment && !this.#isBlocked && !this.#over;
       if (!isWhole || !this.#options.group.canShare(watch.request, watch.next)) return;
       this.#own.remove(watch);
@@ -194,36 +233,9 @@ export class ClientWatches implements Inbound<WatchRequest> {
     }
   }
 
-  // ---- progress of the whole stream
-
-  /** Asks every upstream stream that has watches of this client. */
-  #askProgress(): void {
-    if (this.#progressMissing > 0) {
-      this.#progressAgain = true;
-      return;
-    }
-    this.#progressAgain = false;
-    this.#progressHeader = undefined;
-    const asksOwn = this.#own.size > 0;
-    const asksGroup = !asksOwn || this.#followers.size > 0;
-    this.#progressMissing = Number(asksOwn) + Number(asksGroup);
-    if (asksOwn) this.#own.askProgress();
-    if (!asksGroup) return;
-    this.#options.group.askProgress({
-      progressed: (header) => this.#progressed(header),
-      failed: (error) => this.#fail(error),
-    });
-  }
-
-  #progressed(header: ResponseHeader): void {
-    if (this.#over || this.#progressMissing === 0) return;
-    const lowest = this.#progressHeader;
-    this.#progressHeader = lowest === undefined || header.revision < lowest.revision ? header : lowest;
-    if (--this.#progressMissing > 0) return;
-    // The response says that the client has everything up to its revision.
-    if (this.#isBlocked) this.#progressAgain = true;
-    else this.#send(WatchResponse.create({ header: this.#progressHeader, watchId: invalidWatchId }));
-    if (this.#progressAgain && !this.#isBlocked) this.#askProgress();
+  #opened(watch: ClientWatch): void {
+    this.#opening.delete(watch);
+    this.#progress.resume();
   }
 
   // ---- responses
@@ -231,7 +243,7 @@ export class ClientWatches implements Inbound<WatchRequest> {
   #announce(watch: ClientWatch, response: WatchResponse): void {
     if (watch.announced) return;
     watch.announced = true;
-    this.#send({ ...response, watchId: watch.id });
+    this.#pass(watch, { ...response, watchId: watch.id });
   }
 
   /** The cluster ended the watch (it was compacted, for example), or refused it. */
@@ -240,13 +252,24 @@ export class ClientWatches implements Inbound<WatchRequest> {
     this.#forget(watch);
     const isRefused = response.watchId === invalidWatchId;
     if (isRefused && !watch.announced) this.#ids.giveBack(watch.id, watch.request);
-    if (watch.announced) this.#send({ ...response, created: false, watchId: watch.id });
-    else this.#send({ ...response, watchId: isRefused ? invalidWatchId : watch.id });
+    if (watch.announced) this.#pass(watch, { ...response, created: false, watchId: watch.id });
+    else this.#pass(watch, { ...response, watchId: isRefused ? invalidWatchId : watch.id });
+    this.#progress.resume();
   }
 
   /** Sends a response of the proxy itself. */
-  #tell(response: Partial<WatchResponse>): void {
-    this.#send(WatchResponse.create({ header: this.#options.seen.latest, ...response }));
+  #tell(creation: object, response: Partial<WatchResponse>): void {
+    this.#pass(creation, WatchResponse.create({ header: this.#options.seen.latest, ...response }));
+  }
+
+  /** Sends a response for a watch, after the first responses of all earlier ones. */
+  #pass(creation: object, response: WatchResponse): void {
+    if (this.#order.isEmpty) {
+      this.#send(response);
+      return;
+    }
+    for (const free of this.#order.pass(creation, response)) this.#send(free);
+    if (this.#order.isOverfull) this.#fail(apiError('tooManyRequests'));
   }
 
   #send(response: WatchResponse): void {
@@ -268,7 +291,7 @@ export class ClientWatches implements Inbound<WatchRequest> {
       if (this.#isBlocked) return;
     }
     this.#own.resume();
-    if (this.#progressAgain) this.#askProgress();
+    this.#progress.resume();
   }
 
   #fail(error: Error): void {

@@ -31,8 +31,6 @@ export class OwnWatches {
   #lastId = 0;
   #stream: StreamHandle<WatchRequest> | undefined;
   #isPaused = false;
-  /** A progress request is in transit. */
-  #isAsked = false;
 
   constructor(options: OwnWatchesOptions) {
     this.#options = options;
@@ -72,8 +70,7 @@ export class OwnWatches {
   }
 
   askProgress(): void {
-    this.#isAsked = true;
-    this.#open().send(WatchRequest.create({ progressRequest: {} }));
+    this.#stream?.send(WatchRequest.create({ progressRequest: {} }));
   }
 
   pause(): void {
@@ -89,7 +86,6 @@ export class OwnWatches {
   close(): void {
     const stream = this.#stream;
     this.#stream = undefined;
-    this.#isAsked = false;
     this.#ids.clear();
     this.#byId.clear();
     this.#unconfirmed.clear();
@@ -115,9 +111,7 @@ export class OwnWatches {
     const { watchId, created, canceled, header } = response;
     this.#options.seen.noteWatch(response);
     if (watchId < 0 && !created) {
-      this.#isAsked = false;
       this.#options.progressed(header!);
-      this.#closeIfUnused();
       return;
     }
     const [oldest] = this.#unconfirmed;
@@ -134,6 +128,6 @@ export class OwnWatches {
   }
 
   #closeIfUnused(): void {
-    if (this.#ids.size === 0 && !this.#isAsked) this.close();
+    if (this.#ids.size === 0) this.close();
   }
 }

@@ -19,6 +19,8 @@ export interface Follower {
   next: number;
   /** The watch is open, and `next` is set. */
   opened(header: ResponseHeader): void;
+  /** Follows `opened`, once the recent events have been sent to `take`. */
+  caughtUp?(): void;
   /** May contain events before `next`, which the follower must ignore. */
   take(batch: EventBatch): void;
   /** Everything up to the header's revision has been sent to `take`. */
@@ -182,5 +184,6 @@ export class SharedWatch {
     follower.next = next;
     follower.opened(latest);
     this.repeatFor(follower);
+    if (this.#followers.has(follower)) follower.caughtUp?.();
   }
 }

@@ -4,6 +4,7 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { consumeStream, type StreamHandle } from '../../common/client/service-stream.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
 import {
   RangeRequest,
   type ResponseHeader,
@@ -28,6 +29,8 @@ const permissionTimeoutMs = 5_000;
 const sharedHistoryMax = 1_000;
 /** Limit for the recent events of all ranges of a group. */
 const recentBytesMax = 64 * 1024 * 1024;
+/** After this time, a progress request counts as dropped, which etcd does while a watch catches up. */
+const progressPatienceMs = 1_000;
 
 export interface ProgressAsker {
   /** The cluster sent a progress response with this header after the question. */
@@ -54,9 +57,10 @@ export class WatchGroup {
   #stream: StreamHandle<WatchRequest> | undefined;
   #lastId = 0;
   /** They wait for the response to the progress request in transit. */
-  #progressAsked: ProgressAsker[] = [];
+  readonly #progressAsked = new Set<ProgressAsker>();
   /** They asked later, and wait for the response to the next request. */
-  #progressWanted: ProgressAsker[] = [];
+  readonly #progressWanted = new Set<ProgressAsker>();
+  #progressTimer: Timer | undefined;
   /** Most servers do not answer such a request, so later askers do not wait for it. */
   #askedWithoutWatches = false;
 
@@ -66,6 +70,8 @@ export class WatchGroup {
 
   /** Whether a watch from this revision on (0: from now on) can share an upstream watch. */
   canShare(range: WatchedRange, next: number): boolean {
+    // The cluster refuses it, and that must not end the watches of others.
+    if (next < 0) return false;
     const shared = this.#byName.get(nameOf(range));
     if (shared !== undefined) return shared.reachesBackTo(next);
     return next === 0 || next > this.#options.seen.latest.revision - sharedHistoryMax;
@@ -89,8 +95,17 @@ export class WatchGroup {
   }
 
   askProgress(asker: ProgressAsker): void {
-    this.#progressWanted.push(asker);
-    if (this.#progressAsked.length === 0 || this.#askedWithoutWatches) this.#sendProgressRequest();
+    this.#progressWanted.add(asker);
+    if (this.#progressAsked.size === 0 || this.#askedWithoutWatches) this.#sendProgressRequest();
+    else
+      this.#progressTimer ??= this.#options.context.clock.after(progressPatienceMs, () => this.#sendProgressRequest());
+  }
+
+  forgetAsker(asker: ProgressAsker): void {
+    this.#progressWanted.delete(asker);
+    this.#progressAsked.delete(asker);
+    if (this.#progressWanted.size === 0) this.#stopProgressTimer();
+    this.#closeIfUnused();
   }
 
   /** Permissions may have changed: ask the cluster before anyone else is let in. */
@@ -197,6 +212,11 @@ export class WatchGroup {
       this.#forget(shared);
       shared.ended(response);
       this.#closeIfUnused();
+    } else if (response.created && shared.startRevision > this.#options.seen.latest.revision + 1) {
+      // Until it starts, the server would answer no progress request of any client on this stream.
+      const followers = shared.close();
+      this.#drop(shared);
+      for (const follower of followers) follower.missed();
     } else if (response.created) {
       shared.created(header!, this.#options.context.clock.monotonicMs());
     } else {
@@ -211,29 +231,36 @@ export class WatchGroup {
     this.#byId.clear();
     this.#byName.clear();
     const askers = [...this.#progressAsked, ...this.#progressWanted];
-    this.#progressAsked = [];
-    this.#progressWanted = [];
+    this.#progressAsked.clear();
+    this.#progressWanted.clear();
+    this.#stopProgressTimer();
     for (const shared of watches) shared.failed(error);
     for (const asker of askers) asker.failed(error);
   }
 
   #sendProgressRequest(): void {
     this.#askedWithoutWatches = this.#byId.size === 0;
-    this.#progressAsked = this.#progressWanted;
-    this.#progressWanted = [];
+    for (const asker of this.#progressWanted) this.#progressAsked.add(asker);
+    this.#progressWanted.clear();
+    this.#stopProgressTimer();
     this.#send(WatchRequest.create({ progressRequest: {} }));
   }
 
+  #stopProgressTimer(): void {
+    this.#progressTimer?.cancel();
+    this.#progressTimer = undefined;
+  }
+
   #progressed(header: ResponseHeader): void {
-    const asked = this.#progressAsked;
-    this.#progressAsked = [];
+    const asked = [...this.#progressAsked];
+    this.#progressAsked.clear();
     for (const asker of asked) asker.progressed(header);
-    if (this.#progressWanted.length > 0) this.#sendProgressRequest();
+    if (this.#progressWanted.size > 0) this.#sendProgressRequest();
     else this.#closeIfUnused();
   }
 
   #closeIfUnused(): void {
-    if (this.#byId.size > 0 || this.#progressAsked.length > 0) return;
+    if (this.#byId.size > 0 || this.#progressAsked.size > 0) return;
     this.#stream?.cancel();
     this.#stream = undefined;
     this.#unconfirmed.clear();

@@ -2,6 +2,7 @@
 
 import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
 import type { WatchRequest, WatchResponse } from '../../common/wire/api/generated/messages.ts';
+import { ByteBudget } from '../../common/wire/byte-budget.ts';
 import { forwardedMetadata } from '../forwarded-call.ts';
 import { CallerGroups } from './caller-groups.ts';
 import { ClientWatches } from './client-watches.ts';
@@ -9,7 +10,11 @@ import type { SeenRevisions } from './seen-revisions.ts';
 import { WatchGroup } from './watch-group.ts';
 import type { RelayContext } from './watch-relay.ts';
 
+/** As many as a core node serves. It does not see the watches that share one of the proxy. */
+const watchesMax = 1_000_000;
+
 export class WatchHub {
+  readonly #room = new ByteBudget(watchesMax);
   readonly #context: RelayContext;
   readonly #seen: SeenRevisions;
   readonly #groups: CallerGroups<WatchGroup>;
@@ -24,7 +29,8 @@ export class WatchHub {
   open(call: Call, out: Outbound<WatchResponse>): Inbound<WatchRequest> {
     forwardedMetadata(call.metadata, this.#context.name);
     const { group, release } = this.use(call.metadata);
-    return new ClientWatches({ context: this.#context, seen: this.#seen, group, closed: release }, call, out);
+    const options = { context: this.#context, seen: this.#seen, group, room: this.#room, closed: release };
+    return new ClientWatches(options, call, out);
   }
 
   use(metadata: ReadonlyMap<string, string>): { readonly group: WatchGroup; readonly release: () => void } {

@@ -63,6 +63,8 @@ export class ModelEtcd {
   answersUntilCut = Number.POSITIVE_INFINITY;
   /** Answers progress requests also on a stream without watches, as etcd up to 3.4.24 does. */
   hasUnorderedProgress = false;
+  /** Answers no progress request, as etcd does while a watch catches up. */
+  dropsProgress = false;
   readonly watchStreams = new Set<ModelWatchStream>();
   readonly leaseStreams = new Set<ModelLeaseStream>();
   /** Tests may change it; the model follows at the next call. */
@@ -250,7 +252,9 @@ export class ModelEtcd {
     if (cancelRequest !== undefined && stream.watches.delete(cancelRequest.watchId)) {
       this.#answer(stream, { watchId: cancelRequest.watchId, canceled: true });
     }
-    const answersProgress = this.hasUnorderedProgress || stream.watches.size > 0;
+    const startsLater = [...stream.watches.values()].some(({ request }) => request.startRevision > this.revision + 1);
+    const answersProgress =
+      this.hasUnorderedProgress || (stream.watches.size > 0 && !startsLater && !this.dropsProgress);
     if (progressRequest !== undefined && answersProgress) this.#answer(stream, { watchId: -1 });
   }
 

@@ -19,6 +19,7 @@ const ranges = [
   { key: Buffer.from('a1') },
   { key: Buffer.from('a'), rangeEnd: Buffer.of(0) },
 ];
+const progress = WatchRequest.create({ progressRequest: {} });
 
 interface Watch {
   readonly request: WatchCreateRequest;
@@ -38,7 +39,7 @@ class Client {
     const request = WatchCreateRequest.create({
       ...ranges[random.below(ranges.length)]!,
       watchId: this.watches.length + 1,
-      startRevision: fromPast ? Math.max(etcd.model.compactRevision, 1 + random.below(etcd.revision + 2)) : 0,
+      startRevision: fromPast ? Math.max(etcd.model.compactRevision, 1 + random.below(etcd.revision + 8)) : 0,
       prevKv: random.below(3) === 0,
       fragment: random.below(3) === 0,
       progressNotify: random.below(2) === 0,
@@ -78,6 +79,16 @@ function problemOf({ request, id }: Watch, received: readonly WatchResponse[], e
   const isIncomplete = mine.findLast((response) => response.events.length > 0)?.fragment === true;
   if (end !== undefined && !isIncomplete && isCut) return `ended within revision ${last}`;
   if (end !== undefined && end.compactRevision > 0 && from > end.compactRevision) return 'compacted without a reason';
+  const lifetime = received.slice(received.indexOf(created), end && received.indexOf(end));
+  const revisions = etcd.model.watch(request, from).map(({ kv }) => kv!.modRevision);
+  let count = 0;
+  for (const { watchId, header, events: some } of lifetime) {
+    if (watchId === id) count += some.length;
+    if (watchId !== -1) continue;
+    // The client would resume after this revision.
+    const isExact = header!.revision + 1 >= from && revisions.filter((it) => it <= header!.revision).length === count;
+    if (!isExact) return `progress of the stream to ${header!.revision} after ${count} events from ${from}`;
+  }
   let reached = 0;
   for (const { header, events: some } of mine) {
     if (some.length === 0 && header!.revision < reached) return `progress to ${header!.revision} after ${reached}`;
@@ -95,7 +106,7 @@ test('whatever they share, all watches of all clients get exactly their events',
     const crowd = Array.from({ length: clients }, () => new Client(open));
     const anyone = () => crowd[random.below(crowd.length)]!;
     for (let step = 0; step < steps; step++) {
-      const roll = random.below(24);
+      const roll = random.below(27);
       if (roll < 9) write(etcd, random);
       else if (roll < 13) anyone().create(etcd, random);
       else if (roll === 13) etcd.cut();
@@ -118,7 +129,8 @@ test('whatever they share, all watches of all clients get exactly their events',
         for (let writes = random.below(4); writes > 0; writes--) write(etcd, random);
         await clock.runFor(random.below(3_000));
         etcd.down = undefined;
-      } else await clock.runFor(random.below(500));
+      } else if (roll > 23) anyone().stream.send(progress);
+      else await clock.runFor(random.below(500));
     }
     etcd.answersUntilCut = Number.POSITIVE_INFINITY;
     await clock.runFor(10_000);
@@ -127,6 +139,15 @@ test('whatever they share, all watches of all clients get exactly their events',
 
     for (const [number, { stream, watches }] of crowd.entries()) {
       t.is(stream.outcome, undefined, `seed ${seed}, client ${number}`);
+      const { received } = stream;
+      const created = received.filter((response) => response.created).map(({ watchId }) => watchId);
+      t.deepEqual(
+        created,
+        watches.map(({ id }) => id),
+        `seed ${seed}: the order of the requests`,
+      );
+      const isSplit = received.some(({ fragment, watchId }, at) => fragment && received[at + 1]?.watchId !== watchId);
+      t.false(isSplit, `seed ${seed}: a response between fragments`);
       for (const watch of watches) {
         const problem = problemOf(watch, stream.received, etcd);
         if (problem !== undefined) t.fail(`seed ${seed}, client ${number}, watch ${watch.id}: ${problem}`);
@@ -137,4 +158,44 @@ test('whatever they share, all watches of all clients get exactly their events',
     t.is(clock.pendingTimers, 0, `seed ${seed}, timers`);
     t.is(metrics.watches.value + metrics.upstreamWatches.value, 0, `seed ${seed}, watches`);
   }
+});
+
+function oneProxy() {
+  const { clock, etcd, service } = proxiedEtcd();
+  const watching = (more: Partial<WatchCreateRequest>) => {
+    const stream = new ClientStream<WatchRequest, WatchResponse>((call, out) => service.watch(call, out));
+    stream.send(WatchRequest.create({ createRequest: WatchCreateRequest.create({ key: Buffer.from('a'), ...more }) }));
+    return stream;
+  };
+  const progressOf = async (stream: ReturnType<typeof watching>) => {
+    const before = stream.received.length;
+    stream.send(progress);
+    await clock.runFor(2_000);
+    const answers = stream.received.slice(before).filter(({ watchId }) => watchId === -1);
+    return [...new Set(answers.map(({ header }) => header!.revision))];
+  };
+  return { etcd, watching, progressOf };
+}
+
+test('a watch of the future gets no progress until it starts, and does not keep it from others', async (t) => {
+  const { etcd, watching, progressOf } = oneProxy();
+  const start = etcd.revision + 3;
+  const [later, now] = [watching({ startRevision: start }), watching({ key: Buffer.from('b') })];
+  const sharing = watching({ key: Buffer.from('b'), startRevision: start });
+  t.deepEqual([await progressOf(later), await progressOf(sharing), await progressOf(now)], [[], [], [etcd.revision]]);
+  while (etcd.revision < start - 1) etcd.put('c', '');
+  t.deepEqual([await progressOf(later), await progressOf(sharing)], [[start - 1], [start - 1]]);
+});
+
+test('a progress request that the cluster has dropped does not hold up later ones', async (t) => {
+  const { etcd, watching, progressOf } = oneProxy();
+  const [first, second] = [watching({}), watching({})];
+  etcd.dropsProgress = true;
+  t.deepEqual(await progressOf(first), []);
+  etcd.dropsProgress = false;
+  t.deepEqual(await progressOf(second), [etcd.revision]);
+});
+
+test('a watch id beyond 53 bits is refused, as on a core node', (t) => {
+  t.like(oneProxy().watching({ watchId: 2 ** 60 }).received, [{ watchId: -1, created: true, canceled: true }]);
 });
