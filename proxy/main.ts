@@ -21,6 +21,7 @@ import { homeOf } from '../registry/sites/site-options.ts';
 import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';
 import { namespaceService } from './front/namespace-service.ts';
 import { Handover } from './handover/handover.ts';
+import { withMemberUrls } from './member-urls.ts';
 import type { ProxyValues } from './options.ts';
 import { createProxyMetrics } from './proxy-metrics.ts';
 import { createProxyService } from './proxy-service.ts';
@@ -142,7 +143,12 @@ async function serve(
   const readTimeoutMs = values.readTimeout > 0 ? values.readTimeout : undefined;
   const proxied = createProxyService({ name, upstream: client, clock, random, log, metrics, readTimeoutMs });
   const gate = mode.needsUsers === true ? new UsersGate(proxied, clock) : undefined;
-  const forwarding = namespaceService(gate?.guard(proxied) ?? proxied, values.namespace);
+  let addresses = mode.listen;
+  const forwarding = withMemberUrls(namespaceService(gate?.guard(proxied) ?? proxied, values.namespace), {
+    choice: values.memberUrls,
+    hasNamespace: values.namespace !== '',
+    addresses: () => addresses,
+  });
   const service = mode.isReadonly === true ? readonlyService(forwarding) : forwarding;
   try {
     const reached = hasInherited() ? probe.reach(reachMaxMs) : undefined;
@@ -192,6 +198,7 @@ async function serve(
         });
       },
     });
+    addresses = served.addresses;
     warnOfExposure(
       [
         ...served.addresses.map((address) => ({ address, allows: 'use the cluster' })),

@@ -59,6 +59,13 @@ export const options = defineOptions({
     section,
     help: 'prefix that the proxy adds to the keys of its clients and removes from their answers',
   },
+  'member-urls': {
+    kind: 'enum',
+    values: ['auto', 'members', 'proxy'],
+    default: 'auto',
+    section,
+    help: "client URLs in the member list of the etcd API: the members' own, that of the proxy, or what its clients can use",
+  },
   ...listenerTlsOptions,
   ...browserOptions,
   route: {

@@ -6,10 +6,13 @@ import type { Call, Outbound } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import {
   LockRequest,
+  Member,
+  MemberListRequest,
   RangeRequest,
   SnapshotRequest,
   SnapshotResponse,
 } from '../../common/wire/api/generated/messages.ts';
+import { type MemberUrlsOptions, withMemberUrls } from '../../proxy/member-urls.ts';
 import { createProxyMetrics } from '../../proxy/proxy-metrics.ts';
 import { createProxyService } from '../../proxy/proxy-service.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
@@ -136,4 +139,39 @@ test('a server stream is handed through with its back-pressure', (t) => {
   t.false(snapshotOut().writable);
   snapshotOut().end();
   t.is(stream.outcome, 'ended');
+});
+
+async function listedUrls(scheme: string, options: Partial<MemberUrlsOptions>, caller: Partial<Call> = {}) {
+  const members = [1n, 2n, 3n].map((id) =>
+    Member.create({ id, peerUrls: [`${scheme}://c${id}:2380`], clientUrls: id < 3 ? [`${scheme}://c${id}:2379`] : [] }),
+  );
+  const service = withMemberUrls(
+    { ...new ModelEtcd().service, memberList: () => ({ header: undefined, members }) },
+    { choice: 'auto', hasNamespace: false, addresses: () => [{ host: '127.0.0.1', port: 23790 }], ...options },
+  );
+  const list = await service.memberList(MemberListRequest.create(), Object.assign(outgoingCall(), caller));
+  return list.members.map(({ clientUrls, id, peerUrls }) => `${id} ${peerUrls.length} ${clientUrls}`.trim());
+}
+
+test('the member list has the URL of the port where clients cannot use those of the members', async (t) => {
+  const port = 'http://127.0.0.1:23790';
+  const plain = ['1 1 http://c1:2379', '2 1 http://c2:2379', '3 1'];
+  const only = (url: string) => [`1 1 ${url}`, `2 1 ${url}`, '3 1'];
+  t.deepEqual(await listedUrls('http', {}), plain);
+  t.deepEqual(await listedUrls('https', {}), [`1 1 ${port},https://c1:2379`, '2 1 https://c2:2379', '3 1']);
+  t.deepEqual(await listedUrls('http', { hasNamespace: true }), only(port));
+  t.deepEqual(await listedUrls('http', { hasNamespace: true, choice: 'members' }), plain);
+  t.deepEqual(await listedUrls('http', { choice: 'proxy' }, { authority: 'relay:1' }), only('http://relay:1'));
+  t.deepEqual(await listedUrls('http', { choice: 'proxy' }, { authority: '#initially=[a:1]' }), only(port));
+  const addresses = () => [{ host: '', port: 0, path: '/run/etcd' }];
+  t.deepEqual(await listedUrls('http', { choice: 'proxy', addresses }, { authority: 'a:1' }), only('unix:///run/etcd'));
+});
+
+test('our commands get the URLs of the members, but our client does not leave a namespace', async (t) => {
+  const ours = (...more: string[]) => ({ metadata: new Map(['user-agent', ...more].map((it) => [it, 'rollcall'])) });
+  t.is((await listedUrls('https', {}, ours()))[0], '1 1 https://c1:2379');
+  t.is((await listedUrls('https', { hasNamespace: true }, ours()))[0], '1 1 https://c1:2379');
+  for (const mark of ['rollcall-background', 'rollcall-via']) {
+    t.is((await listedUrls('https', { hasNamespace: true }, ours(mark)))[0], '1 1 http://127.0.0.1:23790');
+  }
 });

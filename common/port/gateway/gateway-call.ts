@@ -64,6 +64,10 @@ export class GatewayCall implements Call {
     return remoteAddress.includes(':') ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`;
   }
 
+  get authority(): string | undefined {
+    return this.#request.headers.host;
+  }
+
   get certificateName(): string | undefined {
     return certificateName(this.#request.socket);
   }

@@ -63,11 +63,12 @@ export class V2Credentials {
 }
 
 function withToken(call: Call, token: string | undefined): Call {
-  const { peer, timeoutMs } = call;
+  const { authority, peer, timeoutMs } = call;
   return {
     metadata: new Map(token === undefined ? [] : [['token', token]]),
     timeoutMs,
     peer,
+    authority,
     // The password says who it is.
     certificateName: undefined,
     cancelled: false,

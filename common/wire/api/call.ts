@@ -10,6 +10,8 @@ export interface Call {
   readonly timeoutMs: number | undefined;
   /** `address:port` of the caller, for logs. */
   readonly peer: string;
+  /** `host:port` as the caller has dialed it: its own claim, and undefined within the process. */
+  readonly authority?: string | undefined;
   /** The common name in the caller's verified client certificate; undefined without one. */
   readonly certificateName?: string | undefined;
   /** The user for whom a core node makes this call to itself. No transport sets it. */

@@ -91,6 +91,10 @@ export abstract class ServerCall implements Call {
     return this.context.peer;
   }
 
+  get authority(): string {
+    return this.info.head.authority;
+  }
+
   get concurrentCalls(): number {
     return this.context.intake.calls;
   }
