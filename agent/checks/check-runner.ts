@@ -2,10 +2,11 @@
 // wait, evaluates the results (flap-window.ts), and reports changes to the owner. Probes of one
 // check never overlap.
 //
-// A check that has never succeeded is probed every startupIntervalMs for its first startupProbes
-// probes: most likely its process is still starting, and a user is waiting for it to appear. This
-// does not apply while other probes are queued. With a grace period, it continues until the end of
-// that, and until the first success, failures do not count.
+// A check that is not passing, and has not succeeded in this run, is probed every startupIntervalMs
+// for its first startupProbes probes: most likely its process is still starting, and a user is
+// waiting for it to appear. A first or restored status is no success. These probes do not make a
+// check critical sooner, and do not run while other probes are queued. With a grace period, they
+// continue until the end of that, and until the first success, failures do not count.
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
@@ -70,7 +71,10 @@ export class CheckRunner {
   #window: FlapWindow;
   #state: CheckState;
   #probes = 0;
-  #everGood: boolean;
+  /** Probes of this run have made the status good, or confirmed it. */
+  #everGood = false;
+  /** Until then, a failure is that of an additional probe, and does not count towards `fall`. */
+  #additionalUntilMs = 0;
   /** Until then, failures do not count. 0 after the first success. */
   #graceEndMs: number;
   /** The last probe finished before its timeout. */
@@ -87,7 +91,6 @@ export class CheckRunner {
     this.#window =
       past === undefined ? openFlapWindow(status) : { status, streak: past.streak, weakened: past.weakened === true };
     this.#state = { status, summary, output };
-    this.#everGood = status !== 'critical';
     const graceMs = Math.min(schedule.graceMs ?? 0, past === undefined ? Infinity : (past.graceLeftMs ?? 0));
     this.#graceEndMs = options.clock.monotonicMs() + graceMs;
     const spreadMs = this.hasRun ? resumedProbeSpreadMs : firstProbeSpreadMs;
@@ -180,7 +183,7 @@ export class CheckRunner {
   }
 
   #settled(result: ProbeResult, tookMs: number): void {
-    const { onChange, onMemory, onUndecided, schedule } = this.#options;
+    const { clock, onChange, onMemory, onUndecided, schedule } = this.#options;
     const before = this.#state;
     if (result.undecided) {
       const output = `the agent cannot run this check now: ${result.output}`;
@@ -195,10 +198,15 @@ export class CheckRunner {
     if (result.status !== 'critical') this.#graceEndMs = 0;
     const wasInDoubt = this.#isInDoubt;
     const thresholds = wasInDoubt ? { ...schedule, fall: 1 } : schedule;
-    if (!this.isStarting) this.#window = observe(this.#window, result.status, thresholds);
+    const startedMs = clock.monotonicMs() - tookMs;
+    const isFailure = result.status === 'critical';
+    const isAdditional = isFailure && streak < 0 && startedMs < this.#additionalUntilMs;
+    if (!this.isStarting && !isAdditional) this.#window = observe(this.#window, result.status, thresholds);
     this.#state = { status: this.#window.status, summary: result.summary, output: result.output };
     this.#probes++;
-    if (this.#state.status !== 'critical') this.#everGood = true;
+    if (!isFailure && this.#state.status !== 'critical' && this.#window.weakened !== true) this.#everGood = true;
+    if (!isAdditional)
+      this.#additionalUntilMs = this.#isAwaited ? startedMs + schedule.intervalMs - startupIntervalMs : 0;
     this.#answered = tookMs < schedule.timeoutMs;
     this.#dueMs = this.#after(Math.max(0, this.#pauseMs() - tookMs));
     const changed = before.status !== this.#state.status || before.summary !== this.#state.summary;
@@ -206,11 +214,16 @@ export class CheckRunner {
     if (changed || wasInDoubt || streak !== this.#window.streak) onMemory?.();
   }
 
+  /** The instance is out of the answers, perhaps only because its process has not started yet. */
+  get #isAwaited(): boolean {
+    return !this.#everGood && this.#state.status !== 'passing' && this.#probes < startupProbes;
+  }
+
   /** The time from the start of one probe to the start of the next. */
   #pauseMs(): number {
     const { gate, random, schedule } = this.#options;
-    const isComingUp = this.isStarting || (!this.#everGood && this.#probes < startupProbes);
-    if (isComingUp && gate.queued === 0) return Math.min(schedule.intervalMs, startupIntervalMs);
+    if ((this.isStarting || this.#isAwaited) && gate.queued === 0)
+      return Math.min(schedule.intervalMs, startupIntervalMs);
     // The second probe starts early by a random amount, so that checks that started together spread
     // over the interval.
     if (this.#probes === 1) return schedule.intervalMs * (0.5 + random.next() / 2);

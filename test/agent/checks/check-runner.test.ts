@@ -72,6 +72,31 @@ test('a check that was never good is probed every second, for thirty probes', as
   t.deepEqual(new Set(pauses().slice(30)), new Set([5000]));
 });
 
+test('no first or restored status keeps a starting instance out for a whole interval', async (t) => {
+  const statuses = ['passing', 'warning', 'critical'] as const;
+  const pasts = statuses.map((status) => ({ status, summary: '', output: '', streak: 0 }));
+  for (const thresholds of [{}, { rise: 2 }, { fall: 3 }, { fall: 3, fallWarning: 1, rise: 2 }]) {
+    for (const initialStatus of statuses) {
+      for (const past of [undefined, ...pasts, { ...pasts[0]!, isInDoubt: true }]) {
+        const schedule = { intervalMs: 60_000, initialStatus, ...thresholds };
+        const { clock, runner } = running({ schedule, ...(past && { past }), answers: [bad, bad, bad, bad, ok] });
+        await clock.runFor(8_000);
+        t.is(runner.state.status, 'passing', JSON.stringify({ schedule, past }));
+      }
+    }
+  }
+});
+
+test('the quick probes of a start do not use up the failures that a check tolerates', async (t) => {
+  for (const initialStatus of ['passing', 'warning'] as const) {
+    const { clock, runner } = running({ schedule: { intervalMs: 10_000, fall: 3, initialStatus }, answers: [bad] });
+    await clock.runFor(14_000);
+    t.is(runner.state.status, initialStatus);
+    await clock.runFor(7_000);
+    t.is(runner.state.status, 'critical');
+  }
+});
+
 test('a change of output alone is told, the same result again is not', async (t) => {
   const { clock, changes } = running({ answers: [ok, ok, probeResult('passing', '204 No Content'), ok] });
   await clock.runFor(40_000);
@@ -93,7 +118,7 @@ test('a probe without an answer is aborted at the timeout and counts as critical
   t.deepEqual(aborted, [1]);
   t.is(runner.state.status, 'critical');
   t.is(runner.state.summary, 'no answer within 1000 ms');
-  t.is(probedAt.length, 1);
+  t.is(probedAt.length, 2, 'it has never succeeded, so the next probe follows at once');
 });
 
 test('a slow probe does not overlap with the next one', async (t) => {
