@@ -2,7 +2,13 @@
 // silent: those that ask the instance itself, change nothing, and have no secrets. Pure.
 
 import { isLoopback } from '../../common/config/host-port.ts';
-import { type HoldCheck, holdChecksMax, holdCheckTimeoutMs, isHoldCheck } from '../../registry/model/hold-terms.ts';
+import {
+  type HoldCheck,
+  holdChecksMax,
+  holdCheckTimeoutMs,
+  holdFallMax,
+  isHoldCheck,
+} from '../../registry/model/hold-terms.ts';
 import type { CheckDefinition } from './check-definition.ts';
 import { atHome } from './check-home.ts';
 import { isPublic } from './check-secrets.ts';
@@ -23,7 +29,8 @@ export function holdChecksOf(checks: readonly CheckDefinition[], home: Home): re
 }
 
 /** Undefined, or no valid `HoldCheck`, if the keeper cannot repeat it. */
-function published({ target, schedule: { fall } }: CheckDefinition, home: Home): unknown {
+function published({ target, schedule }: CheckDefinition, home: Home): unknown {
+  const fall = Math.min(schedule.fall, holdFallMax);
   if (target.kind === 'grpc') {
     return isOfInstance(target, home) ? { kind: 'grpc', ...wayTo(target), fall, service: target.service } : undefined;
   }

@@ -4,6 +4,7 @@
 
 import { yamlBoolean } from '../../common/files/yaml-documents.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
+import { checkStatuses, nameCharsMax, notesCharsMax } from '../../registry/model/instance.ts';
 import { ConsulFields, saysNothing, type Translation, withoutUndefined } from './consul-fields.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
 import { warnOfCheck } from './idle-fields.ts';
@@ -38,12 +39,14 @@ const names = {
   follow_redirects: 'DisableRedirects',
 } as const satisfies Record<string, string>;
 
-const unsupported = ['Script', 'DockerContainerID', 'Shell', 'ProxyHTTP', 'ProxyGRPC', 'Namespace', 'Partition'];
+const unsupported = ['Script', 'DockerContainerID', 'ProxyHTTP', 'ProxyGRPC', 'Namespace', 'Partition'];
 /** They refine something else, or have a second name. */
 const others = ['ID', 'ServiceID', 'Token', 'ScriptArgs', 'AliasNode', 'GRPCUseTLS', 'H2PingUseTLS', 'TCPUseTLS'];
 /** Accepted without effect; idle-fields.ts warns of them. */
-const ignored = ['OutputMaxSize'];
+const ignored = ['OutputMaxSize', 'Shell'];
 const known = [...Object.values(names), ...others, ...ignored];
+/** Of several targets, Consul uses the first in this order. */
+const targets = ['HTTP', 'TCP', 'UDP', 'GRPC', 'OSService', 'Args', 'ScriptArgs', 'H2PING'];
 
 export interface TranslatedCheck extends Translation {
   /** Empty for a check of the node, or of the service in which it is defined. */
@@ -58,16 +61,18 @@ export function translateCheck(
   defaultId: string,
 ): TranslatedCheck | undefined {
   if (!isMapping(value)) return reader.fail(path, `expected an object, got ${shown(value)}`);
-  const check = new ConsulFields(value);
-  check.refuse(path, reader, known, unsupported);
+  const given = new ConsulFields(value);
+  given.refuse(path, reader, known, unsupported);
+  const check = withOneTarget(value, given, path, reader);
+  const at = (name: string): FieldPath => [...path, check.written(name)];
   warnOfCheck({ fields: check, path, reader });
   const idName = check.get('CheckID') === undefined && check.get('ID') !== undefined ? 'ID' : 'CheckID';
   return {
     fields: withoutUndefined({
       id: check.get(idName) ?? defaultId,
-      name: check.get('Name'),
-      notes: check.get('Notes'),
-      status: check.get('Status'),
+      name: reader.cut(check.get('Name'), at('Name'), nameCharsMax),
+      notes: reader.cut(check.get('Notes'), at('Notes'), notesCharsMax),
+      status: reader.isFile ? knownStatus(check.get('Status'), at('Status'), reader) : check.get('Status'),
       http: check.get('HTTP'),
       tcp: check.get('TCP'),
       udp: check.get('UDP'),
@@ -88,6 +93,22 @@ export function translateCheck(
     },
     serviceId: String(check.get('ServiceID') ?? ''),
   };
+}
+
+/** Consul's files and its catalog take any word as a status. */
+export function knownStatus(value: unknown, path: FieldPath, reader: FieldReader): unknown {
+  if (typeof value !== 'string' || checkStatuses.some((status) => status === value)) return value;
+  reader.warnOfChange(path, `${shown(value)} is none of ${checkStatuses.join(', ')}, and counts as critical`);
+  return 'critical';
+}
+
+function withOneTarget(value: object, check: ConsulFields, path: FieldPath, reader: FieldReader): ConsulFields {
+  const [used, ...others] = targets.filter((name) => !saysNothing(check.get(name)));
+  // idle-fields.ts warns of the second spelling of a script.
+  const idle = others.filter((name) => name !== 'ScriptArgs' || used !== 'Args').map((name) => check.written(name));
+  if (idle.length === 0) return check;
+  for (const name of idle) reader.warn([...path, name], `${check.written(used!)} takes precedence`);
+  return new ConsulFields(Object.fromEntries(Object.entries(value).filter(([name]) => !idle.includes(name))));
 }
 
 /** `Args`, or `ScriptArgs` of older clients. */
@@ -115,7 +136,7 @@ function probeFields(check: ConsulFields, path: FieldPath, reader: FieldReader):
     timeout: duration(check.get('Timeout'), checkRules.timeout.min),
     rise: atLeastOne(check.typed('SuccessBeforePassing')),
     fall: atLeastOne(check.typed('FailuresBeforeCritical')),
-    fall_warning: fallWarning === 0 ? undefined : fallWarning,
+    fall_warning: typeof fallWarning === 'number' && fallWarning <= 0 ? undefined : fallWarning,
   };
 }
 
@@ -145,17 +166,17 @@ function tlsFields(check: ConsulFields): Record<string, unknown> {
 }
 
 /**
- * Durations in Go's JSON may be numbers, in nanoseconds. As in Consul, 0 is the same as none, and
- * shorter ones than the minimum count as that.
+ * Durations in Go's JSON may be numbers, in nanoseconds. As in Consul, 0 and less are the same as
+ * none, and shorter ones than the minimum count as that.
  */
 function duration(value: unknown, minMs = 0): unknown {
   const text = typeof value === 'number' ? `${value}ns` : value;
   const ms = typeof text === 'string' ? parseDuration(text) : undefined;
-  if (ms === 0) return undefined;
-  return ms !== undefined && ms > 0 && ms < minMs ? `${minMs}ms` : text;
+  if (ms !== undefined && ms <= 0) return undefined;
+  return ms !== undefined && ms < minMs ? `${minMs}ms` : text;
 }
 
 /** Consul counts from 0 and we count from 1: 0 and 1 both mean that a single result decides. */
 function atLeastOne(value: unknown): unknown {
-  return value === 0 ? 1 : value;
+  return typeof value === 'number' && value <= 0 ? 1 : value;
 }

@@ -27,8 +27,9 @@ const names: Readonly<Record<string, readonly [string, string?]>> = {
   zone: ['Locality', 'Zone'],
   checks: ['Checks'],
 };
-const unsupported = ['Kind', 'Proxy', 'Connect', 'SocketPath', 'Namespace', 'Partition'];
-const known = [...new Set(Object.values(names).map(([name]) => name)), 'Check', 'Token'];
+const unsupportedFields = ['Proxy', 'Connect', 'SocketPath', 'Namespace', 'Partition'];
+const unsupported = ['Kind', ...unsupportedFields];
+const known = [...new Set(Object.values(names).map(([name]) => name)), 'Check', 'Token', 'Kind'];
 const weightFields = ['Passing', 'Warning'];
 const none: readonly string[] = [];
 const metaKey = /^[A-Za-z0-9_-]+$/;
@@ -48,7 +49,8 @@ export function localityIn(owner: ConsulFields): Record<'region' | 'zone', unkno
 export function translateService(value: unknown, path: FieldPath, reader: FieldReader): TranslatedService | undefined {
   if (!isMapping(value)) return reader.fail(path, `expected an object with Name, Port …, got ${shown(value)}`);
   const service = new ConsulFields(value);
-  service.refuse(path, reader, known, unsupported);
+  // Consul's name for a service without a kind.
+  service.refuse(path, reader, known, service.get('Kind') === 'typical' ? unsupportedFields : unsupported);
   warnOfService({ fields: service, path, reader });
   const id = service.get('ID') ?? service.get('Name');
   const checks = translateChecks(service, path, reader, String(id));

@@ -186,7 +186,7 @@ export const probeKeys = {
   timeout: {
     example: '1s',
     default: 'the interval, at most 10s; of scripts 30s',
-    help: `timeout of a probe, ${checkRules.timeout.min} ms to 1 h`,
+    help: `timeout of a probe, at least ${checkRules.timeout.min} ms`,
   },
   rise: { example: '1', default: String(checkDefaults.rise), help: 'successes in a row before the check is passing' },
   fall: { example: '2', default: String(checkDefaults.fall), help: 'failures in a row before the check is critical' },

@@ -54,6 +54,8 @@ const shownLengthMax = 60;
 /** After this many problems, nobody reads a hint, and finding one takes time. */
 const hintsMax = 100;
 const pathStepLengthMax = 200;
+/** A greater maximum says nothing to somebody whose duration is too short. */
+const yearMs = 31_536_000_000;
 
 /** Fields of a check that may have secrets, in our format and in Consul's. */
 const secretField = /^(?:headers?|body|script|(?:script_?)?args|token)$/i;
@@ -120,9 +122,27 @@ export class FieldReader {
   }
 
   warn(path: FieldPath, why: string): void {
+    this.warnOfChange(path, `has no effect: ${why}`);
+  }
+
+  /** The value is accepted, but not as it is. */
+  warnOfChange(path: FieldPath, message: string): void {
     const { ignored, lineOf, warnings = ignored } = this.#options;
     const origin = this.#originOf(path);
-    warnings?.push(noEffect({ source: this.#source, line: lineOf?.(origin), field: formatPath(origin) }, why));
+    warnings?.push({
+      source: this.#source,
+      line: lineOf?.(origin),
+      field: formatPath(origin),
+      message,
+      isWarning: true,
+    });
+  }
+
+  /** For a description, which must not cost the service if it is too long. */
+  cut(value: unknown, path: FieldPath, lengthMax: number): unknown {
+    if (typeof value !== 'string' || value.length <= lengthMax) return value;
+    this.warnOfChange(path, `only the first ${lengthMax} characters are kept`);
+    return value.slice(0, lengthMax).replace(/[\ud800-\udbff]$/, '');
   }
 
   /** An equal reader whose problems and warnings do not count. */
@@ -209,7 +229,8 @@ export class FieldReader {
       return this.fail(path, `invalid duration ${shown(value)}: expected a unit, such as 500ms, 5s or 1m`);
     }
     if (ms >= rule.min && ms <= rule.max) return ms;
-    const range = `from ${formatDuration(rule.min)} to ${formatDuration(rule.max)}`;
+    const [min, max] = [formatDuration(rule.min), formatDuration(rule.max)];
+    const range = ms < rule.min && rule.max > yearMs ? `of at least ${min}` : `from ${min} to ${max}`;
     return this.fail(path, `expected a duration ${range}, got ${shown(value)}`);
   }
 }

@@ -62,7 +62,7 @@ export function warnOfService(placed: PlacedFields): void {
 export function warnOfCheck(placed: PlacedFields): void {
   const { fields } = placed;
   const has = (...names: readonly string[]): boolean => names.some((name) => isSet(fields.get(name)));
-  warnOf(placed, ['Token', 'OutputMaxSize']);
+  warnOf(placed, ['Token', 'OutputMaxSize', 'Shell']);
   const idle = [
     ...(has('TTL', 'AliasService', 'AliasNode') ? probeFields : []),
     ...(has('AliasService', 'AliasNode') ? ['Interval'] : []),

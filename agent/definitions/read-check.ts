@@ -56,7 +56,7 @@ export function readCheck(
   const internal = context.hasFixedTimeout ? [separateField] : [];
   const fields = reader.mapping(value, path, [kind, ...fieldsByKind[kind], ...internal]) ?? {};
   const status = optional(fields, 'status', (it) => reader.oneOf(it, [...path, 'status'], checkStatuses));
-  const target = readTarget(kind, fields, path, reader, context);
+  const target = readTarget(kind, fields, path, reader, { ...context, hasAnyMethod: context.hasFixedTimeout === true });
   const schedule = readSchedule(kind, fields, path, reader, { status: status ?? 'critical', ...context });
   const text = (field: string, lengthMax: number): string =>
     optional(fields, field, (it) => reader.text(it, [...path, field], { lengthMax, expected: 'text' })) ?? '';

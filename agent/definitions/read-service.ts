@@ -66,6 +66,7 @@ function readFaultless(
       ? dnsLabel([defaults.node, service, ...(port === 0 ? [] : [port])].join('-'))
       : readAnyName(fields.id, at('id'), reader);
   const rest = {
+    ...(lenient && address && fields.address !== address ? { givenAddress: String(fields.address) } : {}),
     ...listening,
     tags: lenient ? readAnyTags(fields.tags, at('tags'), reader) : readTags(fields.tags, at('tags'), reader),
     meta: readMeta(fields.meta, at('meta'), reader),
@@ -166,7 +167,10 @@ function readTaggedAddresses(
     if (name.length > nameCharsMax) reader.fail(at, `the name is longer than ${nameCharsMax} characters`);
     if (!isMapping(content)) reader.fail(at, `expected an object with Address and Port, got ${shown(content)}`);
     else fields.refuse(at, reader, ['Address', 'Port'], []);
-    const address = readAddress(fields.get('Address'), [...at, fields.written('Address')], reader) ?? '';
+    // Any text, as in Consul: readers use only a valid address. They do not take one in brackets.
+    const rule = { lengthMax: definitionLimits.addressLength, expected: 'text' };
+    const text = reader.text(fields.get('Address') ?? '', [...at, fields.written('Address')], rule) ?? '';
+    const address = text.replace(/^\[(.*)\]$/, '$1');
     const port = reader.integer(fields.get('Port') ?? 0, [...at, fields.written('Port')], uint16) ?? 0;
     return [name, { address, port }] as const;
   });
@@ -185,7 +189,7 @@ function readTags(value: unknown, path: FieldPath, reader: FieldReader): readonl
 
 /** Consul's clients compare what they get with what they sent, so nothing is left out. */
 function readAnyTags(value: unknown, path: FieldPath, reader: FieldReader): readonly string[] {
-  const rule = { lengthMax: tagCharsMax, pattern: /^\P{Cc}*$/u, expected: 'a tag (text on one line)' };
+  const rule = { lengthMax: tagCharsMax, expected: 'text' };
   const tags = reader.list(value, path, tagsMax) ?? [];
   return tags.flatMap((tag, index) => reader.text(tag ?? '', [...path, index], rule) ?? []);
 }

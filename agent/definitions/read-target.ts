@@ -10,7 +10,7 @@ import { type FieldPath, type FieldReader, isMapping, shown } from './field-read
 import { checkRules, definitionLimits } from './service-definition.ts';
 
 const headerName = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
-const headerValue = /^[\t\x20-\x7e\x80-\xff]*$/;
+const headerValue = /^[\t\x20-\x7e\x80-\uffff]*$/;
 /** No control characters, and no option of the program that gets it. */
 const plainName = /^[^-\p{Cc}]\P{Cc}*$/u;
 /** Programs cannot get a NUL. */
@@ -27,6 +27,8 @@ export interface TargetContext {
   readonly servicePort: number;
   /** Checks may run programs. */
   readonly scriptChecks?: boolean | undefined;
+  /** Any word is a method, as in Consul. Our own format takes an unknown one for a mistake. */
+  readonly hasAnyMethod?: boolean;
 }
 
 /** `path` is that of the check. Returns undefined if there is a problem. */
@@ -40,7 +42,7 @@ export function readTarget(
   const at = [...path, kind];
   switch (kind) {
     case 'http':
-      return readHttpTarget(fields, path, reader, context.servicePort);
+      return readHttpTarget(fields, path, reader, context);
     case 'ttl': {
       const ttlMs = reader.duration(fields.ttl, at, checkRules.ttl);
       return ttlMs === undefined ? undefined : { kind, ttlMs };
@@ -135,12 +137,12 @@ function readHttpTarget(
   fields: Fields,
   path: FieldPath,
   reader: FieldReader,
-  servicePort: number,
+  { hasAnyMethod = false, servicePort }: TargetContext,
 ): CheckTarget | undefined {
   const url = readUrl(fields.http, [...path, 'http'], reader, servicePort);
   const tlsServerName = readServerName(fields, path, reader);
   const rest = {
-    method: optional(fields, 'method', (it) => readMethod(it, [...path, 'method'], reader)) ?? 'GET',
+    method: optional(fields, 'method', (it) => readMethod(it, [...path, 'method'], reader, hasAnyMethod)) ?? 'GET',
     headers: readHeaders(fields.headers, [...path, 'headers'], reader),
     body:
       optional(fields, 'body', (it) =>
@@ -177,11 +179,11 @@ function likeGo(url: string): string {
   return url.replace(/^(https?:\/\/)\[([\d.]+)\]/i, '$1$2').replace(/^(https?:\/\/)(?=:\d)/i, '$1localhost');
 }
 
-function readMethod(value: unknown, path: FieldPath, reader: FieldReader): string | undefined {
+function readMethod(value: unknown, path: FieldPath, reader: FieldReader, isAny: boolean): string | undefined {
   const text = reader.text(value, path, { lengthMax: 32, expected: 'an HTTP method such as GET' });
   if (text === undefined) return undefined;
   const method = text.toUpperCase();
-  if (METHODS.includes(method) && method !== 'CONNECT') return method;
+  if ((isAny ? headerName.test(text) : METHODS.includes(method)) && method !== 'CONNECT') return method;
   return reader.fail(path, `expected an HTTP method such as GET, got ${shown(value)}`);
 }
 
@@ -202,10 +204,10 @@ function readHeaders(
     reader.fail(path, `at most ${definitionLimits.headers} entries are allowed, got ${names.length}`);
     return {};
   }
-  const rule = { lengthMax: definitionLimits.textLength, pattern: headerValue, expected: 'a header value' };
+  const rule = { lengthMax: definitionLimits.headerLength, pattern: headerValue, expected: 'a header value' };
   for (const name of names) {
     if (!headerName.test(name)) reader.fail([...path, name], 'is not a valid header name');
-    const given = value[name];
+    const given = value[name] ?? [];
     const list = Array.isArray(given) ? reader.list(given, [...path, name], definitionLimits.headers) : [given];
     headers.push([name, (list ?? []).flatMap((each) => reader.text(each, [...path, name], rule) ?? [])]);
   }

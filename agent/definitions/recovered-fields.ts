@@ -7,6 +7,7 @@
 
 import { formatDuration } from '../../common/runtime/units.ts';
 import type { Instance, InstanceCheck } from '../../registry/model/instance.ts';
+import { givenAddressOf } from '../../registry/model/instance-value.ts';
 import { givenNameOf } from '../../registry/model/service-name.ts';
 import { maintenanceType, worstStatus } from '../checks/check-status.ts';
 import { isMapping } from './field-reader.ts';
@@ -33,7 +34,7 @@ export interface Evidence {
 
 /** In the format of a definition file. */
 export function recoveredFields(instance: Instance, { leaseTtlMs, nowMs, udpPorts }: Evidence): DefinitionFields {
-  const { address, checks, enableTagOverride, id, meta, onHostAddress, port, priority, protocol } = instance;
+  const { checks, enableTagOverride, id, meta, onHostAddress, port, priority, protocol } = instance;
   const own = checks.filter(({ ofNode, type }) => !ofNode && type !== maintenanceType);
   const leaseTtl = formatDuration(leaseTtlMs);
   const isReported = ({ type }: InstanceCheck): boolean => type === 'ttl';
@@ -64,7 +65,7 @@ export function recoveredFields(instance: Instance, { leaseTtlMs, nowMs, udpPort
     [mark]: true,
     service: givenNameOf(instance),
     id,
-    ...(onHostAddress ? {} : { address }),
+    ...(onHostAddress ? {} : { address: givenAddressOf(instance) }),
     ...(port === 0 ? {} : { port }),
     ...(instance.ports === undefined ? {} : { ports: portsAsFields(instance.ports) }),
     protocol,

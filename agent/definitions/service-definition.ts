@@ -13,6 +13,8 @@ export interface ServiceDefinition extends NamedPorts {
   readonly id: string;
   /** Empty for the address of the host. */
   readonly address: string;
+  /** As a client of Consul's formats wrote it, if that is another spelling. */
+  readonly givenAddress?: string;
   /** 1 to 65535, or 0 if it does not listen. With named ports, the default one. */
   readonly port: number;
   /** Lower case: `tcp`, `udp`, or an application protocol such as `http`. */
@@ -74,10 +76,13 @@ export const definitionLimits = {
   /** All texts of a service together. The rest of its record has the output of its checks. */
   serviceOctets: 48 * 1024,
   addressLength: 253,
-  urlLength: 2048,
+  urlLength: 16_384,
   textLength: 1024,
-  headers: 32,
-  bodyLength: 4096,
+  headers: 128,
+  headerLength: 16_384,
+  bodyLength: 65_536,
+  /** The `Definition` of a check in the catalog, which is a part of the record. */
+  probeLength: 4096,
   scriptArguments: 64,
 } as const;
 
@@ -93,16 +98,17 @@ export const checkDefaults = {
   fall: 1,
 } as const;
 
-const yearMs = 31_536_000_000;
+/** The longest duration in Go, about 292 years. Consul's clients write such times for "never". */
+const longestMs = 9_223_372_036_855;
 
 export const checkRules = {
-  interval: { min: 100, max: yearMs },
-  timeout: { min: 10, max: 3_600_000 },
+  interval: { min: 100, max: longestMs },
+  timeout: { min: 10, max: longestMs },
   grace: { min: 0, max: 86_400_000 },
   /** 0 is the same as no value. */
-  deregisterAfter: { min: 0, max: yearMs },
-  threshold: { min: 1, max: 100 },
-  ttl: { min: 100, max: yearMs },
+  deregisterAfter: { min: 0, max: longestMs },
+  threshold: { min: 1, max: Number.MAX_SAFE_INTEGER },
+  ttl: { min: 100, max: longestMs },
 } as const;
 
 /** Shorter times count as this one, as in Consul. */

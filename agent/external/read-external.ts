@@ -1,12 +1,20 @@
 // Reads the bodies of PUT /v1/catalog/register and /v1/catalog/deregister.
 
 import { consulDetails } from '../../registry/model/consul-details.ts';
-import { checkStatuses, type Instance, type InstanceCheck, nameCharsMax } from '../../registry/model/instance.ts';
+import {
+  checkOutputCharsMax,
+  checkStatuses,
+  type Instance,
+  type InstanceCheck,
+  nameCharsMax,
+  notesCharsMax,
+} from '../../registry/model/instance.ts';
 import { parseAddress } from '../../registry/model/instance-value.ts';
 import { locality } from '../../registry/model/locality.ts';
 import { namedPorts } from '../../registry/model/named-ports.ts';
 import type { Node, ExternalNode as NodeDetails } from '../../registry/model/node.ts';
 import { serviceNames } from '../../registry/model/service-name.ts';
+import { knownStatus } from '../definitions/consul-check.ts';
 import { ConsulFields, isUnused, saysNothing } from '../definitions/consul-fields.ts';
 import { localityIn, translateService } from '../definitions/consul-service.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from '../definitions/field-reader.ts';
@@ -83,7 +91,7 @@ function readNode(fields: ConsulFields, nodeName = '', reader: FieldReader): Nod
   if (value === undefined) return reader.fail(path, 'is required, unless SkipNodeUpdate is true');
   const address = reader.text(value, path, { ...text, lengthMax: definitionLimits.addressLength });
   if (address === undefined) return undefined;
-  const parsed = parseAddress(address);
+  const parsed = parseAddress(address.replace(/^\[(.*)\]$/, '$1'));
   if ('problem' in parsed) return reader.fail(path, parsed.problem);
   const tagged = fields.get('TaggedAddresses');
   const id = fields.get('ID');
@@ -93,7 +101,8 @@ function readNode(fields: ConsulFields, nodeName = '', reader: FieldReader): Nod
   };
   const meta = readMeta(fields.get('NodeMeta'), [fields.written('NodeMeta')], reader);
   const place = readLocality(localityIn(fields), () => [fields.written('Locality')], reader);
-  return { name: nodeName, address: parsed.address, meta, external, ...place };
+  const given = address === parsed.address ? {} : { givenAddress: address };
+  return { name: nodeName, address: parsed.address, ...given, meta, external, ...place };
 }
 
 /** Until the node itself is registered, its address is that of its first service. */
@@ -153,6 +162,10 @@ function readExternalCheck(value: unknown, path: FieldPath, reader: FieldReader,
     const content = fields.get(field);
     return content === undefined ? otherwise : (reader.text(content, [...path, fields.written(field)], text) ?? '');
   };
+  const description = (field: string, lengthMax: number): string => {
+    const at = [...path, fields.written(field)];
+    return reader.text(reader.cut(fields.get(field) ?? '', at, lengthMax), at, { ...text, lengthMax }) ?? '';
+  };
   const nodeOfCheck = read('Node', nodeName);
   if (nodeOfCheck !== nodeName) {
     return reader.fail(
@@ -160,18 +173,20 @@ function readExternalCheck(value: unknown, path: FieldPath, reader: FieldReader,
       `is ${shown(nodeOfCheck)}, but the request is for another node`,
     );
   }
-  const checkName = read('Name');
+  const checkName = description('Name', nameCharsMax);
   const id = read('CheckID', checkName);
   if (id === '') return reader.fail([...path, 'CheckID'], 'is required');
-  const status = fields.get('Status') ?? 'critical';
-  const notes = read('Notes');
+  // Readers would drop the whole record.
+  if (id.length > nameCharsMax) return reader.fail([...path, 'CheckID'], `longer than ${nameCharsMax} characters`);
+  const status = knownStatus(fields.get('Status') ?? 'critical', [...path, fields.written('Status')], reader);
+  const notes = description('Notes', notesCharsMax);
   const timing = { interval: read('Interval'), timeout: read('Timeout') };
   const definition = readProbe(fields, path, reader);
   const type = read('Type', probeType(definition));
   const check: InstanceCheck = {
     id,
     status: reader.oneOf(status, [...path, fields.written('Status')], checkStatuses) ?? 'critical',
-    output: read('Output'),
+    output: description('Output', checkOutputCharsMax),
     name: checkName,
     ...(notes === '' ? {} : { notes }),
     ...(type === '' ? {} : { type }),
@@ -192,8 +207,8 @@ function readProbe(fields: ConsulFields, path: FieldPath, reader: FieldReader): 
   const isSaid = (each: unknown): boolean => each !== null && each !== '' && each !== '0s' && !saysNothing(each);
   const said = Object.entries(value).filter(([, each]) => isSaid(each));
   const definition = Object.fromEntries(said);
-  if (JSON.stringify(definition).length <= definitionLimits.bodyLength) return definition;
-  return reader.fail(at, `longer than ${definitionLimits.bodyLength} characters`);
+  if (JSON.stringify(definition).length <= definitionLimits.probeLength) return definition;
+  return reader.fail(at, `longer than ${definitionLimits.probeLength} characters`);
 }
 
 function probeType(definition: InstanceCheck['definition']): string {

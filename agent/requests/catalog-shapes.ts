@@ -5,6 +5,7 @@ import { isIP } from 'node:net';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { InstanceEntry, Revisions } from '../../registry/catalog/selection.ts';
 import type { CheckStatus, Instance, InstanceCheck } from '../../registry/model/instance.ts';
+import { givenAddressOf } from '../../registry/model/instance-value.ts';
 import { type Node, shownNodeOf } from '../../registry/model/node.ts';
 import { maintenanceType, worstStatus } from '../checks/check-status.ts';
 import { consulLocality, consulPorts, taggedAddresses } from './consul-shapes.ts';
@@ -56,7 +57,7 @@ export function nodeEntry(node: CatalogNode, datacenter: string): Fields {
   return {
     ID: external === undefined ? (node.id ?? nodeId(name)) : external.id,
     Node: name,
-    Address: address,
+    Address: givenAddressOf(node),
     Datacenter: datacenter,
     TaggedAddresses: external === undefined ? own : (external.taggedAddresses ?? null),
     // As in Consul, an agent's node has an object in any case.
@@ -121,7 +122,7 @@ function orNull(meta: Instance['meta']): Instance['meta'] | null {
  */
 function place(instance: Instance, node: CatalogNode): { readonly Address: string; readonly TaggedAddresses: unknown } {
   const isNodes = instance.onHostAddress === true && instance.address === node.address;
-  const address = isNodes ? '' : instance.address;
+  const address = isNodes ? '' : givenAddressOf(instance);
   // Only an agent adds the address of the service to those with a name.
   const { lanPlace = instance } = instance;
   const isOwn = node.external === undefined && !isNodes && (instance.onHostAddress !== true || lanPlace === instance);

@@ -5,6 +5,7 @@ import { isIP } from 'node:net';
 import type { Member } from '../../common/wire/api/generated/messages.ts';
 import type { TaggedAddresses } from '../../registry/model/consul-details.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
+import { givenAddressOf } from '../../registry/model/instance-value.ts';
 import type { Locality } from '../../registry/model/locality.ts';
 import type { NamedPorts } from '../../registry/model/named-ports.ts';
 import type { Node } from '../../registry/model/node.ts';
@@ -26,7 +27,7 @@ export const agentVersion = { SHA: '', BuildDate: '', HumanVersion: apiVersion, 
 type Fields = Record<string, unknown>;
 
 export function agentService({ definition }: LocalService, datacenter: string): Fields {
-  const { service, id, address, port, tags, meta, weight, warningWeight, enableTagOverride = false } = definition;
+  const { service, id, port, tags, meta, weight, warningWeight, enableTagOverride = false } = definition;
   return {
     ID: id,
     Service: service,
@@ -34,7 +35,7 @@ export function agentService({ definition }: LocalService, datacenter: string): 
     Meta: meta,
     Port: port,
     Ports: consulPorts(definition),
-    Address: address,
+    Address: givenAddressOf(definition),
     TaggedAddresses: taggedAddresses(definition),
     Weights: { Passing: weight, Warning: warningWeight },
     EnableTagOverride: enableTagOverride,

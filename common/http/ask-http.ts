@@ -69,9 +69,16 @@ function requestBytes({ method, path, headers: { host, ...others }, body }: Http
     'transfer-encoding': [],
   };
   const lines = Object.entries(headers).flatMap(([name, values]) =>
-    (name === 'cookie' ? [values.join('; ')] : values).map((value) => `${capitalized(name)}: ${value}\r\n`),
+    (name === 'cookie' ? [values.join('; ')] : values).map(
+      (value) => `${capitalized(name)}: ${headerBytes(value)}\r\n`,
+    ),
   );
   return Buffer.concat([Buffer.from(`${method} ${path} HTTP/1.1\r\n${lines.join('')}\r\n`, 'latin1'), content]);
+}
+
+/** One character for each byte. Text beyond Latin-1 is sent as UTF-8: its low bytes might be a line break. */
+function headerBytes(value: string): string {
+  return /[\u0100-\uffff]/.test(value) ? Buffer.from(value).toString('latin1') : value;
 }
 
 /** As curl and Consul send names: small servers compare them letter by letter. */

@@ -14,6 +14,8 @@ export const agentCheck = 'serfHealth';
 export interface ConsulDetails {
   /** The name of its service as it was registered, if that has a slash. Read it with `givenNameOf`. */
   readonly givenName?: string;
+  /** Its address as it was registered, if that is another spelling. Read it with `givenAddressOf`. */
+  readonly givenAddress?: string;
   /** RFC 2782 weight in status warning; absent if 1. */
   readonly warningWeight?: number;
   /** Further addresses. */
@@ -31,6 +33,7 @@ export function consulDetails(from: ConsulDetails): ConsulDetails {
   const { warningWeight, taggedAddresses, enableTagOverride, replacedTags, onHostAddress } = from;
   return {
     ...(from.givenName === undefined ? {} : { givenName: from.givenName }),
+    ...(from.givenAddress === undefined ? {} : { givenAddress: from.givenAddress }),
     ...(warningWeight === undefined || warningWeight === 1 ? {} : { warningWeight }),
     ...(taggedAddresses === undefined ? {} : { taggedAddresses }),
     ...(enableTagOverride === undefined ? {} : { enableTagOverride }),
@@ -43,6 +46,7 @@ export function parseConsulDetails(fields: Readonly<Record<string, unknown>>): C
   const { warningWeight, taggedAddresses, enableTagOverride, replacedTags, onHostAddress } = fields;
   return consulDetails({
     ...(typeof fields.givenName === 'string' ? { givenName: fields.givenName } : {}),
+    ...(typeof fields.givenAddress === 'string' ? { givenAddress: fields.givenAddress } : {}),
     ...(isWholeIn(warningWeight, 0, 65535) ? { warningWeight } : {}),
     ...(isTaggedAddresses(taggedAddresses) ? { taggedAddresses } : {}),
     ...(enableTagOverride === true ? { enableTagOverride } : {}),

@@ -30,6 +30,8 @@ export interface HoldTerms {
 }
 
 export const holdChecksMax = 4;
+/** Keepers of 0.4.0 ignore a check with a greater `fall`. */
+export const holdFallMax = 100;
 /** How long the keeper waits for the result of a check. */
 export const holdCheckTimeoutMs = 10_000;
 /** Headers that only describe a request, so that they are no secrets. */
@@ -59,7 +61,7 @@ export function isHoldCheck(value: unknown): value is HoldCheck {
     path,
     headers,
   } = Object(value) as Record<string, unknown>;
-  if (!isWholeIn(port, 1, 65535) || !isWholeIn(fall, 1, 100) || !isText(serverName)) return false;
+  if (!isWholeIn(port, 1, 65535) || !isWholeIn(fall, 1, holdFallMax) || !isText(serverName)) return false;
   if (kind === 'grpc') return isText(service);
   const fields = Object.entries(Object(headers) as object);
   const hasHeaders =

@@ -99,6 +99,16 @@ export function parseAddress(text: string): { readonly address: string } | { rea
   }
 }
 
+/**
+ * The address for Consul's clients, which register again unless they get back what they have sent:
+ * `db.example.`, `[::1]`. A spelling of another address than the one in use does not count.
+ */
+export function givenAddressOf({ address, givenAddress }: Pick<Instance, 'address' | 'givenAddress'>): string {
+  if (givenAddress === undefined) return address;
+  const parsed = parseAddress(givenAddress.replace(/^\[(.*)\]$/, '$1'));
+  return 'address' in parsed && parsed.address === address ? givenAddress : address;
+}
+
 /** Thrown by the field readers below and caught by the functions above. */
 class ValueProblem extends Error {}
 

@@ -19,6 +19,8 @@ export interface Node extends Locality {
   readonly id?: string;
   /** IPv4 or IPv6 address without brackets, or a host name. */
   readonly address: string;
+  /** See `ConsulDetails`. */
+  readonly givenAddress?: string;
   readonly meta: Readonly<Record<string, string>>;
   /** Checks of the node itself. They are also in the record of each instance on it. */
   readonly checks?: readonly InstanceCheck[];
@@ -67,8 +69,8 @@ export function formatNode(node: Node): string {
   const { name, address, meta, checks = [], problems = [], external, datacenter } = node;
   const lists = { ...(checks.length === 0 ? {} : { checks }), ...problemsField(problems) };
   const place = { ...locality(node), ...datacenterField(datacenter) };
-  const { acls, consulForward, id } = node;
-  return JSON.stringify({ name, address, meta, ...lists, external, ...place, consulForward, acls, id });
+  const { acls, consulForward, givenAddress, id } = node;
+  return JSON.stringify({ name, address, meta, ...lists, external, ...place, consulForward, acls, id, givenAddress });
 }
 
 function datacenterField(value: unknown): Pick<Node, 'datacenter'> {
@@ -114,10 +116,12 @@ export function parseNodeValue(value: string | Buffer, name: string): ParsedNode
   const parsed = parseInstanceValue(like, { service: 'node', id: name });
   if ('problem' in parsed) return parsed;
   const { instance } = parsed;
+  const { givenAddress } = fields as Readonly<Record<string, unknown>>;
   return {
     node: {
       name,
       address: instance.address,
+      ...(typeof givenAddress === 'string' ? { givenAddress } : {}),
       meta: instance.meta,
       ...(instance.checks.length === 0 ? {} : { checks: instance.checks }),
       ...problemsField(problems),

@@ -212,9 +212,9 @@ const refused: readonly [title: string, body: unknown, expected: readonly string
   ],
   ['weights without Passing', { Name: 'web', Weights: {} }, ['request body: Weights.Passing: must be at least 1']],
   [
-    'a tagged address that nobody can reach',
-    { Name: 'web', TaggedAddresses: { wan: { Address: '::' } } },
-    ['request body: TaggedAddresses.wan.Address: "::" means all interfaces, so no client can connect to it'],
+    'a tagged address that is no text',
+    { Name: 'web', TaggedAddresses: { wan: { Address: [] } } },
+    ['request body: TaggedAddresses.wan.Address: expected text, got []'],
   ],
   [
     'checks that are no list',

@@ -64,6 +64,17 @@ test('an HTTP probe sends method, headers and body', async (t) => {
   t.is(seen, '{"ping":1} POST secret web.example');
 });
 
+test('a header beyond Latin-1 is sent as UTF-8, and stays one line', async (t) => {
+  let seen = '';
+  const url = await httpServer(t, (request, response) => {
+    seen = Buffer.from(String(request.headers['x-text']), 'latin1').toString();
+    response.end();
+  });
+  const text = '€\u010d\u010aOther: x';
+  await probe(url, { headers: { 'X-Text': [text] } });
+  t.is(seen, text);
+});
+
 test('the body of a GET has a length, so the server does not take it for another request', async (t) => {
   const requests: string[] = [];
   const url = await httpServer(t, async (request, response) => {

@@ -159,6 +159,7 @@ const checkRows: readonly Row[] = [
   ...[
     { Token: 'secret' },
     { OutputMaxSize: 100 },
+    { Shell: 'sh' },
     { Timeout: '7s' },
     { SuccessBeforePassing: 2 },
     { FailuresBeforeCritical: 2 },
@@ -181,7 +182,6 @@ const checkRows: readonly Row[] = [
     { Interval: '7s' },
     { Script: 'true' },
     { DockerContainerID: 'a' },
-    { Shell: 'sh' },
     { ProxyHTTP: 'a' },
     { ProxyGRPC: 'a' },
     { Namespace: 'team' },

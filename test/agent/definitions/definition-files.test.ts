@@ -151,7 +151,7 @@ test('after a downgrade, a service keeps what this version knows of it', (t) => 
       port: 80,
       checks: [
         { TCP: ':80', Interval: '5s' },
-        { Shell: 'sh', Interval: '5s' },
+        { DockerContainerID: 'a', Interval: '5s' },
       ],
     },
   });
@@ -159,7 +159,7 @@ test('after a downgrade, a service keeps what this version knows of it', (t) => 
     ['web.yaml', `${web}color: green\n`, /color: unknown field/],
     ['web.yaml', `${web}checks: [${check}, { quic: ":80", id: q }]\n`, /checks\[1\]: has no target/],
     ['web.yaml', `${web}weight: heavy\n`, /weight: expected/],
-    ['web.json', consul, /Shell: is not supported/],
+    ['web.json', consul, /DockerContainerID: is not supported/],
   ] as const) {
     const files = new DefinitionFiles({ node: 'host-a' });
     files.recall(new Map([[name, { good: text, later: [] }]]));

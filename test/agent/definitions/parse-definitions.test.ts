@@ -188,10 +188,10 @@ const broken: readonly [title: string, file: string, text: string, expected: rea
   [
     'durations without unit, out of range, and as numbers',
     'a.yaml',
-    'service: web\nport: 80\nchecks:\n  - tcp: ":80"\n    interval: five\n    timeout: 48h\n  - tcp: ":80"\n    interval: 5\n',
+    'service: web\nport: 80\nchecks:\n  - tcp: ":80"\n    interval: five\n    timeout: 1ms\n  - tcp: ":80"\n    interval: 5\n',
     [
       'a.yaml:5: checks[0].interval: invalid duration "five": expected a unit, such as 500ms, 5s or 1m',
-      'a.yaml:6: checks[0].timeout: expected a duration from 10ms to 1h, got "48h"',
+      'a.yaml:6: checks[0].timeout: expected a duration of at least 10ms, got "1ms"',
       'a.yaml:8: checks[1].interval: invalid duration 5: expected a unit, such as 500ms, 5s or 1m',
     ],
   ],
@@ -223,8 +223,8 @@ const broken: readonly [title: string, file: string, text: string, expected: rea
       'a.yaml:5: checks[1].tcp: expected HOST:PORT such as 10.0.0.5:8080, or :8080 on the address of the service, got "somewhere"',
       'a.yaml:6: checks[2].status: expected one of passing, warning, critical, got "ok"',
       'a.yaml:6: checks[2].method: expected an HTTP method such as GET, got "FETCH"',
-      'a.yaml:6: checks[2].rise: expected a whole number from 1 to 100, got 0',
-      'a.yaml:6: checks[2].fall: expected a whole number from 1 to 100, got 1.5',
+      'a.yaml:6: checks[2].rise: expected a whole number from 1 to 9007199254740991, got 0',
+      'a.yaml:6: checks[2].fall: expected a whole number from 1 to 9007199254740991, got 1.5',
       'a.yaml:7: checks[3].headers.a b: is not a valid header name',
       'a.yaml:7: checks[3].headers.X: expected a header value',
       'a.yaml:9: checks[5].id: another check has the id "t"',

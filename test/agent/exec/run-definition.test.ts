@@ -52,7 +52,7 @@ const refused: readonly (readonly [change: Partial<RunFlags>, message: string])[
   [{ tag: ['a\nb'] }, '--tag: expected a tag (text on one line), got "a\\nb"'],
   [{ meta: ['=x'] }, '--meta: expected name=value, got "=x"'],
   [{ check: 'http' }, '--check: expected http:/PATH, an http URL, tcp, tcp:HOST:PORT, grpc or none, got "http"'],
-  [{ check: 'tcp', timeout: 3_660_000 }, '--timeout: expected a duration from 10ms to 1h, got "1h1m"'],
+  [{ check: 'tcp', timeout: 1 }, '--timeout: expected a duration of at least 10ms, got "1ms"'],
 ];
 
 for (const [change, message] of refused) {

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { formatInstance, type Instance, instanceBytesMax } from '../../../registry/model/instance.ts';
-import { parseInstanceValue, registrationProblem } from '../../../registry/model/instance-value.ts';
+import { givenAddressOf, parseInstanceValue, registrationProblem } from '../../../registry/model/instance-value.ts';
 import fc from '../../harness/fast-check.ts';
 
 const defaults = { service: 'web', id: 'web-1' };
@@ -192,4 +192,10 @@ test("in a node's slots, the key says whose instance it is, whatever the value c
     for (const value of [claim, '{"address":"10.0.0.5"}', '10.0.0.5:80']) t.is(nodeOf(slot, value), 'host-a');
   }
   t.is(nodeOf('web-1', claim), 'host-b');
+});
+
+test('the spelling of an address counts only for the address that is in use', (t) => {
+  t.is(givenAddressOf({ address: 'db.example', givenAddress: 'db.example.' }), 'db.example.');
+  t.is(givenAddressOf({ address: '::1', givenAddress: '[::1]' }), '[::1]');
+  t.is(givenAddressOf({ address: '127.0.0.9', givenAddress: 'db.example.' }), '127.0.0.9');
 });
