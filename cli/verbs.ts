@@ -1,6 +1,7 @@
 // The table of client verbs: dispatch and help are loops over it.
 
 import { aclBootstrap } from './acl/bootstrap.ts';
+import { aclCreateToken } from './acl/create-token.ts';
 import { aclExplain } from './acl/explain.ts';
 import { aclImport } from './acl/import.ts';
 import { aclDisable, aclEnable } from './acl/mode.ts';
@@ -91,6 +92,7 @@ export const registryVerbs: readonly Verb[] = [
   datacenterRemove,
   aclImport,
   aclBootstrap,
+  aclCreateToken,
   aclEnable,
   aclDisable,
   aclStatus,

@@ -1,7 +1,7 @@
 // Turns the body of a request into the record to store. Pure.
 // All functions throw a FieldProblem.
 
-import { hiddenSecret } from '../../common/consul/consul-api.ts';
+import { hiddenSecret, hiddenSecretText } from '../../common/consul/consul-api.ts';
 import { JsonFields } from '../../common/consul/json-fields.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
@@ -23,12 +23,11 @@ import {
   tokenLifeMs,
 } from '../../registry/acl/acl-records.ts';
 import type { AclTable } from '../../registry/acl/acl-table.ts';
-import { parseRules } from '../../registry/acl/rule-text.ts';
+import { parseRules, rulesCharsMax } from '../../registry/acl/rule-text.ts';
 import { bindingFields, isMethodName, methodFields } from '../../registry/login/method-records.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 
 const nameAdvice = 'expected letters, digits, "-" and "_"';
-const rulesCharsMax = 256 * 1024;
 const reservedIds = '00000000-0000-0000-0000-0000000000';
 /** Go's clients send it for a time that is not set. */
 const zeroTime = '0001-01-01T00:00:00Z';
@@ -95,6 +94,7 @@ export function tokenIn(body: unknown, draft: Draft<Token>): { readonly token: T
     if (expiresMs !== undefined && (expiresMs < wallMs + tokenLifeMs.min || expiresMs > wallMs + tokenLifeMs.max)) {
       throw fields.problem('ExpirationTime', 'must be from 1 minute to 24 hours in the future');
     }
+    if (secret === hiddenSecret) throw fields.problem('SecretID', hiddenSecretText);
     const ids = { AccessorID: id || draft.newId(), SecretID: secret || draft.newId() };
     for (const [name, each] of Object.entries(ids)) {
       if (!isUuid(each) || each.startsWith(reservedIds)) throw fields.problem(name, 'expected a random UUID');

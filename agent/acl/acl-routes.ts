@@ -1,6 +1,7 @@
 // Consul's /v1/acl/…, and the tokens of the agent. While ACLs are off, all of them answer as a Consul without ACLs.
 
 import type { RouterContext } from '@koa/router';
+import { hiddenSecret, hiddenSecretText } from '../../common/consul/consul-api.ts';
 import { JsonFields } from '../../common/consul/json-fields.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Handler, Routes } from '../../common/port/routes/routes.ts';
@@ -14,7 +15,7 @@ import { quoted } from '../../registry/model/dns-label.ts';
 import { Refusal } from '../refusal.ts';
 import { tokenIn } from '../requests/api-access.ts';
 import { refuseOtherPlaces } from '../requests/api-guards.ts';
-import { callerOf, unknownToken } from '../requests/caller.ts';
+import { callerOf, unknownSecret } from '../requests/caller.ts';
 import { clientText } from '../requests/client-text.ts';
 import { readJsonBody } from '../requests/json-body.ts';
 import { asked, clientSignal, setIndex } from '../requests/kv-answers.ts';
@@ -94,7 +95,8 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
       await whileKnown(context);
       const token = callerOf(context).holder?.token;
       const secret = tokenIn(context.req.headers);
-      if (token === undefined || (token.id === anonymousToken.id && !secret)) throw new Refusal(403, unknownToken);
+      if (token === undefined || (token.id === anonymousToken.id && !secret))
+        throw new Refusal(403, unknownSecret(secret));
       setIndex(context, indexNow());
       return { ...tokenShape(token, acls.rules.table), ...(secret && { SecretID: secret }) };
     }),
@@ -179,6 +181,7 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
       // Otherwise, everybody could choose the default token while the rules are only logged.
       if (!caller.may(toWrite('agent', node))) caller.permit(toWrite('agent', node), toWrite('acl'));
       const secret = JsonFields.read(body, (fields) => fields.text('Token'));
+      if (secret === hiddenSecret) throw new Refusal(400, `Token: ${hiddenSecretText}`);
       if (name === 'default' || name === 'acl_token') acls.setDefault('default', secret);
       else if (name === 'dns') acls.setDefault('dns', secret);
       else if (idleTokens.test(name))

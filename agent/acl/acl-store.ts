@@ -25,6 +25,8 @@ export interface AclStoreOptions {
   readonly rules: FollowedAcls;
   readonly service: Service;
   readonly clock: Clock;
+  /** The name of this host, for advice. */
+  readonly node: string;
 }
 
 /** Its methods reject with a Refusal. */
@@ -53,7 +55,9 @@ export class AclStore {
       const changes = decide(table);
       if (changes.length === 0) return table;
       const write = { after: table.revision, lastMode: table.lastMode, changes };
-      const revision = await writeAcls(this.#options.service, write).catch(refuse);
+      const revision = await writeAcls(this.#options.service, write).catch((error) =>
+        refuse(error, this.#options.node),
+      );
       if (revision !== undefined) return this.#reached(revision);
     }
     throw new Refusal(429, 'the ACLs are being changed by others; try again');
@@ -75,8 +79,8 @@ export class AclStore {
   }
 }
 
-function refuse(error: unknown): never {
+function refuse(error: unknown, node: string): never {
   if (!isApiError(error, 'permissionDenied')) throw error;
-  const advice = 'ask a host that has got the right with --acl';
+  const advice = `to allow it: rollcall auth setup --agent ${node} --acl`;
   throw new Refusal(403, `Permission denied: this host's user may not change ACLs; ${advice}`);
 }

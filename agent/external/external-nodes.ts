@@ -4,6 +4,7 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { shellWord } from '../../common/shell-word.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { type RequestOp, TxnRequest, type TxnResponse } from '../../common/wire/api/generated/messages.ts';
@@ -77,7 +78,9 @@ export class ExternalNodes {
     await this.#change(removal.name, noteBy(by, this.#options.node, true), async (before) => {
       const orElse = toWrite('node', before.node?.name ?? removal.name);
       permit(...removalNeeds(before, removal).map((need) => ({ ...need, orElse })));
-      const problem = await removalProblem(this.#options, before, removal).catch(refuse);
+      const problem = await removalProblem(this.#options, before, removal).catch((error) =>
+        this.#refuse(error, { name: removal.name, sides: [before] }),
+      );
       if (problem !== undefined) throw new Refusal(409, problem);
       return withoutRemoved(before, removal, this.#options.clock.wallMs());
     });
@@ -104,11 +107,16 @@ export class ExternalNodes {
   ): Promise<void> {
     const { registry, service } = this.#options;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const before = await readStoredNode(service, await registry.current(), name).catch(refuse);
-      const parts = changeOf(before, await change(before));
+      const before = await readStoredNode(service, await registry.current(), name).catch((error) =>
+        this.#refuse(error, { name }),
+      );
+      const after = await change(before);
+      const parts = changeOf(before, after);
       // Without the cluster, nobody knows whether it is still so.
-      if (parts.success.length === 0 && registry.lostForMs > 0) refuse('it is not reachable');
-      const { revision, succeeded } = await this.#write(parts, note);
+      if (parts.success.length === 0 && registry.lostForMs > 0) this.#refuse('it is not reachable', { name });
+      const { revision, succeeded } = await this.#write(parts, note).catch((error) =>
+        this.#refuse(error, { name, sides: [before, after] }),
+      );
       await registry.reached(revision, succeeded ? shownWithinMs : retryAfterMs);
       if (succeeded) return;
     }
@@ -134,14 +142,23 @@ export class ExternalNodes {
         TxnRequest.create({ compare: [...compare], success: all }),
         outgoingCall({ timeoutMs: callTimeoutMs }),
       );
-    try {
-      return await txn([...success, note]).catch((error: unknown) => {
-        if (!isApiError(error, 'permissionDenied')) throw error;
-        return txn([...success]);
-      });
-    } catch (error) {
-      return refuse(error);
-    }
+    return txn([...success, note]).catch((error: unknown) => {
+      if (!isApiError(error, 'permissionDenied')) throw error;
+      return txn([...success]);
+    });
+  }
+
+  /** `sides`: the node before and after the change, whose services the right has to cover. */
+  #refuse(error: unknown, { name, sides = [] }: { name: string; sides?: readonly ExternalNode[] }): never {
+    const services = new Set(sides.flatMap(({ instances }) => [...instances.values()].map(({ service }) => service)));
+    const flags = [
+      ['--agent', this.#options.node],
+      ['--external-nodes', name],
+      ['--services', [...services].join()],
+    ];
+    const words = flags.filter(([, value]) => value !== '').map(([flag, value]) => `${flag} ${shellWord(value!)}`);
+    const advice = `to allow it: rollcall auth setup ${words.join(' ')}`;
+    return refuseWith(error, `the user of this agent may not write the keys of that node; ${advice}`);
   }
 }
 
@@ -164,11 +181,6 @@ export function readBody<T>(
   const parsed = parse(body, reader);
   if (parsed === undefined) throw new Refusal(400, reader.problems.map(formatProblem).join('\n'));
   return parsed;
-}
-
-function refuse(error: unknown): never {
-  const advice = 'needs permission to write the keys of that node: rollcall auth setup --external-nodes';
-  return refuseWith(error, `the user of this agent ${advice}`);
 }
 
 function refuseWith(error: unknown, adviceIfDenied: string): never {

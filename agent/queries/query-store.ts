@@ -97,6 +97,6 @@ export class QueryStore {
 function refuse(error: unknown): never {
   if (isApiError(error, 'leaseNotFound')) throw new Refusal(400, 'invalid session: it has ended');
   if (!isApiError(error, 'permissionDenied')) throw error;
-  const advice = 'ask a host that has got the right with --queries';
+  const advice = 'to allow it: rollcall auth setup --agent NODE --queries';
   throw new Refusal(403, `Permission denied: this host's user may not change prepared queries; ${advice}`);
 }

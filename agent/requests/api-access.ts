@@ -10,7 +10,7 @@ import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import type { HostAcls } from '../../registry/acl/host-acls.ts';
 import { isFromThisHost, tokenIn, tokenRights } from '../../registry/acl/operations-sight.ts';
 import { labelledKinds, Rights } from '../../registry/acl/rights.ts';
-import { Caller, unknownToken } from './caller.ts';
+import { Caller, unknownSecret } from './caller.ts';
 
 /** Under ACLs, a token of the host's file may do what it did before, which does not include managing them. */
 const localRights = Object.fromEntries(
@@ -80,7 +80,7 @@ export class ApiAccess {
     if (secret !== undefined && acls!.isCredential(secret)) return undefined;
     const refusal = this.#ownRefusal(right, client);
     const isUnknown = secret !== undefined && !isTokenOptional && this.#options.tokens.current === undefined;
-    return refusal !== undefined && isUnknown && acls!.holderOf(secret) === undefined ? unknownToken : refusal;
+    return refusal !== undefined && isUnknown && acls!.holderOf(secret) === undefined ? unknownSecret(secret) : refusal;
   }
 
   /**

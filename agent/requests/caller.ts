@@ -2,6 +2,7 @@
 // a request that has waited gets no more than a new one would.
 
 import type { Context } from 'koa';
+import { hiddenSecret, hiddenSecretText } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { anonymousToken } from '../../registry/acl/acl-records.ts';
 import type { Holder, HostAcls } from '../../registry/acl/host-acls.ts';
@@ -13,6 +14,8 @@ import type { Permit } from '../sources/local-needs.ts';
 
 /** Clients look for this text. */
 export const unknownToken = 'ACL not found';
+export const unknownSecret = (secret: string | undefined): string =>
+  secret === hiddenSecret ? `${unknownToken}: ${hiddenSecretText}` : unknownToken;
 export const filteredHeader = 'X-Consul-Results-Filtered-By-ACLs';
 
 export interface CallerOptions {
@@ -97,7 +100,7 @@ export class Caller {
     const isAboutAcls = needs.some(({ kind }) => kind === 'acl');
     if (!acls.deny(holder, lacking, via, isAboutAcls)) return undefined;
     return lacking === undefined
-      ? unknownToken
+      ? unknownSecret(this.#options.secret)
       : `Permission denied: ${nameOf(holder)} lacks permission ${needText(lacking)}`;
   }
 

@@ -8,6 +8,8 @@ export const rollcallHeader = 'X-Rollcall-Version';
 export const anonymousAccessor = '00000000-0000-0000-0000-000000000002';
 /** Stands for a secret that the reader does not get. */
 export const hiddenSecret = '<hidden>';
+/** For a client that has taken it for a secret. */
+export const hiddenSecretText = `${hiddenSecret} is a placeholder: the secret of a token is shown only when the token is created`;
 const messageCharsMax = 300;
 
 export interface ConsulRequest {

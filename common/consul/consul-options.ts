@@ -8,6 +8,7 @@ import { UsageError } from '../runtime/role.ts';
 import type { ClientTls } from '../tls/client-tls.ts';
 import { pemTls } from '../tls/client-tls.ts';
 import { certificatesOf } from '../tls/pem-file.ts';
+import { hiddenSecret, hiddenSecretText } from './consul-api.ts';
 
 const section = 'Consul';
 const file = { kind: 'string', default: '', placeholder: 'FILE', section } as const;
@@ -99,6 +100,7 @@ export function readTokenFile(flag: string, path: string): string | undefined {
 function readToken(path: string): string {
   const secret = readSecretLine(path).trim();
   if (!/^[!-~]+$/.test(secret)) throw new Error('its first line must be the secret of a token, and nothing else');
+  if (secret === hiddenSecret) throw new Error(hiddenSecretText);
   return secret;
 }
 

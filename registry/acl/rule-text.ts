@@ -9,6 +9,7 @@ import { hclTokens, type Token } from '../../common/files/hcl-tokens.ts';
 import { quoted } from '../model/dns-label.ts';
 import { type Kind, type Level, labelledKinds, levels, type Rule, singleKinds } from './rights.ts';
 
+export const rulesCharsMax = 256 * 1024;
 const rulesMax = 5000;
 const depthMax = 8;
 /** They concern only Consul's service mesh. */

@@ -33,7 +33,12 @@ test('a full disk refuses a login, and is a problem of the host until a login is
     const row = { key: aclKey(list, 'ci'), value: JSON.stringify({ id: 'ci', description: '', ...fields }) };
     acls.rules.table.apply(row.key, { ...row, createRevision: 1, modRevision: 1 });
   }
-  const logins = new Logins({ ...parts, acls, problems, store: new AclStore({ ...parts, rules: acls.rules }) });
+  const logins = new Logins({
+    ...parts,
+    acls,
+    problems,
+    store: new AclStore({ node: 'a', ...parts, rules: acls.rules }),
+  });
   const body = { AuthMethod: 'ci', BearerToken: await sign(key, { iat: Math.floor(clock.wallMs() / 1000) }) };
   const shown = () => [...problems.bySubject.values()].flat();
   const problem = '--data-dir: cannot save logins (ENOSPC), so it refuses them';

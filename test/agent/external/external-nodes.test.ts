@@ -1,4 +1,5 @@
 import test from 'ava';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import { type Serving, serving, whileTimePasses } from '../api/serving-agent.ts';
 
 const search = {
@@ -157,4 +158,12 @@ test('the entry as Go’s client sends it is accepted', async (t) => {
   t.deepEqual([answer.status, answer.text], [200, 'true']);
   const [stored] = await get<object[]>(agent, 'health/checks/search');
   t.like(stored, { CheckID: 'alive', Name: '', Definition: {} });
+});
+
+test('a registration without the right names the command that grants it', async (t) => {
+  const agent = await serving(t);
+  agent.cluster.service.txn = () => Promise.reject(apiError('permissionDenied'));
+  const { status, text } = await put(agent, 'register', { ...search, Node: 'a b' });
+  t.is(status, 403);
+  t.regex(text, /rollcall auth setup --agent \S+ --external-nodes 'a b'/);
 });

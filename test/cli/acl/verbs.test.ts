@@ -40,6 +40,26 @@ test('enable refuses to lock everybody out, until bootstrap has made a token', a
   t.false((await acl('tokens', '-w', 'json')).stdout.includes(second.secret));
 });
 
+test('create-token makes a token and its policy while ACLs are off, and changes no policy', async (t) => {
+  const { acl, json } = await start(t);
+  const create = (policy: string, ...more: string[]) => acl('create-token', '--policy', policy, ...more);
+  const rules = ['--rules', 'service_prefix "" { policy = "read" }'];
+  const file = join(temporaryDirectory(t), 'token');
+
+  t.regex((await create('find')).stderr, /there is no policy find/);
+  t.regex((await create('find', '--rules', 'service {')).stderr, /--rules: /);
+  t.is((await create('find', ...rules)).exitCode, 0);
+  t.is((await create('find', ...rules)).exitCode, 0);
+  t.regex((await create('find', '--rules', 'acl = "write"')).stderr, /has other rules/);
+  t.is((await create('builtin/global-read-only')).exitCode, 0);
+  writeFileSync(file, (await create('find')).stdout);
+
+  t.like(await json('explain', '--token-file', file, 'service', 'read', 'web'), { isAllowed: true });
+  t.like(await json('explain', '--token-file', file, 'acl', 'write'), { isAllowed: false });
+  writeFileSync(file, '<hidden>\n');
+  t.regex((await acl('explain', '--token-file', file, 'acl', 'write')).stderr, /<hidden> is a placeholder/);
+});
+
 test('status, tokens and explain show what is stored, as text', async (t) => {
   const denial = { token: 'odd', need: "'acl:read'", via: 'DNS', wasEnforced: false, count: 3 };
   const { acl, json } = await start(t, [

@@ -356,6 +356,13 @@ test('a public value is no credential, and metrics name only what their client m
   for (const token of ['anonymous', anonymousToken.id, accessor, '<hidden>', digestOf('all')]) {
     t.deepEqual([await count(token, 'db'), await status('', `/v1/catalog/services?token=${token}`)], [403, 403], token);
   }
+  for (const path of ['/v1/kv/a', '/v1/acl/token/self']) {
+    t.regex(await (await ask('<hidden>', path)).text(), /^ACL not found: <hidden> is a placeholder/);
+  }
+  for (const path of ['/v1/acl/token', '/v1/agent/token/default']) {
+    const body = JSON.stringify({ [path.includes('acl') ? 'SecretID' : 'Token']: '<hidden>' });
+    t.regex(await (await ask('root', path, { method: 'PUT', body })).text(), /<hidden> is a placeholder/);
+  }
   for (const name of ['web', 'payroll', 'mail']) await register('root', name);
   const passing = (text: string) =>
     Array.from(
