@@ -4,6 +4,7 @@
 // Consul's: status 403, and texts that its client libraries look for.
 
 import type { IncomingMessage } from 'node:http';
+import { hiddenSecret } from '../../common/consul/consul-api.ts';
 import type { AccessScope } from '../../common/port/serve/access-tokens.ts';
 import type { TokenSource } from '../../common/port/serve/token-source.ts';
 import { type Changes, toldTo } from '../../common/runtime/wait.ts';
@@ -79,7 +80,8 @@ export class ApiAccess {
     const secret = acls?.rules.mode === 'enforce' ? tokenIn(client.headers) : undefined;
     if (secret !== undefined && acls!.isCredential(secret)) return undefined;
     const refusal = this.#ownRefusal(right, client);
-    const isUnknown = secret !== undefined && !isTokenOptional && this.#options.tokens.current === undefined;
+    const isForAcls = this.#options.tokens.current === undefined || secret === hiddenSecret;
+    const isUnknown = secret !== undefined && !isTokenOptional && isForAcls;
     return refusal !== undefined && isUnknown && acls!.holderOf(secret) === undefined ? unknownSecret(secret) : refusal;
   }
 
