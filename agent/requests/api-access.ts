@@ -4,13 +4,14 @@
 // Consul's: status 403, and texts that its client libraries look for.
 
 import type { IncomingMessage } from 'node:http';
+import { hiddenSecret } from '../../common/consul/consul-api.ts';
 import type { AccessScope } from '../../common/port/serve/access-tokens.ts';
 import type { TokenSource } from '../../common/port/serve/token-source.ts';
 import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import type { HostAcls } from '../../registry/acl/host-acls.ts';
 import { isFromThisHost, tokenIn, tokenRights } from '../../registry/acl/operations-sight.ts';
 import { labelledKinds, Rights } from '../../registry/acl/rights.ts';
-import { Caller, unknownToken } from './caller.ts';
+import { Caller, unknownSecret } from './caller.ts';
 
 /** Under ACLs, a token of the host's file may do what it did before, which does not include managing them. */
 const localRights = Object.fromEntries(
@@ -79,8 +80,9 @@ export class ApiAccess {
     const secret = acls?.rules.mode === 'enforce' ? tokenIn(client.headers) : undefined;
     if (secret !== undefined && acls!.isCredential(secret)) return undefined;
     const refusal = this.#ownRefusal(right, client);
-    const isUnknown = secret !== undefined && !isTokenOptional && this.#options.tokens.current === undefined;
-    return refusal !== undefined && isUnknown && acls!.holderOf(secret) === undefined ? unknownToken : refusal;
+    const isForAcls = this.#options.tokens.current === undefined || secret === hiddenSecret;
+    const isUnknown = secret !== undefined && !isTokenOptional && isForAcls;
+    return refusal !== undefined && isUnknown && acls!.holderOf(secret) === undefined ? unknownSecret(secret) : refusal;
   }
 
   /**
