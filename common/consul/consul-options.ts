@@ -94,13 +94,19 @@ export function consulAccess(values: ConsulValues): ConsulAccess {
 
 /** Undefined if the path is empty. Throws a UsageError. */
 export function readTokenFile(flag: string, path: string): string | undefined {
+  const secret = readAnyTokenFile(flag, path);
+  if (secret === hiddenSecret) throw new UsageError(`${flag} ${path}: ${hiddenSecretText}`);
+  return secret;
+}
+
+/** The same for a process that can work without a valid token. */
+export function readAnyTokenFile(flag: string, path: string): string | undefined {
   return path === '' ? undefined : fromFile(flag, path, readToken);
 }
 
 function readToken(path: string): string {
   const secret = readSecretLine(path).trim();
   if (!/^[!-~]+$/.test(secret)) throw new Error('its first line must be the secret of a token, and nothing else');
-  if (secret === hiddenSecret) throw new Error(hiddenSecretText);
   return secret;
 }
 

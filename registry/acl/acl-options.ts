@@ -1,7 +1,7 @@
 // The tokens that count for clients without one.
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
-import { readTokenFile } from '../../common/consul/consul-options.ts';
+import { readAnyTokenFile } from '../../common/consul/consul-options.ts';
 import type { DefaultSecrets } from './host-acls.ts';
 
 const file = { kind: 'string', default: '', placeholder: 'FILE', section: 'ACLs' } as const;
@@ -22,7 +22,7 @@ export type AclValues = OptionValues<typeof aclOptions>;
 /** Throws a UsageError if a file has no token. */
 export function readDefaultSecrets(values: Partial<AclValues>): DefaultSecrets {
   return {
-    default: readTokenFile('--acl-default-token-file', values.aclDefaultTokenFile ?? ''),
-    dns: readTokenFile('--acl-dns-token-file', values.aclDnsTokenFile ?? ''),
+    default: readAnyTokenFile('--acl-default-token-file', values.aclDefaultTokenFile ?? ''),
+    dns: readAnyTokenFile('--acl-dns-token-file', values.aclDnsTokenFile ?? ''),
   };
 }

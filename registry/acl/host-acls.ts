@@ -1,7 +1,7 @@
 // The ACLs for the roles of one process: whose token a secret is, which token counts where a client has
 // none, and what becomes of a denial in each mode. rights.ts decides; followed-acls.ts has the rules.
 
-import { hiddenSecret } from '../../common/consul/consul-api.ts';
+import { hiddenSecret, hiddenSecretText } from '../../common/consul/consul-api.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { Disk } from '../../common/runtime/disk.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
@@ -65,7 +65,7 @@ export class HostAcls {
 
   constructor(options: HostAclsOptions) {
     this.#options = options;
-    this.#defaults = options.readDefaults();
+    this.#defaults = this.#readDefaults();
     this.#reports = new UseReports({ ...options, reporter: reporterKey(options.reporter) });
     if (options.reportsUse === false) this.#reports.close();
     const isExpected = this.secretFor('dns') !== undefined;
@@ -92,8 +92,16 @@ export class HostAcls {
 
   /** Reads the default tokens again. If that throws, it changes nothing. */
   reload(): void {
-    const { dns = this.#defaults.dns, default: general = this.#defaults.default } = this.#options.readDefaults();
+    const { dns = this.#defaults.dns, default: general = this.#defaults.default } = this.#readDefaults();
     this.#setDefaults({ dns, default: general });
+  }
+
+  /** A placeholder must not stop a host, whose services and clients with tokens do not need the default. */
+  #readDefaults(): DefaultSecrets {
+    const secrets = this.#options.readDefaults();
+    if (Object.values(secrets).includes(hiddenSecret))
+      this.#options.log.error(`the file of a default token has no secret; ${hiddenSecretText}`);
+    return secrets;
   }
 
   /** Undefined if the secret is that of no token, or of one that has expired. Counts as a use. */
