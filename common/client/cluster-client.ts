@@ -10,6 +10,7 @@ import { type ClientTls, defaultClientTls } from '../tls/client-tls.ts';
 import type { Call, Outbound } from '../wire/api/call.ts';
 import type { LeaseKeepAliveResponse, Member } from '../wire/api/generated/messages.ts';
 import { type MethodName, methods, type Service } from '../wire/api/generated/service.ts';
+import { lagReportName } from '../wire/api/lag-report.ts';
 import type { Method } from '../wire/api/method.ts';
 import { proxyPathName } from '../wire/api/proxy-path.ts';
 import { authenticatedCalls } from './authenticated-calls.ts';
@@ -210,6 +211,7 @@ export function createClient(options: ClientOptions): ClusterClient {
     ...service,
     watchesProvenAtMs: () => watches.watchesProvenAtMs(),
     watchesCurrentAtMs: () => watches.watchesCurrentAtMs(),
+    watchesLag: () => watches.watchesLag(),
     datedRevision: () => watches.datedRevision(),
     endpoints: addresses.map(({ url }) => url),
     listedMembers: () => tracker?.members ?? [],
@@ -302,11 +304,13 @@ function poolService({ pool, guard, options, connectTimeoutMs, leader, watches }
   };
 
   const stream = (method: Method, call: Call, out: Outbound<unknown>): UpstreamStream => {
+    // A proxy passes the answers on to clients that expect a revision.
+    const asksLag = method.name === 'leaseKeepAlive' && options.proxyName === undefined;
     const upstream = new UpstreamStream({
       method,
       call,
       out,
-      metadata: metadataOf(call),
+      metadata: asksLag ? new Map([...metadataOf(call), [lagReportName, 'true']]) : metadataOf(call),
       acquire: (acquirer) => pool.acquire(Math.min(connectTimeoutMs, call.timeoutMs ?? connectTimeoutMs), acquirer),
       isMovable: method.name === 'leaseKeepAlive' && pool.endpoints.length > 1,
       onOpen: method.name === 'watch' ? ({ client }) => watches.add(client) : undefined,

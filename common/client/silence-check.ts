@@ -5,6 +5,7 @@
 
 import type { Clock, Timer } from '../runtime/clock.ts';
 import type { StatusResponse } from '../wire/api/generated/messages.ts';
+import { stalledDiskError } from '../wire/api/lag-report.ts';
 
 /** How long a call waits before its member is asked. Doubles while the member turns out to work. */
 const overdueMinMs = 1_000;
@@ -135,8 +136,9 @@ export class SilenceCheck {
     const isWaiting = this.#awaited.size > 0;
     this.#lookIn(isWaiting ? this.#overdueMs : 0);
     this.#overdueMs = Math.min(overdueMaxMs, 2 * this.#overdueMs);
-    // A member that is cut off from the others answers, but cannot serve.
-    this.#lacksLeader = needsLeader && isWaiting && answer?.leader === 0n;
+    // A member that is cut off from the others, or whose disk hangs, answers but cannot serve.
+    const cannotServe = answer?.leader === 0n || answer?.errors.includes(stalledDiskError) === true;
+    this.#lacksLeader = needsLeader && isWaiting && cannotServe;
     if (this.#lacksLeader) onSuspect();
     else onHeard();
   }

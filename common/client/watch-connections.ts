@@ -3,7 +3,7 @@
 
 import type { Clock } from '../runtime/clock.ts';
 
-/** How far a member that has a leader is taken to lag, with its watches. */
+/** How far a member with a leader is taken to lag, with its watches. A core node reports more (lag-report.ts). */
 const lagMs = 1_000;
 
 /** Every change that was acknowledged before `atMs` has this revision or an earlier one. */
@@ -17,6 +17,8 @@ export interface WatchProof {
   watchesProvenAtMs(): number;
   /** The watches that were open at this time have since got all that was acknowledged before it. */
   watchesCurrentAtMs(): number;
+  /** Whether a member with watches has said in its last answer that it lags. */
+  watchesLag(): boolean;
   /** From the latest answer to a keepalive. */
   datedRevision(): DatedRevision | undefined;
 }
@@ -25,6 +27,7 @@ interface Carrier {
   streams: number;
   renewedAtMs: number;
   currentAtMs: number;
+  isLagging?: boolean;
 }
 
 export class WatchConnections implements WatchProof {
@@ -55,7 +58,8 @@ export class WatchConnections implements WatchProof {
     const entry = this.#byConnection.get(connection);
     if (entry === undefined) return;
     entry.renewedAtMs = this.#clock.monotonicMs();
-    entry.currentAtMs = Math.max(entry.currentAtMs, atMs);
+    entry.isLagging = revision === 0;
+    if (!entry.isLagging) entry.currentAtMs = Math.max(entry.currentAtMs, atMs);
     this.#currentAtMs = Math.max(this.#currentAtMs, this.#earliest('currentAtMs'));
   }
 
@@ -65,6 +69,10 @@ export class WatchConnections implements WatchProof {
 
   watchesCurrentAtMs(): number {
     return this.#currentAtMs;
+  }
+
+  watchesLag(): boolean {
+    return [...this.#byConnection.values()].some(({ isLagging }) => isLagging);
   }
 
   datedRevision(): DatedRevision | undefined {

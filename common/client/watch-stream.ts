@@ -267,8 +267,8 @@ export class WatchStream {
 
   /** etcd's grpc-proxy also answers while its cluster is away, but without a revision. */
   #answered({ header }: WatchResponse): void {
-    if (this.#askedAtMs !== undefined && (header?.revision ?? 0) > 0)
-      this.#currentAtMs = this.#askedAtMs - leaderlessMs;
+    const isProof = (header?.revision ?? 0) > 0 && this.#service.watchesLag?.() !== true;
+    if (isProof && this.#askedAtMs !== undefined) this.#currentAtMs = this.#askedAtMs - leaderlessMs;
     this.#askedAtMs = undefined;
   }
 

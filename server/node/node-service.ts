@@ -92,7 +92,12 @@ export function nodeService(parts: NodeServiceParts): NodeService {
     onSent: async () => options.recordBackup?.(clock.wallMs()),
     log,
   });
-  const leaderRequirement = new LeaderRequirement({ hasLeader: () => raft.leader !== 0n, clock, electionMs });
+  const leaderRequirement = new LeaderRequirement({
+    hasLeader: () => raft.leader !== 0n,
+    isStalled: () => replica.lag.isStalled,
+    clock,
+    electionMs,
+  });
   const headers = new Headers({ ...identity, term: () => raft.currentTerm, revision: () => store.currentRevision });
   const guard = new ReconfigurationGuard({
     raft,

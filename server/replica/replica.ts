@@ -23,6 +23,7 @@ import { LeaderQuestions } from './leader-questions.ts';
 import { Linearizer } from './linearizer.ts';
 import { LogRelease } from './log-release.ts';
 import { LogWrites } from './log-writes.ts';
+import { MemberLag } from './member-lag.ts';
 import type { DriverMessage } from './peers.ts';
 import { Proposer } from './proposer.ts';
 import { ReadRounds } from './read-rounds.ts';
@@ -35,6 +36,7 @@ const forwardsMax = 50_000;
 
 export class Replica {
   readonly knownLeader: KnownLeader;
+  readonly lag: MemberLag;
   private readonly options: ReplicaOptions;
   private leading = false;
   readonly #raft: Raft;
@@ -58,6 +60,7 @@ export class Replica {
     this.#reads = new ReadRounds(raft);
     this.#ticks = new Ticks(options);
     this.knownLeader = new KnownLeader(options);
+    this.lag = new MemberLag(options);
     this.#logRelease = new LogRelease(options);
     this.#commitNews = new CommitNews(clock, (message) => peers.sendMessage(message));
     const appliedIndex = (): number => raft.log.appliedIndex;
@@ -170,6 +173,7 @@ export class Replica {
       this.options.onFailure(new Error(lost));
       return;
     }
+    if (message.kind === 'append') this.lag.heardCommit(message.commit);
     this.#raft.step(message);
     this.#pump();
   }
@@ -223,7 +227,9 @@ export class Replica {
 
   #tick(): void {
     if (this.#stopped) return;
-    this.#ticks.tick(this.#logWrites.tick(), this.#applyLoop.isInterrupted);
+    const stalledTicks = this.#logWrites.tick();
+    this.#ticks.tick(stalledTicks, this.#applyLoop.isInterrupted);
+    this.lag.tick(stalledTicks);
     this.#pump();
   }
 

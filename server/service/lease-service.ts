@@ -16,6 +16,7 @@ import {
   LeaseTimeToLiveResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { wantsLagReport } from '../../common/wire/api/lag-report.ts';
 import { leaseCost } from '../apply/request-cost.ts';
 import type { Quota } from '../cluster/quota.ts';
 import { emptyCommand } from '../commands/empty-command.ts';
@@ -117,7 +118,7 @@ export class LeaseService implements Pick<Service, LeaseCalls> {
         renewing.catch(() => undefined);
         later(async () => {
           const ttl = await renewing;
-          if (open) out.send(this.#renewed(id, ttl));
+          if (open) out.send(this.#renewed(id, ttl, call));
         });
       },
       end: () =>
@@ -141,8 +142,10 @@ export class LeaseService implements Pick<Service, LeaseCalls> {
   /**
    * A lease that no longer exists is not an error: the response has TTL 0 (etcd v3rpc/lease.go).
    */
-  #renewed(id: bigint, ttl: number | null): LeaseKeepAliveResponse {
-    return { header: this.#parts.headers.now(), id, ttl: ttl ?? 0 };
+  #renewed(id: bigint, ttl: number | null, call: Call): LeaseKeepAliveResponse {
+    const { headers, replica } = this.#parts;
+    const header = replica.lag.isLagging && wantsLagReport(call) ? headers.withoutRevision() : headers.now();
+    return { header, id, ttl: ttl ?? 0 };
   }
 
   async leaseTimeToLive(request: LeaseTimeToLiveRequest, call: Call): Promise<LeaseTimeToLiveResponse> {

@@ -20,6 +20,7 @@ import {
   StatusResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { stalledDiskError } from '../../common/wire/api/lag-report.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { Alarms } from '../cluster/alarms.ts';
 import type { Membership } from '../cluster/membership.ts';
@@ -84,13 +85,13 @@ export class MaintenanceService implements Pick<Service, MaintenanceCalls> {
 
   /** Uses the text form of etcd's messages, which omits zeros. */
   #troubles(): string[] {
-    const { raft, alarms } = this.#parts;
+    const { raft, alarms, replica } = this.#parts;
     const noLeader = raft.leader === 0n ? ['etcdserver: no leader'] : [];
     const raised = alarms.list().map(({ memberId, alarm }) => {
       const member = memberId === 0n ? '' : `memberID:${memberId} `;
       return `${member}alarm:${alarm === AlarmType.NOSPACE ? 'NOSPACE' : 'CORRUPT'} `;
     });
-    return [...noLeader, ...raised];
+    return [...noLeader, ...(replica.lag.isStalled ? [stalledDiskError] : []), ...raised];
   }
 
   async alarm(request: AlarmRequest): Promise<AlarmResponse> {

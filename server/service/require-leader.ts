@@ -3,7 +3,7 @@
 // election timeouts in a row without a leader (etcd v3rpc/interceptor.go), and until then new
 // streams are accepted too: after this error clientv3 gives up a watch for good, and it would get
 // the error from every member that has just restarted. (etcd serves no clients before it knows a
-// leader.)
+// leader.) A member whose disk has stalled ends its streams too, because their watches stand still.
 
 import { Backlog } from '../../common/runtime/backlog.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
@@ -17,6 +17,7 @@ const electionTimeoutsMax = 3;
 
 export interface LeaderRequirementOptions {
   readonly hasLeader: () => boolean;
+  readonly isStalled?: () => boolean;
   readonly clock: Clock;
   readonly electionMs: number;
 }
@@ -59,11 +60,15 @@ export class LeaderRequirement {
   #stream(open: StreamCall): StreamCall {
     return (call, out) => {
       if (!isRequired(call)) return open(call, out);
-      if (this.#isLost && !this.#options.hasLeader()) throw apiError('noLeader');
+      if (this.#isLost && !this.#follows) throw apiError('noLeader');
       const stream: BoundStream = new BoundStream(out, () => this.#streams.delete(stream));
       this.#streams.add(stream);
       return stream.open(() => open(call, stream));
     };
+  }
+
+  get #follows(): boolean {
+    return this.#options.hasLeader() && this.#options.isStalled?.() !== true;
   }
 
   /** Whether there has been no leader for longer than an election takes. */
@@ -72,12 +77,12 @@ export class LeaderRequirement {
   }
 
   #look(): void {
-    this.#timeoutsWithout = this.#options.hasLeader() ? 0 : this.#timeoutsWithout + 1;
+    this.#timeoutsWithout = this.#follows ? 0 : this.#timeoutsWithout + 1;
     if (!this.#isLost) return;
     const error = apiError('noLeader');
     for (const stream of this.#streams) {
       // A stream may have hundreds of watches, and would bring them all back to the next leader.
-      this.#endings.push(() => this.#options.hasLeader() || !this.#streams.has(stream) || stream.stop(error));
+      this.#endings.push(() => this.#follows || !this.#streams.has(stream) || stream.stop(error));
     }
   }
 }
