@@ -305,7 +305,7 @@ function poolService({ pool, guard, options, connectTimeoutMs, leader, watches }
 
   const stream = (method: Method, call: Call, out: Outbound<unknown>): UpstreamStream => {
     // A proxy passes the answers on to clients that expect a revision.
-    const asksLag = method.name === 'leaseKeepAlive' && options.proxyName === undefined;
+    const asksLag = method.name === 'leaseKeepAlive' && !call.metadata.has(proxyPathName);
     const upstream = new UpstreamStream({
       method,
       call,
