@@ -35,7 +35,7 @@ export class ConsulKv {
     const { clock, log } = options;
     const contact = new StoreContact(options);
     const { service } = contact;
-    const endedLocks = new EndedLocks({ clock, service });
+    const endedLocks = new EndedLocks({ clock, service, delayMsOf: (holder) => this.remoteSessions.delayMsOf(holder) });
     const changes = new KvChanges({
       ...options,
       onUnlocked: (key, session) => {

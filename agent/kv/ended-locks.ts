@@ -10,32 +10,38 @@ import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import { entryOf, readKeys, repeatableCall } from '../../registry/kv/kv-reads.ts';
-import { storedValue } from '../../registry/model/kv-entry.ts';
+import { type LockHolder, storedValue } from '../../registry/model/kv-entry.ts';
 import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
 import { grantLease, revokeLease } from './lease-calls.ts';
 
 /** Other clients may write the key at the same time. */
 const attemptsMax = 100;
 
+export interface EndedLocksOptions {
+  readonly service: Service;
+  readonly clock: Clock;
+  /** How much of its lock delay is still needed. */
+  readonly delayMsOf: (holder: LockHolder) => number;
+}
+
 export class EndedLocks {
   readonly #service: Service;
   readonly #clock: Clock;
+  readonly #delayMsOf: EndedLocksOptions['delayMsOf'];
   /** The leases of the delays that this agent has begun, by session. */
   readonly #delays = new Map<string, Promise<bigint>>();
   readonly #timers = new Set<Timer>();
 
-  constructor({ service, clock }: { readonly service: Service; readonly clock: Clock }) {
+  constructor({ service, clock, delayMsOf }: EndedLocksOptions) {
+    this.#delayMsOf = delayMsOf;
     this.#service = service;
     this.#clock = clock;
   }
 
-  /**
-   * Resolves when this session does not hold the key, or exists after all. With `spentMs`, the session is about
-   * to be ended, and this much of its lock delay has passed already.
-   */
-  async free(key: string, session: string, spentMs?: number): Promise<void> {
+  /** Resolves when this session does not hold the key, or exists after all and is not about to be ended. */
+  async free(key: string, session: string, { isEnding = false } = {}): Promise<void> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      if (await this.#freeOnce(key, session, spentMs)) return;
+      if (await this.#freeOnce(key, session, isEnding)) return;
     }
     throw new Error(`the key ${JSON.stringify(key)} is written too often to free its lock`);
   }
@@ -45,14 +51,14 @@ export class EndedLocks {
     for (const timer of this.#timers) timer.cancel();
   }
 
-  async #freeOnce(key: string, session: string, spentMs: number | undefined): Promise<boolean> {
+  async #freeOnce(key: string, session: string, isEnding: boolean): Promise<boolean> {
     const { rows } = await readKeys(this.#service, [dataKey(key), sessionKey(session)]);
     const row = rows.find((each) => each.key === dataKey(key));
     const entry = row === undefined ? undefined : entryOf(row);
-    const isAlive = rows.length === 2 && spentMs === undefined;
+    const isAlive = rows.length === 2 && !isEnding;
     if (row === undefined || entry?.holder?.session !== session || isAlive) return true;
     const { behavior } = entry.holder;
-    const delayMs = entry.holder.delayMs - (spentMs ?? 0);
+    const delayMs = this.#delayMsOf(entry.holder);
     const freed =
       behavior === 'delete'
         ? remove(keyBytes(row.key))

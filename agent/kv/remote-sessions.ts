@@ -6,6 +6,7 @@ import { runBounded } from '../../common/runtime/run-bounded.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { LockHolder } from '../../registry/model/kv-entry.ts';
 import { sessionKey } from '../../registry/model/kv-layout.ts';
 import type { KvChanges } from './kv-changes.ts';
 import { boundChecks, checkProblem, endsWithFailedNodeMs, type Session } from './session.ts';
@@ -89,6 +90,13 @@ export class RemoteSessions {
     look();
   }
 
+  /** The lock delay of a session that has ended, or is about to. Its TTL may end it before its failed host does. */
+  delayMsOf({ delayMs, session }: LockHolder): number {
+    const judged = this.#judged.get(session);
+    if (judged?.session.endsWithNodeMs === undefined) return delayMs;
+    return Math.min(delayMs, Math.max(0, this.#leftMs(judged)) + Math.max(0, delayMs - noticedMs));
+  }
+
   /** A client of this host has changed a node. Resolves when its sessions have been judged once. Never rejects. */
   async nodeChanged(node: string): Promise<void> {
     const { clock, sessions } = this.#options;
@@ -114,7 +122,7 @@ export class RemoteSessions {
     this.#due.clear();
     try {
       const existing = await this.#options.sessions.existing(unsure);
-      for (const id of unsure) if (!existing.has(id)) this.#forget(id);
+      for (const id of unsure) if (!existing.has(id)) this.#ended(id);
       const failing = await this.#failing(due);
       // The copy of the registry may be older than a session.
       if (failing.length > 0) await this.#options.nodes.confirm();
@@ -157,8 +165,16 @@ export class RemoteSessions {
     const { log, sessions } = this.#options;
     const cause = session.isAgentless ? 'its check' : 'its failed host';
     log.info(`a session ends because of ${cause}`, { session: session.id, node: session.node });
-    await sessions.end(session, session.endsWithNodeMs === undefined ? undefined : noticedMs);
+    await sessions.end(session, { freesFirst: session.endsWithNodeMs !== undefined });
     this.#forget(session.id);
+  }
+
+  /** Until it would have ended with its host, `delayMsOf` needs it. */
+  #ended(id: string): void {
+    const judged = this.#judged.get(id);
+    const leftMs = judged === undefined ? 0 : this.#leftMs(judged);
+    if (leftMs > 0 && Number.isFinite(leftMs)) this.#unsure.add(id);
+    else this.#forget(id);
   }
 
   #forget(id: string): void {

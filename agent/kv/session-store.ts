@@ -95,21 +95,21 @@ export class SessionStore {
     return renewLease(this.#options.service, lease);
   }
 
-  /** Resolves when the session has ended and its keys are free. `spentMs`: see `EndedLocks.free`. */
-  async end({ id, lease }: Session, spentMs?: number): Promise<void> {
+  /** Resolves when the session has ended and its keys are free. With `freesFirst`, this agent decides their delay. */
+  async end({ id, lease }: Session, { freesFirst = false } = {}): Promise<void> {
     const { endedLocks, service } = this.#options;
     const prefix = sessionLocksPrefix(id);
     const { rows } = await readTree(service, prefix, { keysOnly: true });
     const keys = rows.map(({ key }) => key.slice(prefix.length));
     const freeAll = (): Promise<unknown> =>
       runBounded(
-        keys.map((key) => () => endedLocks.free(key, id, spentMs)),
+        keys.map((key) => () => endedLocks.free(key, id, { isEnding: freesFirst })),
         locksFreedAtOnce,
       );
     // Once the lease is gone, any other agent may begin the whole delay.
-    if (spentMs !== undefined) await freeAll();
+    if (freesFirst) await freeAll();
     await revokeLease(service, lease);
-    if (spentMs === undefined) await freeAll();
+    if (!freesFirst) await freeAll();
   }
 
   #found({ rows, revision }: Rows): Sessions {

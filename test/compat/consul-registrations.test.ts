@@ -11,6 +11,7 @@ import test from 'ava';
 import { parseDefinitions } from '../../agent/definitions/parse-definitions.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { send, startRealConsul } from '../harness/real-consul.ts';
 import { execute, memoryDirectory, type Scope, serverArgs, startRollcall } from '../harness/rollcall.ts';
 import { generatedRegistrations, type Registration } from './generated-registrations.ts';
@@ -20,7 +21,7 @@ const recording = join(root, 'test/compat/consul-registrations.json');
 
 async function generated(t: Scope): Promise<readonly Registration[]> {
   const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
-  await new Promise((resolve) => server.once('listening', resolve));
+  await nextEvent(server, 'listening');
   t.teardown(() => server.close().closeAllConnections());
   return generatedRegistrations(67, `127.0.0.1:${(server.address() as AddressInfo).port}`);
 }

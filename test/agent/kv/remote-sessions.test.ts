@@ -82,6 +82,13 @@ for (const [title, body, more, seconds] of cases) {
   });
 }
 
+test('the lock of a failed host passes on as soon if its TTL ends the session first', async (t) => {
+  const { agents, passesAfter } = await contended(t, { TTL: '10s' }, endsWithNode);
+  await agents.clock.runFor(15_000);
+  agents.setFailed(true);
+  t.true([8, 9].includes((await passesAfter())!));
+});
+
 test('a host that returns in time keeps its sessions', async (t) => {
   const { agents, passesAfter } = await contended(t, {}, endsWithNode);
   for (const isFailed of [true, false, true, false]) {
