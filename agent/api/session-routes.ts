@@ -22,7 +22,7 @@ import type { Sessions } from '../kv/session-store.ts';
 import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { readJsonBody } from '../requests/json-body.ts';
-import { answerJson, askedKv, type KvRoutesOptions, setIndex } from '../requests/kv-answers.ts';
+import { answerJson, askedKv, clientSignal, type KvRoutesOptions, setIndex } from '../requests/kv-answers.ts';
 import { KvWaits, ofSessions } from '../requests/kv-waits.ts';
 import { readQuery } from '../requests/read-query.ts';
 
@@ -50,8 +50,11 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     const visible = callerOf(context).visible(context, answer.sessions, ({ node }) => toRead('session', node));
     answerJson(context, visible.map(consulSession));
   };
+  // Go's client renews no more after one failure that has taken half of the TTL.
+  const patiently = <T>(context: Context, ask: () => Promise<T>): Promise<T> =>
+    askedKv(kv.node, () => kv.guard.patiently(ask, clientSignal(context)));
   const toChange = async (context: Context, id: string): Promise<Session | undefined> => {
-    const [session] = (await askedKv(kv.node, () => sessions.get(id))).sessions;
+    const [session] = (await patiently(context, () => sessions.get(id))).sessions;
     await callerOf(context).whenKnown();
     callerOf(context).permit(...(session === undefined ? [] : [toWrite('session', session.node)]));
     return session;
@@ -98,14 +101,15 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
   router.put('/v1/session/renew{/*name}', writes('per change'), async (context) => {
     const id = nameIn(context, 'session');
     const session = await toChange(context, id);
-    if (session === undefined || !(await isRenewed(session))) throw new Refusal(404, `Session id '${id}' not found`);
+    if (session === undefined || !(await isRenewed(context, session)))
+      throw new Refusal(404, `Session id '${id}' not found`);
     answerJson(context, [consulSession(session)]);
   });
-  const isRenewed = async (session: Session): Promise<boolean> => {
+  const isRenewed = async (context: Context, session: Session): Promise<boolean> => {
     // The agent of its node ends it when a check fails. If that agent is gone, so are the checks,
     // but a session without any stays for as long as its client renews it.
     const isBound = boundChecks(session).length > 0;
-    if (!isBound || (await problemOf(session)) === undefined) return askedKv(kv.node, () => sessions.renew(session));
+    if (!isBound || (await problemOf(session)) === undefined) return patiently(context, () => sessions.renew(session));
     await askedKv(kv.node, () => sessions.end(session));
     return false;
   };

@@ -1,6 +1,7 @@
 // The key-value store, locks and sessions, put together for the agent's HTTP API.
 
 import { ViewAge } from '../../common/client/view-age.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
 import { sessionKey } from '../../registry/model/kv-layout.ts';
@@ -22,6 +23,7 @@ export interface ConsulKvOptions extends Omit<SessionKeeperOptions, 'sessions'> 
 export class ConsulKv {
   /** The name of this host. */
   readonly node: string;
+  readonly clock: Clock;
   readonly store: KvStore;
   readonly sessions: SessionStore;
   readonly changes: KvChanges;
@@ -53,6 +55,7 @@ export class ConsulKv {
     const onSession = (session: Session, revision: number): void => this.remoteSessions.seen(session, revision);
     const parts = { ...options, service, endedLocks, onSession };
     this.node = options.node;
+    this.clock = clock;
     this.#endedLocks = endedLocks;
     this.changes = changes;
     this.staleReads = new StaleReads(clock, contact);

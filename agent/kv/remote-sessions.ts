@@ -9,7 +9,7 @@ import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { LockHolder } from '../../registry/model/kv-entry.ts';
 import { sessionKey } from '../../registry/model/kv-layout.ts';
 import type { KvChanges } from './kv-changes.ts';
-import { boundChecks, checkProblem, endsWithFailedNodeMs, type Session } from './session.ts';
+import { checkProblem, endsWithFailedNodeMs, type Session } from './session.ts';
 import type { SessionStore } from './session-store.ts';
 
 /** Beyond this, the oldest is judged again only when a client reads it. */
@@ -69,7 +69,7 @@ export class RemoteSessions {
   seen(session: Session, revision: number): void {
     const { changes, node, nodes } = this.#options;
     const { id, isAgentless } = session;
-    const canFail = isAgentless ? boundChecks(session).length > 0 : endsWithFailedNodeMs(session) !== undefined;
+    const canFail = isAgentless === true || endsWithFailedNodeMs(session) !== undefined;
     if (!canFail || session.node === node || this.#judged.has(id) || this.#task.isStopped) return;
     if (this.#judged.size >= judgedMax) this.#forget(this.#judged.keys().next().value!);
     const look = (): void => {
@@ -163,7 +163,7 @@ export class RemoteSessions {
 
   async #end(session: Session): Promise<void> {
     const { log, sessions } = this.#options;
-    const cause = session.isAgentless ? 'its check' : 'its failed host';
+    const cause = session.isAgentless ? 'its node or a check' : 'its failed host';
     log.info(`a session ends because of ${cause}`, { session: session.id, node: session.node });
     await sessions.end(session, { freesFirst: session.endsWithNodeMs !== undefined });
     this.#forget(session.id);

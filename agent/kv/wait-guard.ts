@@ -51,7 +51,7 @@ export class WaitGuard {
     };
   }
 
-  /** Repeats a read of a waiting client until the host is cut off, because some give up a lock at the first error. */
+  /** Repeats a read or a renewal until the host is cut off, because some give up a lock at the first error. */
   async patiently<T>(read: () => Promise<T>, signal: AbortSignal): Promise<T> {
     const { clock, contact } = this.#options;
     const untilMs = clock.monotonicMs() + patienceMs;

@@ -2,17 +2,21 @@
 // wait whose view cannot be confirmed.
 
 import type { Context } from 'koa';
+import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
-import type { KvChanges, Topic } from '../kv/kv-changes.ts';
+import type { Topic } from '../kv/kv-changes.ts';
 import type { KvEntries } from '../kv/kv-store.ts';
 import type { Sessions } from '../kv/session-store.ts';
-import type { Aged, StaleReads } from '../kv/stale-reads.ts';
-import type { WaitGuard } from '../kv/wait-guard.ts';
+import type { Aged } from '../kv/stale-reads.ts';
 import { callerOf } from './caller.ts';
 import { acceptedAge } from './kv-answers.ts';
 import { type CatalogPolls, unsureWaitMs } from './long-polls.ts';
 import { readQuery } from './read-query.ts';
+
+/** npm's `consul` gives up its lock if the answer comes a second after the wait is over. */
+const lateMsMax = 500;
+const smallBytesMax = 4096;
 
 export interface Indexed<T> extends Aged<T> {
   readonly index: number;
@@ -27,11 +31,14 @@ export interface KvRead<T> extends Topic {
   modified(answer: T): readonly number[];
   /** Whether the answer shows a lock or a session. */
   isLocked(answer: T): boolean;
+  /** Whether each waiting client may keep it in memory. */
+  isSmall?(answer: T): boolean;
 }
 
-export const ofEntries: Pick<KvRead<KvEntries>, 'modified' | 'isLocked'> = {
+export const ofEntries: Pick<KvRead<KvEntries>, 'modified' | 'isLocked' | 'isSmall'> = {
   modified: ({ entries }) => entries.map(({ modifyIndex }) => modifyIndex),
   isLocked: ({ entries }) => entries.some(({ holder }) => holder !== undefined),
+  isSmall: ({ entries }) => entries.length === 1 && entries[0]!.value.length <= smallBytesMax,
 };
 
 export const ofSessions: Pick<KvRead<Sessions>, 'modified' | 'isLocked'> = {
@@ -40,26 +47,23 @@ export const ofSessions: Pick<KvRead<Sessions>, 'modified' | 'isLocked'> = {
 };
 
 export class KvWaits {
-  readonly #changes: KvChanges;
-  readonly #staleReads: StaleReads;
-  readonly #guard: WaitGuard;
+  readonly #kv: Pick<ConsulKv, 'changes' | 'clock' | 'guard' | 'staleReads'>;
   readonly #polls: CatalogPolls;
   #count = 0;
 
-  constructor({ changes, guard, staleReads }: Pick<ConsulKv, 'changes' | 'guard' | 'staleReads'>, polls: CatalogPolls) {
-    this.#guard = guard;
-    this.#changes = changes;
-    this.#staleReads = staleReads;
+  constructor(kv: ConsulKv, polls: CatalogPolls) {
+    this.#kv = kv;
     this.#polls = polls;
   }
 
   /** Reads, and if the client knows the answer already, waits for a change and reads again. */
   async answer<T extends { readonly revision: number }>(
     context: Context,
-    { isFiltered, isLocked, modified, read, ...topic }: KvRead<T>,
+    { isFiltered, isLocked, isSmall, modified, read, ...topic }: KvRead<T>,
   ): Promise<Indexed<T>> {
     const { index: known, waitMs } = readQuery(context.query);
-    const changes = this.#changes;
+    const { changes, clock, guard, staleReads } = this.#kv;
+    const startMs = clock.monotonicMs();
     const accepted = acceptedAge(context);
     const subject = `kv ${topic.isTree} ${topic.key}`;
     const withRights = (index: number, credible: number): number =>
@@ -67,8 +71,8 @@ export class KvWaits {
     const rights = (): string | undefined => (isFiltered ? callerOf(context).stamp?.rights : undefined);
     const look = async (): Promise<Indexed<T> & { readonly isFollowed: boolean }> => {
       const heard = changes.revision;
-      const once = (): Promise<Aged<T>> => this.#staleReads.read(read, accepted);
-      const aged = await (known === 0 ? once() : this.#guard.patiently(once, accepted.signal));
+      const once = (): Promise<Aged<T>> => staleReads.read(read, accepted);
+      const aged = await (known === 0 ? once() : guard.patiently(once, accepted.signal));
       const { revision } = aged.answer;
       // Only a cluster that has lost history answers with less than it has announced.
       if (aged.ageMs === 0 && revision < Math.min(heard, changes.revision)) changes.restart();
@@ -89,6 +93,9 @@ export class KvWaits {
       if (accepted.ageMsMax === 0) loss = error;
       changed(Number.POSITIVE_INFINITY);
     };
+    // A holder gets its answer on time also during an election: at worst the first one, with its age.
+    let first: Indexed<T> | undefined;
+    const leftMs = (): number => Math.max(0, startMs + waitMs - clock.monotonicMs());
     const ends = [changes.subscribe(topic, changed)];
     try {
       const knownRights = rights();
@@ -98,15 +105,17 @@ export class KvWaits {
       if (changes.isEmptyTree(topic, modified(before.answer))) {
         ends.push(changes.pulse.subscribe(() => changed(Number.POSITIVE_INFINITY)));
       }
-      if (Number.isFinite(accepted.ageMsMax)) ends.push(this.#guard.add({ isLocked: isLocked(before.answer), end }));
+      if (Number.isFinite(accepted.ageMsMax)) ends.push(guard.add({ isLocked: isLocked(before.answer), end }));
       // An index beyond the store's is from another system, such as the Consul that had the keys before.
       const isOurs = before.index === known || (known <= revision && !changes.isDoubtful(known));
       const isSure = before.isFollowed && isOurs;
+      if (accepted.ageMsMax === 0 && isSure && isLocked(before.answer) && isSmall?.(before.answer)) first = before;
       // Thousands of clients may wait, and values are large.
       before = undefined;
       await this.#polls.wait({
         key,
-        waitMs: isSure ? waitMs : Math.min(waitMs, unsureWaitMs),
+        waitMs: first !== undefined ? leftMs() : isSure ? waitMs : Math.min(waitMs, unsureWaitMs),
+        isPunctual: first !== undefined,
         isKnown: () => changedAt <= revision && rights() === knownRights,
         signal: accepted.signal,
       });
@@ -114,7 +123,8 @@ export class KvWaits {
       for (const each of ends) each();
     }
     if (loss !== undefined) throw loss;
-    const last = await look();
+    const late = (): Indexed<T> => ({ ...first!, ageMs: clock.monotonicMs() - startMs });
+    const last = await (first === undefined ? look() : withDeadline(clock, leftMs() + lateMsMax, look(), late));
     // After a restore, only another index tells the client that the answer is another one.
     const isExact = !topic.isTree && modified(last.answer).length > 0;
     if (isExact || changes.isDoubtful(known)) return last;

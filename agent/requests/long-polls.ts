@@ -23,6 +23,8 @@ export interface LongPoll {
   /** The id of the service that it waits for. */
   readonly key: string;
   readonly waitMs: number;
+  /** The wait is not extended. */
+  readonly isPunctual?: boolean;
   /** Whether the client already has the current answer. */
   readonly isKnown: () => boolean;
   readonly signal: AbortSignal;
@@ -77,7 +79,7 @@ export class LongPolls {
     await waitUntil(this.#clock, {
       isMet: () => this.#isClosed || !poll.isKnown(),
       changes: (look) => this.#add(poll.key, look),
-      timeoutMs: Math.min(poll.waitMs, pollWait.maxMs) * (1 + this.#random.next() * jitterPart),
+      timeoutMs: Math.min(poll.waitMs, pollWait.maxMs) * (poll.isPunctual ? 1 : 1 + this.#random.next() * jitterPart),
       signal: poll.signal,
     });
   }

@@ -326,3 +326,16 @@ test('all waits for locks share one confirmation, and none ends early', async (t
   await clock.runFor(60_000);
   t.deepEqual([ended, reads], [0, 30]);
 });
+
+test('a wait for a lock ends on time during an election, and says how old its answer is', async (t) => {
+  const { agents, clock, cutOff, get, kv } = serving(t);
+  const session = await agents.session(kv, { TTL: '1h' });
+  await agents.locks(kv, session);
+  const { index } = await clock.outcome(get('lock'));
+  const startMs = clock.monotonicMs();
+  const waiting = get('lock', { index: String(index), wait: '15s' });
+  await clock.runFor(14_900);
+  cutOff('lost');
+  t.like(await clock.outcome(waiting), { index, ageMs: 15_500, text: session });
+  t.true(clock.monotonicMs() - startMs < 15_600);
+});

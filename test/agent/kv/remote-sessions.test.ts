@@ -8,10 +8,10 @@ import { KvAgents } from './kv-agents.ts';
 const put = (agent: Serving, path: string, body?: unknown) => whileTimePasses(agent, 'PUT', path, body);
 const node = (Status: string) => ({ Node: 'db-1', Address: '192.0.2.7', Check: { CheckID: 'up', Name: 'up', Status } });
 
-async function lockedOnExternalNode(t) {
+async function lockedOnExternalNode(t, NodeChecks = ['up']) {
   const agent = await serving(t);
   await put(agent, 'catalog/register', node('passing'));
-  const { ID } = (await put(agent, 'session/create', { Node: 'db-1', NodeChecks: ['up'] })).json as { ID: string };
+  const { ID } = (await put(agent, 'session/create', { Node: 'db-1', NodeChecks })).json as { ID: string };
   await put(agent, `kv/leader?acquire=${ID}`);
   const hasSession = (): boolean => Object.keys(agent.cluster.etcd.values).some((key) => key.includes(ID));
   return { agent, hasSession };
@@ -34,13 +34,21 @@ for (const [title, [path, body]] of Object.entries(failures)) {
   });
 }
 
-test('such a session also ends if its node is removed without this host', async (t) => {
-  const { agent, hasSession } = await lockedOnExternalNode(t);
+test('such a session also ends if it has no check, and its node is removed without this host', async (t) => {
+  const { agent, hasSession } = await lockedOnExternalNode(t, []);
   await agent.clock.runFor(3_600_000);
   t.true(hasSession());
   agent.cluster.etcd.delete('/rollcall/nodes/db-1');
   await agent.clock.runFor(1_000);
   t.false(hasSession());
+});
+
+test('a renewal waits for a cluster that is away for 6 s', async (t) => {
+  const agent = await serving(t);
+  const { ID } = (await put(agent, 'session/create', { TTL: '10s' })).json as { ID: string };
+  agent.cluster.away = true;
+  agent.clock.after(6_000, () => (agent.cluster.away = false));
+  t.is((await put(agent, `session/renew/${ID}`)).status, 200);
 });
 
 /** A session of host-a holds a lock, which a client of host-b has read. */
