@@ -35,14 +35,14 @@ import type { ConsulKv } from './kv/consul-kv.ts';
 import { asRefusal, Refusal } from './refusal.ts';
 import type { ControlOptions } from './requests/agent-control.ts';
 import { type ApiAccess, tokenIn } from './requests/api-access.ts';
-import { apiGuards, takeToken } from './requests/api-guards.ts';
+import { apiGuards, type GuardOptions, takeToken } from './requests/api-guards.ts';
 import { agentSelf, agentVersion } from './requests/consul-shapes.ts';
 import { answerNotOffered } from './requests/not-offered.ts';
 import type { RegistrySource } from './requests/read-sources.ts';
 import type { ReadUses } from './requests/read-uses.ts';
 import { answerDone, answerText } from './requests/text-answers.ts';
 
-export interface AgentRoutesOptions extends ControlOptions {
+export interface AgentRoutesOptions extends ControlOptions, Pick<GuardOptions, 'confirmAcls'> {
   /** The datacenter of this agent. */
   readonly datacenter: string;
   /** Whether other parts of this host do not listen yet. */

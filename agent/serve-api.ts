@@ -19,6 +19,7 @@ import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { type ListedAddress, listAddresses } from '../registry/virtual/listed-addresses.ts';
 import { readSetup } from '../registry/virtual/network-tools.ts';
 import { addAclRoutes } from './acl/acl-routes.ts';
+import { rulesConfirmation } from './acl/acl-store.ts';
 import type { Agent } from './agent.ts';
 import { agentDashboard, commandAccess } from './agent-dashboard.ts';
 import { agentRequestListener } from './agent-routes.ts';
@@ -116,6 +117,7 @@ export function serveApi(parts: ApiParts): AgentApi {
   const routes = agentRequestListener({
     access,
     acls,
+    ...(acls && { confirmAcls: rulesConfirmation(acls.rules, kv) }),
     audience: parts.metrics.audience,
     addManagement(router) {
       if (acls) addAclRoutes(router, { ...parts, acls, bodies, node, problems, polls, service: client });

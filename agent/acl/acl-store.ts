@@ -1,6 +1,7 @@
 // The ACLs for those who manage them through this host. It reads the host's own table, once that has
 // caught up with the cluster, so a change is in force here when its client gets the answer.
 
+import { ViewAge } from '../../common/client/view-age.ts';
 import { noAnswer } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { waitUntil } from '../../common/runtime/wait.ts';
@@ -12,9 +13,11 @@ import { type AclChange, writeAcls } from '../../registry/acl/acl-writes.ts';
 import type { FollowedAcls } from '../../registry/acl/followed-acls.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
 import { aclModeKey, aclVersionKey } from '../../registry/model/key-kinds.ts';
+import type { ConsulKv } from '../kv/consul-kv.ts';
 import { Refusal } from '../refusal.ts';
 import { ChangeQueue } from '../requests/change-queue.ts';
 import { asked } from '../requests/kv-answers.ts';
+import { refuseUnconfirmed } from '../requests/read-age.ts';
 
 const catchUpMs = 5000;
 /** Each attempt that fails means that another host's change has succeeded. */
@@ -58,7 +61,7 @@ export class AclStore {
       const revision = await writeAcls(this.#options.service, write).catch((error) =>
         refuse(error, this.#options.node),
       );
-      if (revision !== undefined) return this.#reached(revision);
+      if (revision !== undefined) return reached(this.#options, revision);
     }
     throw new Refusal(429, 'the ACLs are being changed by others; try again');
   }
@@ -66,17 +69,42 @@ export class AclStore {
   /** Undefined if the cluster has lost them. */
   #stored(): Promise<AclTable | undefined> {
     return asked(async () => {
-      const { rows } = await readKeys(this.#options.service, [aclModeKey, aclVersionKey]);
-      return rows[0]?.key === aclModeKey ? this.#reached(rows[1]?.modRevision ?? 0) : undefined;
+      const revision = await readVersion(this.#options.service);
+      return revision === undefined ? undefined : reached(this.#options, revision);
     });
   }
+}
 
-  async #reached(revision: number): Promise<AclTable> {
-    const { clock, rules } = this.#options;
-    const isMet = (): boolean => rules.table.revision >= revision;
-    const isReached = await waitUntil(clock, { isMet, changes: rules.onChange, timeoutMs: catchUpMs });
-    return isReached ? rules.table : noAnswer(catchUpMs);
-  }
+/**
+ * For `?consistent`: the result resolves when the rules by which this host judges a request have every change that
+ * has been acknowledged. It reads like the keys do, so that the holder of a lock is refused neither later nor sooner.
+ */
+export function rulesConfirmation(rules: FollowedAcls, kv: ConsulKv): (signal: AbortSignal) => Promise<void> {
+  const { clock, guard, service } = kv;
+  const age = new ViewAge({
+    clock,
+    watchedAtMs: () => clock.monotonicMs() - rules.ageMs,
+    readRevision: async () => (await readVersion(service)) ?? 0,
+    reach: async (revision) => void (await reached({ clock, rules }, revision)),
+  });
+  return async (signal) => {
+    if (rules.mode === 'enforce') await guard.patiently(() => age.confirm(), signal).catch(refuseUnconfirmed);
+  };
+}
+
+/** The revision of the last change; undefined if the cluster has no ACLs. */
+async function readVersion(service: Service): Promise<number | undefined> {
+  const { rows } = await readKeys(service, [aclModeKey, aclVersionKey]);
+  return rows[0]?.key === aclModeKey ? (rows[1]?.modRevision ?? 0) : undefined;
+}
+
+async function reached(
+  { clock, rules }: Pick<AclStoreOptions, 'clock' | 'rules'>,
+  revision: number,
+): Promise<AclTable> {
+  const isMet = (): boolean => rules.table.revision >= revision;
+  const isReached = await waitUntil(clock, { isMet, changes: rules.onChange, timeoutMs: catchUpMs });
+  return isReached ? rules.table : noAnswer(catchUpMs);
 }
 
 function refuse(error: unknown, node: string): never {

@@ -3,6 +3,7 @@
 import { ViewAge } from '../../common/client/view-age.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
 import { sessionKey } from '../../registry/model/kv-layout.ts';
 import { EndedLocks } from './ended-locks.ts';
@@ -24,6 +25,8 @@ export class ConsulKv {
   /** The name of this host. */
   readonly node: string;
   readonly clock: Clock;
+  /** The cluster; its reads fail quickly while this host is cut off. */
+  readonly service: Service;
   readonly store: KvStore;
   readonly sessions: SessionStore;
   readonly changes: KvChanges;
@@ -56,6 +59,7 @@ export class ConsulKv {
     const parts = { ...options, service, endedLocks, onSession };
     this.node = options.node;
     this.clock = clock;
+    this.service = service;
     this.#endedLocks = endedLocks;
     this.changes = changes;
     this.staleReads = new StaleReads(clock, contact);

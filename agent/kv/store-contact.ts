@@ -15,7 +15,7 @@ import { ApiError, Status } from '../../common/wire/api/status.ts';
 /** A host whose reads have failed for this long is cut off. Leaving a silent leader takes less. */
 export const patienceMs = 7_000;
 /** How long a read then waits. It goes on after that, and its success ends the state. */
-const briefMs = 250;
+const briefMs = 100;
 /** After this long without a call, the failures before say nothing any more. */
 const forgetMs = 5_000;
 /** One for each second in which the revision has grown. */

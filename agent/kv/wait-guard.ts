@@ -11,7 +11,7 @@ import { isOutage, patienceMs, type StoreContact } from './store-contact.ts';
  * How old the view of a wait may get before it is confirmed. The host's keepalives show often enough that
  * the view of plain keys is current, so those waits cost the cluster nothing.
  */
-const confirmAfterMs = { locked: 2_000, plain: 7_000 } as const;
+const confirmAfterMs = { locked: 1_000, plain: 7_000 } as const;
 const retryMs = 250;
 
 export interface GuardedWait {

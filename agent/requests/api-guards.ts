@@ -12,14 +12,20 @@ import type { RouteNeeds } from '../../registry/acl/route-needs.ts';
 import { Refusal } from '../refusal.ts';
 import type { ApiAccess } from './api-access.ts';
 import { callerOf } from './caller.ts';
+import { clientSignal } from './kv-answers.ts';
 import { datacenterIn, type KnownDatacenters, refuseOtherDatacenter } from './other-datacenters.ts';
 import { refuseUnapplied } from './parameters.ts';
 import { refuseNamespaces } from './read-query.ts';
 
 const management: RouteNeeds = () => [toWrite('acl')];
 
+export interface GuardOptions extends KnownDatacenters {
+  /** Resolves when the ACLs that are enforced are current. Rejects with a Refusal. */
+  readonly confirmAcls?: (signal: AbortSignal) => Promise<void>;
+}
+
 /** They reject with a Refusal. Without `known`, any datacenter and namespace pass: Consul judges them. */
-export function apiGuards(access: ApiAccess, known?: KnownDatacenters): Readonly<Record<AccessScope, Guard>> {
+export function apiGuards(access: ApiAccess, known?: GuardOptions): Readonly<Record<AccessScope, Guard>> {
   /** Throws a Refusal. */
   const judge = (right: AccessScope, context: RouterContext, needs: RouteNeeds): void => {
     const refusal = access.refusal(right, context.req, { isTokenOptional: needs === 'nothing' });
@@ -31,6 +37,9 @@ export function apiGuards(access: ApiAccess, known?: KnownDatacenters): Readonly
   };
   const admit = async (right: AccessScope, context: RouterContext, needs: RouteNeeds): Promise<void> => {
     if (needs !== 'nothing' && !access.knowsAcls) await access.learnAcls();
+    // A token that is new, changed or deleted changes the answer.
+    if (needs !== 'nothing' && context.query.consistent !== undefined)
+      await known?.confirmAcls?.(clientSignal(context));
     judge(right, context, needs);
     if (known !== undefined) await refuseOtherPlaces(context, known);
   };

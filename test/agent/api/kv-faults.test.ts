@@ -254,7 +254,7 @@ test('the age of a stale read is that of the member that answers', async (t) => 
 });
 
 for (const packets of ['refused', 'lost'] as const) {
-  test(`a holder with three retries has stopped 13 s after its host's packets are ${packets}`, async (t) => {
+  test(`a holder with three retries has stopped 11.4 s after its host's packets are ${packets}`, async (t) => {
     for (let phaseMs = 100; phaseMs < 4_200; phaseMs += 450) {
       const { agents, clock, cutOff, kv, monitor } = serving(t);
       await agents.locks(kv, await agents.session(kv, { TTL: '1h' }));
@@ -262,7 +262,7 @@ for (const packets of ['refused', 'lost'] as const) {
       await clock.runFor(phaseMs);
       const cutMs = clock.monotonicMs();
       cutOff(packets);
-      t.true((await clock.outcome(stopped)) - cutMs <= 13_000, `cut after ${phaseMs} ms`);
+      t.true((await clock.outcome(stopped)) - cutMs <= 11_400, `cut after ${phaseMs} ms`);
     }
   });
 
@@ -324,7 +324,7 @@ test('all waits for locks share one confirmation, and none ends early', async (t
     return range(request, call);
   };
   await clock.runFor(60_000);
-  t.deepEqual([ended, reads], [0, 30]);
+  t.deepEqual([ended, reads], [0, 60]);
 });
 
 test('a wait for a lock ends on time during an election, and says how old its answer is', async (t) => {

@@ -2,6 +2,7 @@
 // compat/consul-acls.test.ts compares the decisions of the routes with Consul's.
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { anonymousToken, digestOf } from '../../../registry/acl/acl-records.ts';
@@ -432,4 +433,22 @@ test('a parameter that narrows has its effect, or is refused', async (t) => {
     'agent/self?filter=a==b',
   ];
   for (const path of harmless) t.is(await status('root', `/v1/${path}`), 200, path);
+});
+
+test('?consistent judges a token by every change that was acknowledged before', async (t) => {
+  const { ask, endpoint, other, put, start, status } = await started(t, 'enforce');
+  // The host hears of everything late.
+  const relay = createServer((near) => {
+    const far = connect(Number(new URL(endpoint).port), '127.0.0.1');
+    near.on('error', () => far.destroy()).pipe(far);
+    far.on('error', () => near.destroy()).on('data', (chunk) => setTimeout(() => near.write(chunk), 150));
+    t.teardown(() => void near.destroy());
+  }).listen(other, '127.0.0.1');
+  t.teardown(() => void relay.close());
+  await start(`--endpoints=http://127.0.0.1:${other}`);
+  await comesTo(() => status('all', '/v1/kv/shop', { method: 'PUT' }), 200);
+  await put(...holderRows('new', 'read key shop'));
+  t.is(await status('new', '/v1/kv/shop?consistent'), 200);
+  await put(policyRow('new', 'read key other'));
+  t.is((await ask('new', '/v1/kv/?keys&consistent').then((answer) => answer.text())).trim(), '[]');
 });
