@@ -92,6 +92,11 @@ export class ProxyConnection implements GrpcClient {
     this.#end(undefined);
   }
 
+  /** Ends the connection as a reset from the network does. */
+  reset(): void {
+    this.#options.proxy.run(() => this.#end(new TransportError('connection lost', false)));
+  }
+
   #ready(): void {
     if (this.state !== 'connecting') return;
     this.state = 'ready';

@@ -1,10 +1,11 @@
-// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--sites] [--join]:
+// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--api] [--sites] [--join]:
 // runs seeds N, N+1, …, with a proxy in front of the cluster, with users, with agents and readers,
-// with two sites of those, or with machines that join.
+// with clients of the hosts' HTTP API, with two sites of agents and readers, or with machines that join.
 // Prints what happened in them and, for the first failure, the reason, the last events and the
 // command that replays it.
 
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';
+import type { ApiOutcome } from './edge/api/simulation.ts';
 import type { EdgeOutcome } from './edge/simulation.ts';
 import type { JoinOutcome } from './join/simulation.ts';
 import { simulateJoin } from './join/simulation.ts';
@@ -12,7 +13,7 @@ import { crowdedWorld, greedyWorld, proxiedWorld, securedWorld } from './options
 import { defaultSteps, type RunOutcome, SimulationFailure, simulate } from './simulation.ts';
 
 const values = developerOptions(
-  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--sites] [--join] [--keep-going]',
+  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--api] [--sites] [--join] [--keep-going]',
   {
     seed: { type: 'string', default: '1' },
     steps: { type: 'string', default: String(defaultSteps) },
@@ -22,6 +23,7 @@ const values = developerOptions(
     greedy: { type: 'boolean', default: false },
     crowd: { type: 'boolean', default: false },
     edge: { type: 'boolean', default: false },
+    api: { type: 'boolean', default: false },
     sites: { type: 'boolean', default: false },
     join: { type: 'boolean', default: false },
     'keep-going': { type: 'boolean', default: false },
@@ -35,9 +37,12 @@ const world = {
   ...(values.secured ? securedWorld : {}),
   ...(values.crowd && crowdedWorld),
 };
-const isEdge = values.edge || values.sites || values.join;
+const edgeFlag = (['join', 'sites', 'api', 'edge'] as const).find((flag) => values[flag]);
+const isEdge = edgeFlag !== undefined;
+/** With --edge, one seed in so many also runs the API, which takes a little longer than the fleet. */
+const seedsPerApiRun = 5;
 const flags = isEdge
-  ? ` --${values.join ? 'join' : values.sites ? 'sites' : 'edge'}`
+  ? ` --${edgeFlag}`
   : ` --steps ${steps}${values.proxied ? ' --proxied' : ''}${values.secured ? ' --secured' : ''}${values.greedy ? ' --greedy' : ''}${values.crowd ? ' --crowd' : ''}`;
 const coreTotals = {
   /** Number of runs with an election, and with a crash. */
@@ -64,6 +69,7 @@ const totals = {
   simulatedMs: 0,
   acknowledged: 0,
   ...(isEdge ? { faults: 0, failovers: 0 } : coreTotals),
+  ...((edgeFlag === 'edge' || edgeFlag === 'api') && { requests: 0, jobs: 0, interruptedJobs: 0, oldAnswers: 0 }),
 };
 /** With --join: why hosts were without access at the end. */
 const excuses: Record<string, number> = {};
@@ -75,7 +81,23 @@ function report(failure: SimulationFailure, failed: number): void {
   console.error(`replay: npm run simulate -- --seed ${failed}${flags}\n`);
 }
 
-function add(outcome: RunOutcome | EdgeOutcome | JoinOutcome): void {
+type Outcome = RunOutcome | EdgeOutcome | ApiOutcome | JoinOutcome;
+
+async function run(next: number): Promise<readonly Outcome[]> {
+  if (edgeFlag === 'join') return [await simulateJoin(next, count === 1 ? 5_000 : undefined)];
+  if (!isEdge)
+    return [await simulate({ seed: next, steps, world: { ...world, ...(values.greedy && greedyWorld(next)) } })];
+  const outcomes: Outcome[] = [];
+  if (edgeFlag !== 'api') {
+    outcomes.push(await (await import('./edge/simulation.ts')).simulateEdge(next, undefined, values.sites ? 2 : 1));
+  }
+  if (edgeFlag === 'api' || (edgeFlag === 'edge' && next % seedsPerApiRun === 0)) {
+    outcomes.push(await (await import('./edge/api/simulation.ts')).simulateApi(next));
+  }
+  return outcomes;
+}
+
+function add(outcome: Outcome): void {
   for (const [excuse, hosts] of Object.entries('excuses' in outcome ? outcome.excuses : {})) {
     excuses[excuse] = (excuses[excuse] ?? 0) + hosts;
   }
@@ -94,13 +116,10 @@ const beganMs = performance.now();
 for (let next = seed; next < seed + count; next++) {
   totals.runs++;
   try {
-    const outcome = await (values.join
-      ? simulateJoin(next, count === 1 ? 5_000 : undefined)
-      : isEdge
-        ? (await import('./edge/simulation.ts')).simulateEdge(next, undefined, values.sites ? 2 : 1)
-        : simulate({ seed: next, steps, world: { ...world, ...(values.greedy && greedyWorld(next)) } }));
-    add(outcome);
-    if (count === 1) console.log(JSON.stringify(outcome, null, 2));
+    for (const outcome of await run(next)) {
+      add(outcome);
+      if (count === 1) console.log(JSON.stringify(outcome, null, 2));
+    }
   } catch (error) {
     if (!(error instanceof SimulationFailure)) throw error;
     totals.failures++;

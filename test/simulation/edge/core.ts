@@ -4,6 +4,7 @@
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import type { Random } from '../../../common/runtime/random.ts';
 import { CompactionRequest, type KeyValue, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { defaultPrefix } from '../../../registry/model/key-kinds.ts';
 import { registryRange } from '../../../registry/model/key-layout.ts';
 import { memberId } from '../../../server/cluster/member-ids.ts';
@@ -34,6 +35,8 @@ export interface CoreParts {
   readonly random: Random;
   readonly journal: Journal;
   readonly fail: (error: Error) => void;
+  /** Gets the service of each member that has started. */
+  readonly onOpened?: (service: Service) => void;
 }
 
 interface Backup {
@@ -77,7 +80,10 @@ export class EdgeCore {
       journal,
       network: this.network,
       peer: (id) => this.members.find((member) => member.id === id),
-      onOpened: ({ node }) => this.store.follow(node!.service),
+      onOpened: ({ node }) => {
+        this.store.follow(node!.service);
+        parts.onOpened?.(node!.service);
+      },
       onSent: () => {},
       onEnded: (_, process) => this.caller.ended(process),
       onGivenUp: ({ name }, error) => fail(new Breach(`${name} gave up: ${error.stack}`)),

@@ -13,7 +13,7 @@ import { SimProcess } from '../process.ts';
 import type { Timeline } from '../timeline.ts';
 import type { EdgeCore } from './core.ts';
 import { SimDisk } from './disk.ts';
-import { BusyConnection, type Overload } from './overload.ts';
+import { BusyConnection, type BusyConnectionOptions, type Overload } from './overload.ts';
 import { Trouble } from './trouble.ts';
 
 /** Shared by all machines of one cluster. */
@@ -145,10 +145,14 @@ export abstract class Machine {
       dial: ({ host }) => {
         const member = core.members.find(({ name }) => name === host);
         const way = { caller: core.caller, proxy: life.clock, link: this.link, overload: () => this.overload };
-        return new BusyConnection({ ...way, timeline, random, member });
+        return this.dial({ ...way, timeline, random, member });
       },
     });
     return withFormatGuard(client, life);
+  }
+
+  protected dial(options: BusyConnectionOptions): BusyConnection {
+    return new BusyConnection(options);
   }
 
   /** A keeper reaches all services and members that run, also those of hosts that are cut off. */

@@ -8,6 +8,7 @@ export const lookMs = 250;
 export class Trouble {
   readonly #timeline: Timeline;
   #lastMs = Number.NEGATIVE_INFINITY;
+  #lasting = 0;
 
   constructor(timeline: Timeline) {
     this.#timeline = timeline;
@@ -17,8 +18,17 @@ export class Trouble {
     this.#lastMs = this.#timeline.nowMs;
   }
 
+  /** Notes a disturbance that lasts until the result is called. */
+  begin(): () => void {
+    this.#lasting++;
+    return () => {
+      this.#lasting--;
+      this.note();
+    };
+  }
+
   /** The time since the last disturbance. */
   get calmMs(): number {
-    return this.#timeline.nowMs - this.#lastMs;
+    return this.#lasting > 0 ? 0 : this.#timeline.nowMs - this.#lastMs;
   }
 }
