@@ -9,6 +9,7 @@ import type { Inbound, Outbound } from '../../common/wire/api/call.ts';
 import { deadlineExceeded } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Method } from '../../common/wire/api/method.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { CallOptions, ClientStream, ConnectionState, GrpcClient } from '../../common/wire/grpc/client.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import type { Caller, SimServer } from './caller.ts';
@@ -154,18 +155,21 @@ export class ProxyConnection implements GrpcClient {
   }
 
   /**
-   * Registers a call that ends once, with its outcome, its deadline or the connection. `end`: gets
-   * the reason. Returns undefined if the connection takes no calls.
+   * Registers a call that ends once, with its outcome, its deadline, its signal or the connection.
+   * `end`: gets the reason. Returns undefined if the connection takes no calls.
    */
-  #begin({ timeoutMs }: CallOptions, end: (error: Error) => void): (() => boolean) | undefined {
+  #begin({ signal, timeoutMs }: CallOptions, end: (error: Error) => void): (() => boolean) | undefined {
     if (this.state !== 'ready') return undefined;
     const fail = (error: Error): void => {
       if (finish()) end(error);
     };
     const deadline =
       timeoutMs === undefined ? undefined : this.#options.proxy.after(timeoutMs, () => fail(deadlineExceeded()));
+    const abort = (): void => fail(new ApiError(Status.CANCELLED, 'context canceled'));
+    signal?.addEventListener('abort', abort);
     const finish = (): boolean => {
       deadline?.cancel();
+      signal?.removeEventListener('abort', abort);
       return this.#running.delete(fail);
     };
     this.#running.add(fail);
