@@ -35,6 +35,8 @@ export interface CoreParts {
   readonly random: Random;
   readonly journal: Journal;
   readonly fail: (error: Error) => void;
+  /** Members whose turns take time, as one seed in six has them, cost three times as many events. */
+  readonly hasInstantTurns?: boolean;
   /** Gets the service of each member that has started. */
   readonly onOpened?: (service: Service) => void;
 }
@@ -68,6 +70,7 @@ export class EdgeCore {
       corruptCheckMs: 0,
       leaseCheckpointMs: 300_000,
       progressNotifyMs: 600_000,
+      ...(parts.hasInstantTurns && { turnMs: 0 }),
     });
     this.#parts = parts;
     this.size = size;

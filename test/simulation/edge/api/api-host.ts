@@ -5,7 +5,7 @@ import { SimProcess } from '../../process.ts';
 import { type Life, Machine, type Site } from '../machine.ts';
 import type { BusyConnection, BusyConnectionOptions } from '../overload.ts';
 import { Trouble } from '../trouble.ts';
-import { startHost } from './host-process.ts';
+import { type HostSettings, startHost } from './host-process.ts';
 import { MemoryPort, type Reply, type Request } from './memory-port.ts';
 import { apiRules, type Judge, recoveryMs } from './rules.ts';
 
@@ -15,7 +15,7 @@ const currentRead = /^(kv|session)\/(?!.*stale)/;
 export interface ApiHostOptions {
   readonly site: Site;
   readonly judge: Judge;
-  readonly follow: 'all' | 'used';
+  readonly settings: HostSettings;
   readonly isPortKept: boolean;
 }
 
@@ -29,7 +29,7 @@ interface Path {
 
 export class ApiHost extends Machine {
   readonly port: MemoryPort;
-  /** Its process is paused, or its port waits for the next process: clients get neither answers nor errors. */
+  /** Its process is paused, so clients get neither answers nor errors. */
   readonly freeze = new Trouble(this.site.timeline);
   /** It cannot reach a majority at all. `trouble` has these times too, and all others that may stop a job. */
   readonly isolation = new Trouble(this.site.timeline);
@@ -114,7 +114,7 @@ export class ApiHost extends Machine {
     this.hasPower = false;
     for (const end of [...this.onPowerLoss]) end();
     super.losePower();
-    this.port.dropBacklog();
+    this.port.losePower();
   }
 
   protected open(life: Life) {
@@ -123,7 +123,7 @@ export class ApiHost extends Machine {
       ...life,
       node: this.name,
       address: this.#address,
-      follow: this.#options.follow,
+      settings: this.#options.settings,
       cluster: this.connect(life),
       probes: this.probes(life),
       listener: this.port.listen(life.clock),

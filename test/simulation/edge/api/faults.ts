@@ -66,6 +66,7 @@ export class ApiFaults {
       'power loss': (host) => this.#restart(host, () => host.losePower()),
       SIGTERM: (host) => this.#restart(host, () => host.stop('SIGTERM')),
       SIGINT: (host) => this.#restart(host, () => host.stop('SIGINT')),
+      'restart of a cut-off host': (host) => this.#restartCutOff(host),
       pause: (host) => this.#pause(host),
       'clock jump': (host) => host.jumpClock(Math.floor((2 * this.#random.next() - 1) * wallJumpMsMax)),
       compaction: () => core.compact(),
@@ -166,6 +167,13 @@ export class ApiFaults {
     await end();
     const forMs = host.port.isKept && host.hasPower ? shortMs : longMs;
     this.#later(`the absence of ${host.name}`, [() => host.start(), () => this.#taken.delete(host), troubled], forMs);
+  }
+
+  /** The next process does not know for how long the last one has been without the cluster. */
+  #restartCutOff(host: ApiHost): void {
+    const end = pick(this.#random, [() => host.kill(), () => host.stop('SIGTERM')]);
+    this.#cut(host, pick(this.#random, ['silences', 'refusals'] as const));
+    this.#later(`the last moments of ${host.name}`, [() => void this.#restart(host, end)], this.#random.below(10_000));
   }
 
   #pause(host: ApiHost): void {

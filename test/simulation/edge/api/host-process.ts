@@ -21,10 +21,15 @@ import { HostRegistry } from '../../../../registry/host-registry.ts';
 import type { Probes } from '../../../../registry/keeper/probe-queue.ts';
 import type { Life, Signal } from '../machine.ts';
 
+export interface HostSettings {
+  readonly follow: 'all' | 'used';
+  readonly sessionsEndWithNode: boolean;
+}
+
 export interface HostParts extends Life {
   readonly node: string;
   readonly address: string;
-  readonly follow: 'all' | 'used';
+  readonly settings: HostSettings;
   readonly cluster: ClusterClient;
   readonly probes: Probes;
   readonly listener: HttpListener;
@@ -34,9 +39,9 @@ const defaults = { ...registryDefaults, ...defaultValues(options) };
 
 /** Resolves with the function that stops the process. It saves no copy of the registry. */
 export async function startHost(parts: HostParts): Promise<(signal: Signal) => Promise<void>> {
-  const { address, clock, cluster, disk, follow, listener, log, node, probes, random } = parts;
+  const { address, clock, cluster, disk, listener, log, node, probes, random } = parts;
   const life = { clock, disk, log, random };
-  const values = { ...defaults, node, advertise: address, follow };
+  const values = { ...defaults, ...parts.settings, node, advertise: address };
   const settings = readSettings(values, life);
   const { datacenter } = settings;
   const data = await openDataDirectory('/data', settings.identity, life);

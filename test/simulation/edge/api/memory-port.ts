@@ -37,6 +37,7 @@ export class MemoryPort {
   readonly #open = new Set<Exchange>();
   #backlog: Exchange[] = [];
   #serving: { readonly server: Server; readonly process: SimProcess } | undefined;
+  #hasPower = true;
   #onIdle: () => void = () => {};
 
   constructor(isKept: boolean) {
@@ -44,6 +45,7 @@ export class MemoryPort {
   }
 
   listen(process: SimProcess): HttpListener {
+    this.#hasPower = true;
     return {
       address: { host: '127.0.0.1', port: 8500 },
       isKept: this.isKept,
@@ -63,7 +65,7 @@ export class MemoryPort {
   send(request: Request, done: (reply: Reply) => void): void {
     const exchange = { request, done };
     if (this.#serving === undefined) {
-      if (this.isKept) this.#backlog.push(exchange);
+      if (this.isKept && this.#hasPower) this.#backlog.push(exchange);
       else done(noReply);
       return;
     }
@@ -79,7 +81,8 @@ export class MemoryPort {
   }
 
   /** The machine has lost power, and the service manager with it. */
-  dropBacklog(): void {
+  losePower(): void {
+    this.#hasPower = false;
     for (const { done } of this.#backlog.splice(0)) done(noReply);
   }
 

@@ -47,8 +47,8 @@ export interface ApiOutcome {
 /** Narrows a run, so that a few seeds are enough to find a planted bug. */
 export interface ApiFocus {
   readonly faults?: readonly string[];
-  /** The only rule that is judged. One bug may break several, and the first would hide the others. */
-  readonly rule?: ApiRule;
+  /** The only rules that are judged. One bug may break several, and the first would hide the others. */
+  readonly rules?: readonly ApiRule[];
 }
 
 /** Throws `SimulationFailure` at the first broken rule. */
@@ -81,18 +81,19 @@ class ApiRun {
     const shared = { timeline, journal: new Journal(() => timeline.nowMs, linesMax), random: this.#stream() };
     const store = new StoreLog();
     const judge: Judge = (rule, isKept, what) => {
-      if (!isKept && rule === (focus.rule ?? rule)) this.fail(new Breach(`${rule}: ${what()}`));
+      if (!isKept && (focus.rules?.includes(rule) ?? true)) this.fail(new Breach(`${rule}: ${what()}`));
     };
     const core = new EdgeCore({
       ...shared,
       size: pick(plan, [1, 3, 3, 3]),
+      hasInstantTurns: true,
       fail: (error) => this.fail(error),
       onOpened: (service) => store.follow(service),
     });
     const site = { ...shared, core, hasFallback: false, isListening: () => true };
     const hosts = Array.from({ length: pick(plan, [2, 2, 3]) }, (_, at) => {
-      const follow = pick(plan, ['all', 'used'] as const);
-      return new ApiHost(at + 1, { site, judge, follow, isPortKept: plan.below(2) === 0 });
+      const settings = { follow: pick(plan, ['all', 'used'] as const), sessionsEndWithNode: plan.below(3) === 0 };
+      return new ApiHost(at + 1, { site, judge, settings, isPortKept: plan.below(2) === 0 });
     });
     const sleep = (ms: number): Promise<void> => new Promise((resolve) => timeline.after(ms, resolve));
     this.world = { ...site, hosts, store, judge, sleep };
