@@ -4,12 +4,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { plant } from '../harness/mutation.ts';
+import { apiMutations } from './edge/api/mutations.ts';
 import { edgeMutations } from './edge/mutations.ts';
 import { oldFaults } from './join/old-faults.ts';
 import { mutations } from './mutations.ts';
 
 test('each member that a planted bug replaces exists', (t) => {
-  for (const mutation of [...mutations, ...edgeMutations]) t.notThrows(() => plant(mutation)(), mutation.title);
+  for (const mutation of [...mutations, ...edgeMutations, ...apiMutations])
+    t.notThrows(() => plant(mutation)(), mutation.title);
 });
 
 test('each text that an old fault of joining replaces stands exactly once in its file', (t) => {

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { recordedSeeds, seedsPath } from '../harness/planted-seeds.ts';
 
-const files = ['mutations', 'edge/edge', 'join/join', '../server/raft/mutations'].map((name) =>
+const files = ['mutations', 'edge/edge', 'edge/api/api', 'join/join', '../server/raft/mutations'].map((name) =>
   join(import.meta.dirname, `${name}.test.js`),
 );
 const everyBug = ['found out: *', 'it finds the fault *', 'found by random schedules: *'];

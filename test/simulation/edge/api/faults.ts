@@ -1,5 +1,5 @@
 // Disturbs hosts, their paths and the core, and notes which promises each disturbance suspends. In one
-// run of three, only one member at a time is lost, so that no job may stop.
+// run of three, only one member at a time is lost, or the leader for a moment, so that no job may stop.
 
 import { type Random, seededRandom } from '../../../../common/runtime/random.ts';
 import type { SimMember } from '../../member.ts';
@@ -17,10 +17,13 @@ const durationsMs = [1_000, 6_000, 14_000, 30_000, 60_000];
 const memberRestMs = 8_000;
 /** A service manager that keeps the port starts the next process within this time. */
 const restartMs = 3_000;
+/** With the election after it, this is less than the 7 s for which a host waits for a leader. */
+const briefOutageMs = 3_000;
 const wallJumpMsMax = 3_600_000;
 const memberLosses = ['kill', 'stop', 'pause', 'partition', 'vanish', 'silent path', 'refused path'] as const;
-const mildFaults = ['lost leader', 'lost leader', 'lost member', 'end on purpose'];
+const mildFaults = ['lost leader', 'lost leader', 'lost member', 'brief outage', 'end on purpose'];
 
+type MemberLoss = (typeof memberLosses)[number];
 type Undo = () => void;
 
 export interface ApiFaultParts {
@@ -59,6 +62,8 @@ export class ApiFaults {
       'lost leader': () => this.#loseOne(core.leader),
       'lost member': () => this.#loseOne(pick(this.#random, core.members)),
       'lost majority': () => this.#loseMajority(pick(this.#random, core.members)),
+      'brief outage': () => this.#interruptCore(),
+      'slow disk': () => this.#slowDown(pick(this.#random, core.members)),
       'lagging survivor': () => this.#leaveLagging(),
       'refused calls': (host) => this.#overload(host, 'refused'),
       'slow calls': (host) => this.#overload(host, 'slow'),
@@ -222,6 +227,27 @@ export class ApiFaults {
     this.#later('the loss of the majority', [...losses, ...hosts.map((host) => this.#isolate(host))], this.#duration());
   }
 
+  #interruptCore(): void {
+    const { members } = this.#parts.world.core;
+    const how = pick(this.#random, ['kill', 'pause', 'partition'] as const);
+    const undos = [this.#disturbCore(), ...members.map((member) => this.#disable(member, how))];
+    this.#later('the brief outage', undos, this.#random.next() * briefOutageMs);
+  }
+
+  /** The member has a leader, but lags. If it is the leader, everything may wait for it. */
+  #slowDown(member: SimMember): void {
+    const { core, hosts, journal } = this.#parts.world;
+    if (member.isDiskSlow) return;
+    journal.note(`FAULT slow disk of ${member.name}${member === core.leader ? ', the leader' : ''}`);
+    member.isDiskSlow = true;
+    this.#changeWithout();
+    const undo = (): void => {
+      member.isDiskSlow = false;
+    };
+    const troubles = [core, ...hosts].map(({ trouble }) => trouble.begin());
+    this.#later(`the slow disk of ${member.name}`, [undo, ...troubles], this.#duration());
+  }
+
   /** A member misses changes for a while, and returns when nobody is left to bring it up to date. */
   #leaveLagging(): void {
     const { core } = this.#parts.world;
@@ -232,11 +258,21 @@ export class ApiFaults {
     this.#later(`the lag of ${member.name}`, [loseOthers, undo], 5_000 + this.#random.below(20_000));
   }
 
-  #lose(member: SimMember, how: (typeof memberLosses)[number]): Undo {
+  /** Jobs must survive this, unless it is the only member or the core has not rested. */
+  #lose(member: SimMember, how: MemberLoss): Undo {
+    return all([this.#disturbCore(this.#parts.world.core.size === 1), this.#disable(member, how)]);
+  }
+
+  #disturbCore(mayStopJobs = false): Undo {
+    const { core, hosts } = this.#parts.world;
+    const troubled = mayStopJobs || core.trouble.calmMs <= memberRestMs ? [core, ...hosts] : [core];
+    return all(troubled.map(({ trouble }) => trouble.begin()));
+  }
+
+  #disable(member: SimMember, how: MemberLoss): Undo {
     const { core, hosts, journal } = this.#parts.world;
     journal.note(`FAULT ${how} of ${member.name}${member === core.leader ? ', the leader' : ''}`);
-    const isAlone = core.size > 1 && core.trouble.calmMs > memberRestMs;
-    const undos = [core.trouble.begin(), ...(isAlone ? [] : hosts.map(({ trouble }) => trouble.begin()))];
+    const undos: Undo[] = [];
     const block = (way: 'silences' | 'refusals'): Undo[] => hosts.map((host) => host.block(member.name, way));
     if (how === 'vanish' || how === 'partition') undos.push(this.#partition(member));
     if (how === 'vanish' || how === 'silent path') undos.push(...block('silences'));

@@ -165,10 +165,10 @@ export class Jobs {
     return { id: name, externalNode: undefined };
   }
 
-  /** Gives the host a wait on sessions, which must end as those on keys do. */
+  /** Gives the host a wait on sessions, which must end as those on keys do. A list of all would make it their judge. */
   async #watchSessions(host: ApiHost): Promise<never> {
     for (let index = 0; ; await this.#world.sleep(restMs))
-      ({ index } = await host.ask('GET', `session/list?index=${index}`));
+      ({ index } = await host.ask('GET', `session/node/${host.name}?index=${index}`));
   }
 }
 
