@@ -33,6 +33,9 @@ export class ApiHost extends Machine {
   readonly freeze = new Trouble(this.site.timeline);
   /** It cannot reach a majority at all. `trouble` has these times too, and all others that may stop a job. */
   readonly isolation = new Trouble(this.site.timeline);
+  /** It has restarted without a majority, while requests waited at its kept port. */
+  readonly blindRestart = new Trouble(this.site.timeline);
+  readonly settings: HostSettings;
   /** The programs on this machine. They end when it loses power. */
   readonly onPowerLoss = new Set<() => void>();
   hasPower = true;
@@ -47,6 +50,7 @@ export class ApiHost extends Machine {
     super(`host-${number}`, options.site);
     const { core, timeline } = options.site;
     this.#options = options;
+    this.settings = options.settings;
     this.#address = `10.0.0.${number}`;
     this.port = new MemoryPort(options.isPortKept);
     for (const { name } of core.members) {
@@ -107,6 +111,7 @@ export class ApiHost extends Machine {
 
   override kill(): void {
     super.kill();
+    if (this.port.isKept && this.isolation.calmMs === 0) this.blindRestart.note();
     this.port.reset();
   }
 
@@ -123,7 +128,7 @@ export class ApiHost extends Machine {
       ...life,
       node: this.name,
       address: this.#address,
-      settings: this.#options.settings,
+      settings: this.settings,
       cluster: this.connect(life),
       probes: this.probes(life),
       listener: this.port.listen(life.clock),

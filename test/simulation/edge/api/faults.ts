@@ -58,6 +58,7 @@ export class ApiFaults {
     this.#kinds = {
       'silent host': (host) => this.#cut(host, 'silences'),
       'refused host': (host) => this.#cut(host, 'refusals'),
+      'flapping host': (host) => this.#flap(host, pick(this.#random, ['silences', 'refusals'] as const), 4),
       'host with a minority': (host) => this.#strand(host),
       'lost leader': () => this.#loseOne(core.leader),
       'lost member': () => this.#loseOne(pick(this.#random, core.members)),
@@ -141,6 +142,17 @@ export class ApiFaults {
     this.#changeWithout(host);
     const blocks = this.#parts.world.core.members.map(({ name }) => host.block(name, how));
     this.#later(`the cut of ${host.name}`, [...blocks, this.#isolate(host)], this.#duration());
+  }
+
+  /** Between the cuts, some calls get through and others do not. */
+  #flap(host: ApiHost, how: 'silences' | 'refusals', cuts: number): void {
+    if (cuts === 0 || this.#isStopped) return;
+    const { core, timeline } = this.#parts.world;
+    const blocks = core.members.map(({ name }) => host.block(name, how));
+    const gapMs = this.#random.next() * pick(this.#random, [30, 1_000]);
+    const again = (): void => void timeline.after(gapMs, () => this.#flap(host, how, cuts - 1));
+    const undos = [...blocks, host.trouble.begin(), host.isolation.begin(), again];
+    this.#later(`a cut of ${host.name}`, undos, 3_000 + this.#random.below(6_000));
   }
 
   /** The host reaches only one member, which reaches no other. */

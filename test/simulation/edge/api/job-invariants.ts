@@ -96,10 +96,13 @@ export class JobInvariants {
 
   /**
    * A frozen host cannot tell its client anything. Otherwise only a lock delay protects a holder whose
-   * session ends at a time that its host cannot foresee.
+   * session ends at a time that its host cannot foresee, or whose host has restarted while it was cut off.
    */
   #mayOverlap(job: Job): boolean {
-    if (job.host.freeze.calmMs < noticeMs) return true;
+    const { blindRestart, freeze, settings } = job.host;
+    if (freeze.calmMs < noticeMs) return true;
+    // A session that ends with its host has spent its lock delay.
+    if (blindRestart.calmMs < noticeMs && (!job.hasDelay || settings.sessionsEndWithNode)) return true;
     return !job.hasDelay && (job.isEndedOnPurpose || this.#unrenewed.has(job));
   }
 
