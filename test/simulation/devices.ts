@@ -13,6 +13,8 @@ export class Device {
   private readonly timeline: Timeline;
   private readonly latencyMs: (bytes: number) => number;
   private freeMs = 0;
+  /** While it hangs: the operations that are due. */
+  private held: (() => void)[] | undefined;
 
   constructor(timeline: Timeline, latencyMs: (bytes: number) => number) {
     this.timeline = timeline;
@@ -21,7 +23,17 @@ export class Device {
 
   do(task: () => void, bytes = 0): void {
     this.freeMs = Math.max(this.freeMs, this.timeline.nowMs) + this.latencyMs(bytes);
-    this.timeline.at(this.freeMs, task);
+    this.timeline.at(this.freeMs, () => (this.held === undefined ? task() : this.held.push(task)));
+  }
+
+  /** Completes nothing until the result is called. */
+  hang(): () => void {
+    this.held ??= [];
+    return () => {
+      const held = this.held ?? [];
+      this.held = undefined;
+      for (const task of held) task();
+    };
   }
 
   /** Clears the queue: a new process starts with an idle device. */

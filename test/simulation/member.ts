@@ -54,6 +54,7 @@ export class SimMember implements Station {
   readonly name: string;
   readonly peerUrl: string;
   readonly data: SimDataDirectory;
+  readonly logDevice: Device;
   /** Set while its process runs and has opened its state. */
   node: CoreNode | undefined;
   process: SimProcess | undefined;
@@ -68,7 +69,6 @@ export class SimMember implements Station {
   mayFail = false;
   private readonly around: Surroundings;
   private readonly random: Random;
-  private readonly logDevice: Device;
   private readonly storeDevice: Device;
   private readonly firstMembers: () => FirstMembers;
 

@@ -20,8 +20,8 @@ const restartMs = 3_000;
 /** With the election after it, this is less than the 7 s for which a host waits for a leader. */
 const briefOutageMs = 3_000;
 const wallJumpMsMax = 3_600_000;
-const memberLosses = ['kill', 'stop', 'pause', 'partition', 'vanish', 'silent path', 'refused path'] as const;
-const mildFaults = ['lost leader', 'lost leader', 'lost member', 'brief outage', 'end on purpose'];
+const memberLosses = ['kill', 'stop', 'pause', 'partition', 'vanish', 'silent path', 'refused path', 'hang'] as const;
+const mildFaults = ['lost leader', 'lost leader', 'lost member', 'brief outage', 'hanging disk', 'end on purpose'];
 
 type MemberLoss = (typeof memberLosses)[number];
 type Undo = () => void;
@@ -64,6 +64,7 @@ export class ApiFaults {
       'lost member': () => this.#loseOne(pick(this.#random, core.members)),
       'lost majority': () => this.#loseMajority(pick(this.#random, core.members)),
       'brief outage': () => this.#interruptCore(),
+      'hanging disk': () => this.#hangFollower(),
       'slow disk': () => this.#slowDown(pick(this.#random, core.members)),
       'lagging survivor': () => this.#leaveLagging(),
       'refused calls': (host) => this.#overload(host, 'refused'),
@@ -246,6 +247,19 @@ export class ApiFaults {
     this.#later('the brief outage', undos, this.#random.next() * briefOutageMs);
   }
 
+  /** The member still renews leases through the leader, while its watches stand still. */
+  #hangFollower(): void {
+    const { core, hosts } = this.#parts.world;
+    if (core.size === 1) return;
+    const member = pick(
+      this.#random,
+      core.members.filter((it) => it !== core.leader),
+    );
+    this.#changeWithout();
+    this.#parts.reads.question(pick(this.#random, hosts));
+    this.#later(`the hang of ${member.name}`, [this.#lose(member, 'hang')], 5_000 + this.#random.below(35_000));
+  }
+
   /** The member has a leader, but lags. If it is the leader, everything may wait for it. */
   #slowDown(member: SimMember): void {
     const { core, hosts, journal } = this.#parts.world;
@@ -288,6 +302,7 @@ export class ApiFaults {
     const block = (way: 'silences' | 'refusals'): Undo[] => hosts.map((host) => host.block(member.name, way));
     if (how === 'vanish' || how === 'partition') undos.push(this.#partition(member));
     if (how === 'vanish' || how === 'silent path') undos.push(...block('silences'));
+    if (how === 'hang') undos.push(member.logDevice.hang());
     if (how === 'refused path') undos.push(...block('refusals'));
     if (how === 'kill' || how === 'stop' || how === 'pause') undos.push(this.#halt(member, how));
     return all(undos);

@@ -1,4 +1,4 @@
-// Bugs that are planted on purpose, to show that the rules of the API can fail. The first six are
+// Bugs that are planted on purpose, to show that the rules of the API can fail. The first eight are
 // faults that the product has had.
 
 import { RemoteSessions } from '../../../../agent/kv/remote-sessions.ts';
@@ -9,6 +9,7 @@ import { ReadAge } from '../../../../agent/requests/read-age.ts';
 import { SilenceCheck } from '../../../../common/client/silence-check.ts';
 import { Datacenter } from '../../../../registry/follow/datacenter.ts';
 import type { Reading } from '../../../../registry/kv/kv-reads.ts';
+import { MemberLag } from '../../../../server/replica/member-lag.ts';
 import type { Inside, Method, Mutation } from '../../../harness/mutation.ts';
 import { type ApiRule, apiRules } from './rules.ts';
 
@@ -81,6 +82,33 @@ export const apiMutations: readonly ApiMutation[] = [
     target: RemoteSessions,
     member: 'seen',
     mutate: () => () => {},
+  },
+  {
+    title: 'a member that lags renews leases as if it were current',
+    breaks: apiRules.age,
+    faults: ['hanging disk', 'slow disk'],
+    target: MemberLag,
+    member: 'isLagging',
+    mutate: () => () => false,
+  },
+  {
+    title: 'a member whose disk hangs keeps its clients',
+    breaks: apiRules.steady,
+    faults: ['hanging disk'],
+    target: MemberLag,
+    member: 'tick',
+    mutate: (original) =>
+      function (this: Inside) {
+        return original.call(this, 0 as never);
+      },
+  },
+  {
+    title: 'a host never takes itself for cut off',
+    breaks: apiRules.waits,
+    faults: ['silent host'],
+    target: StoreContact,
+    member: 'isCutOff',
+    mutate: () => () => false,
   },
   {
     title: 'calls stay with a member that has fallen silent',
