@@ -35,7 +35,7 @@ export interface CoreParts {
   readonly random: Random;
   readonly journal: Journal;
   readonly fail: (error: Error) => void;
-  /** Members whose turns take time, as one seed in six has them, cost three times as many events. */
+  /** Members whose turns take time, as one seed in six has them, cost several times as many events. */
   readonly hasInstantTurns?: boolean;
   /** Gets the service of each member that has started. */
   readonly onOpened?: (service: Service) => void;
