@@ -101,8 +101,9 @@ export class JobInvariants {
   #mayOverlap(job: Job): boolean {
     const { blindRestart, freeze, settings } = job.host;
     if (freeze.calmMs < noticeMs) return true;
-    // A session that ends with its host has spent its lock delay.
-    if (blindRestart.calmMs < noticeMs && (!job.hasDelay || settings.sessionsEndWithNode)) return true;
+    // Such a restart takes the time of the lock delay, so the time until the session expires must come on top.
+    const hasBoth = job.hasDelay && !settings.sessionsEndWithNode && !job.isEndedOnPurpose;
+    if (blindRestart.calmMs < noticeMs && !hasBoth) return true;
     return !job.hasDelay && (job.isEndedOnPurpose || this.#unrenewed.has(job));
   }
 
@@ -112,7 +113,8 @@ export class JobInvariants {
     const keyLostMs = this.#deletedMs.get(dataKey(job.key)) ?? 0;
     const lostMs = this.#deletedMs.get(sessionKey(job.session)) ?? (keyLostMs > beganMs ? keyLostMs : undefined);
     if (lostMs === undefined) return false;
-    const lateMs = Math.min(timeline.nowMs - Math.max(lostMs, beganMs), job.host.freeze.calmMs);
+    const { blindRestart, freeze } = job.host;
+    const lateMs = Math.min(timeline.nowMs - Math.max(lostMs, beganMs), freeze.calmMs, blindRestart.calmMs);
     const isInTime = lateMs < (job.host.isCalm ? promptMs : noticeMs);
     judge(apiRules.learns, isInTime, () => `${nameOf(job)} has lost its lock at ${lostMs.toFixed(0)}`);
     return true;
