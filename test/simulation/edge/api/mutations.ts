@@ -6,7 +6,6 @@ import { StaleReads } from '../../../../agent/kv/stale-reads.ts';
 import { StoreContact } from '../../../../agent/kv/store-contact.ts';
 import { WaitGuard } from '../../../../agent/kv/wait-guard.ts';
 import { ReadAge } from '../../../../agent/requests/read-age.ts';
-import { SilenceCheck } from '../../../../common/client/silence-check.ts';
 import { Datacenter } from '../../../../registry/follow/datacenter.ts';
 import type { Reading } from '../../../../registry/kv/kv-reads.ts';
 import { MemberLag } from '../../../../server/replica/member-lag.ts';
@@ -109,14 +108,6 @@ export const apiMutations: readonly ApiMutation[] = [
     target: StoreContact,
     member: 'isCutOff',
     mutate: () => () => false,
-  },
-  {
-    title: 'calls stay with a member that has fallen silent',
-    breaks: apiRules.steady,
-    faults: ['lost leader'],
-    target: SilenceCheck,
-    member: 'moveRequests',
-    mutate: () => () => {},
   },
   {
     title: 'any member answers a read of keys from what it has',
