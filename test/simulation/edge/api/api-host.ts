@@ -91,7 +91,7 @@ export class ApiHost extends Machine {
 
   /** The host has been without a majority since `sinceMs`, for long enough to know. */
   checkWaits(sinceMs: number): void {
-    if (this.freeze.calmMs < this.site.timeline.nowMs - sinceMs) return;
+    if (Math.min(this.freeze.calmMs, this.blindRestart.calmMs) < this.site.timeline.nowMs - sinceMs) return;
     for (const read of this.#reads) {
       this.#options.judge(apiRules.waits, read.sinceMs > sinceMs, () => `${this.name} has not answered ${read.path}`);
     }
