@@ -201,6 +201,10 @@ guideTest(
     await follow(first, rights[0]);
     await eventually('the host may register db', async () => (await register('db')) === 200);
     await resolves(host, 'db', host);
+    await follow(first, rights[1]);
+    const body = JSON.stringify({ Node: 'rds-1', Address: '127.0.0.1', Service: { Service: 'db' } });
+    const external = host.local('http://127.0.0.1:8500/v1/catalog/register');
+    await eventually('the host may register rds-1', async () => (await fetch(external, { method: 'PUT', body })).ok);
 
     await follow(first, users[0], { fill: { 'add alice': "add alice <<< $'secret\\nsecret'" } });
     for (const block of client) await follow(first, block);
