@@ -161,7 +161,9 @@ withConsul("a bridge copies queries, and they outlast it as Rollcall's own", asy
   const id = await create(lent);
   const twin = { Name: 'twin', Service: { Service: 'db' } };
   const theirTwin = await create(twin);
-  await send(`${host.url}/v1/query`, { method: 'POST', body: twin, token: '' });
+  // A host is ready before it has read the registry.
+  await comesTo(async () => (await send(`${host.url}/v1/query`, { method: 'GET', token: '' })).status, 200);
+  t.is((await send(`${host.url}/v1/query`, { method: 'POST', body: twin, token: '' })).status, 200);
   const bridge = await site.bridge();
   await comesTo(() => address('plain'), '127.0.0.97');
   const change = () => send(`${host.url}/v1/query/${plain}`, { method: 'DELETE', token: consul.rootToken });
