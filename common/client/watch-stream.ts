@@ -93,6 +93,8 @@ export class WatchStream {
   #lastHeardMs = 0;
   /** The first request after the last answer. */
   #askedAtMs: number | undefined;
+  /** The request that was answered last on this stream. */
+  #askedBeforeMs = Number.POSITIVE_INFINITY;
   #currentAtMs = Number.NEGATIVE_INFINITY;
   /** Undefined while the server answers. */
   #lostAtMs: number | undefined;
@@ -268,7 +270,11 @@ export class WatchStream {
   /** etcd's grpc-proxy also answers while its cluster is away, but without a revision. */
   #answered({ header }: WatchResponse): void {
     const isProof = (header?.revision ?? 0) > 0 && this.#service.watchesLag?.() !== true;
-    if (isProof && this.#askedAtMs !== undefined) this.#currentAtMs = this.#askedAtMs - leaderlessMs;
+    if (isProof && this.#askedAtMs !== undefined) {
+      // A member that was paused since the request before answers for a while from its old state.
+      this.#currentAtMs = Math.min(this.#askedAtMs - leaderlessMs, this.#askedBeforeMs);
+      this.#askedBeforeMs = this.#askedAtMs;
+    }
     this.#askedAtMs = undefined;
   }
 
@@ -296,6 +302,7 @@ export class WatchStream {
     this.#progress?.stop();
     this.#progress = undefined;
     this.#askedAtMs = undefined;
+    this.#askedBeforeMs = Number.POSITIVE_INFINITY;
     this.#lastIncludedId = 0;
     this.#isProxied = false;
     this.#byId.clear();

@@ -49,7 +49,7 @@ for (const follow of ['all', 'used'] as const) {
 
   test(`--follow ${follow}: the age is never less than that of a missed change`, async (t) => {
     const { clock, home, serving, silence, world } = await reading(t, follow);
-    t.true(home.ageMs('web') < 15_000);
+    t.true(home.ageMs('web') < 20_000);
     silence();
     world.register('web', 2);
     let missedMs = 0;
@@ -58,7 +58,7 @@ for (const follow of ['all', 'used'] as const) {
       await clock.runFor(500);
     }
     t.true(missedMs > 5_000);
-    t.true(home.ageMs('web') < 15_000);
+    t.true(home.ageMs('web') < 20_000);
   });
 
   test(`--follow ${follow}: a catalog of a history that is gone is not confirmed`, async (t) => {

@@ -17,6 +17,10 @@ test.serial('hosts keep their promises about keys, locks and ages under faults',
   t.deepEqual(await simulateApi(3), outcomes[2], 'the same seed gives the same run');
 });
 
+test.serial('a member that was paused does not make a host take old data for younger', async (t) => {
+  for (const seed of [6_702_351, 6_702_361]) await t.notThrowsAsync(simulateApi(seed));
+});
+
 for (const mutation of apiMutations) {
   test.serial(`found out: ${mutation.title}`, async (t) => {
     t.teardown(plant(mutation));
