@@ -59,7 +59,10 @@ export class StoreContact {
   /** How long ago the cluster may first have gone beyond this revision; infinite if nothing is known. */
   ageOf(revision: number): number {
     const renewal = this.#proof.datedRevision?.();
-    const known = [this.#dates.findLast((date) => date.revision <= revision), renewal];
+    // A member that has only just found its leader renews leases before it knows how far behind it is.
+    const before = this.#dates.findLast(({ atMs }) => renewal !== undefined && atMs <= renewal.atMs);
+    const isCredible = (renewal?.revision ?? 0) >= (before?.revision ?? 0);
+    const known = [this.#dates.findLast((date) => date.revision <= revision), isCredible ? renewal : undefined];
     const times = known.flatMap((date) => (date !== undefined && date.revision <= revision ? date.atMs : []));
     return this.#clock.monotonicMs() - Math.max(...times);
   }

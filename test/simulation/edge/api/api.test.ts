@@ -17,8 +17,8 @@ test.serial('hosts keep their promises about keys, locks and ages under faults',
   t.deepEqual(await simulateApi(3), outcomes[2], 'the same seed gives the same run');
 });
 
-test.serial('a member that was paused does not make a host take old data for younger', async (t) => {
-  for (const seed of [6_702_351, 6_702_361]) await t.notThrowsAsync(simulateApi(seed));
+test.serial('a member that was paused or restarted does not make a host take old data for younger', async (t) => {
+  for (const seed of [6_702_351, 6_702_361, 6_704_573]) await t.notThrowsAsync(simulateApi(seed));
 });
 
 for (const mutation of apiMutations) {
