@@ -38,7 +38,7 @@ export class EndedLocks {
     this.#clock = clock;
   }
 
-  /** Resolves when this session does not hold the key, or exists after all and is not about to be ended. */
+  /** Resolves when the key is free of this session. A session that exists keeps the key, unless `isEnding`. */
   async free(key: string, session: string, { isEnding = false } = {}): Promise<void> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       if (await this.#freeOnce(key, session, isEnding)) return;
