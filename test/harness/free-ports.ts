@@ -7,8 +7,11 @@ import { readFileSync } from 'node:fs';
 import { createServer, type ListenOptions } from 'node:net';
 
 const portMax = 65_535;
-/** Below them are the ports of well-known services, and most defaults of the product. */
-const portMin = 10_000;
+/**
+ * Lower ports belong to well-known services and to most defaults of the product. Port 10,080 is
+ * also the highest that browsers and `fetch` refuse (Fetch standard, "port blocking").
+ */
+const portMin = 10_081;
 /** A smaller range is soon exhausted: the suite uses a few hundred ports at a time. */
 const rangeMin = 2_000;
 
