@@ -3,6 +3,7 @@
 // peer-links.ts connects to the other members.
 
 import type { Logger } from '../common/log.ts';
+import { registerLimitMetric } from '../common/metrics/limit-metrics.ts';
 import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
 import { keepForNext } from '../common/port/listener/kept-sockets.ts';
 import type { HealthChecks } from '../common/port/operations/operations-routes.ts';
@@ -101,6 +102,7 @@ async function startMember(
   const tls = await openListenerTls(config.clientTls, environment, entered && connections.objection);
   const metrics = new ServerMetrics(environment.clock);
   registerTaskMetrics(metrics.registry, environment);
+  registerLimitMetric(metrics.registry, { ...environment, namesHolders: true });
   let files: NodeFiles | undefined;
   let audit: OpenedAudit | undefined;
   try {

@@ -40,6 +40,7 @@ import {
 import { consulFindings } from '../doctor/consul-findings.ts';
 import { etcdHistoryFinding, etcdVersionFindings, historyRevisionsMax } from '../doctor/etcd-findings.ts';
 import { type Finding, problem, warning } from '../doctor/finding.ts';
+import { limitFindings, memberLimitFindings } from '../doctor/limit-findings.ts';
 import { loadFindings } from '../doctor/load-findings.ts';
 import { nodeFindings, serviceFindings, vacancyFindings } from '../doctor/loss-findings.ts';
 import { namesakeFindings } from '../doctor/namesake-findings.ts';
@@ -153,6 +154,7 @@ async function quorumFindings(session: Session, asked: readonly AskedEndpoint[])
       ...memberCertificateFindings(reports, nowMs),
       ...memberFindings(statuses, nowMs),
       ...loadFindings(reports),
+      ...memberLimitFindings(reports),
       ...memberTaskFindings(reports, nowMs),
       ...backupFindings(reports, nowMs),
       ...etcdVersionFindings(versions),
@@ -254,6 +256,7 @@ async function registryFindings(
       ...trafficFindings(await readTroubles(session, all)),
       ...agentClockFindings(all, clock.wallMs()),
       ...agentFindings(nodes),
+      ...limitFindings([...nodes, ...readers]),
       ...taskFindings(
         [...nodes, ...readers, ...syncs.map(({ node, status }) => ({ ...status, name: node }))],
         clock.wallMs(),

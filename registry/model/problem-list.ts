@@ -11,6 +11,7 @@ export type ProblemSubject =
   | 'containers'
   | 'disk'
   | 'files'
+  | 'limits'
   | 'login file'
   | 'logins'
   | 'registrations'
