@@ -8,6 +8,7 @@ import type { Clock } from '../common/runtime/clock.ts';
 import { objectIn } from '../common/runtime/json-in.ts';
 import { newSecret, type Random } from '../common/runtime/random.ts';
 import type { Call } from '../common/wire/api/call.ts';
+import { grantDiscoveryLease } from '../common/wire/api/discovery-lease.ts';
 import { type KeyValue, LeaseGrantRequest, RangeRequest, TxnRequest } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
@@ -86,7 +87,11 @@ export class SignIns {
       const message = `the dashboard has ${signInsMax} links and sessions; end some with "rollcall dashboard revoke"`;
       throw new ApiError(Status.RESOURCE_EXHAUSTED, message);
     }
-    const lease = await service.leaseGrant(LeaseGrantRequest.create({ ttl: Math.ceil(ttlMs / 1000) }), call());
+    const lease = await grantDiscoveryLease(
+      service,
+      LeaseGrantRequest.create({ ttl: Math.ceil(ttlMs / 1000) }),
+      call(),
+    );
     const [secret, createdMs] = [newSecret(random), clock.wallMs()];
     const record: SignInRecord = { ...fields, createdMs, expiresMs: createdMs + ttlMs };
     const request = TxnRequest.create({

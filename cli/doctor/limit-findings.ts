@@ -1,8 +1,9 @@
 // The limits that are almost used up, with their largest holders. Hosts name them in their records,
-// and core nodes in their metrics. Pure.
+// and core nodes in their metrics. The store is left to space-findings.ts. Pure.
 
 import { limitMetric } from '../../common/metrics/limit-metrics.ts';
 import { nearShare } from '../../common/runtime/limit-list.ts';
+import { storeLimitName } from '../../common/wire/api/space-report.ts';
 import { type LimitProblem, limitProblemText, parseLimitProblem } from '../../registry/model/limit-problems.ts';
 import { type Finding, problem, shortened, warning } from './finding.ts';
 import { samplesOf } from './metric-samples.ts';
@@ -22,7 +23,7 @@ export function limitFindings(processes: readonly ProcessProblems[]): Finding[] 
 export function memberLimitFindings(reports: readonly MemberReport[]): Finding[] {
   return reports.flatMap(({ member, text }) =>
     samplesOf(text, limitMetric)
-      .filter(({ value }) => value >= nearShare)
+      .filter(({ labels, value }) => value >= nearShare && labels.limit !== storeLimitName)
       .map(({ labels: { holder, limit = '' }, value }) =>
         findingOf(`member ${member}`, { limit, holder, percent: Math.min(100, Math.floor(100 * value)) }),
       ),

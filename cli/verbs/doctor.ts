@@ -56,6 +56,7 @@ import {
 } from '../doctor/registry-findings.ts';
 import { rotationFinding } from '../doctor/rotation-finding.ts';
 import { siteFindings } from '../doctor/site-findings.ts';
+import { shareFindings, spaceFindings } from '../doctor/space-findings.ts';
 import { syncFindings } from '../doctor/sync-findings.ts';
 import { memberTaskFindings, taskFindings } from '../doctor/task-findings.ts';
 import { trafficFindings } from '../doctor/traffic-findings.ts';
@@ -72,6 +73,7 @@ import { readAclState } from '../reads/acl-read.ts';
 import { countLocks, readBridges } from '../reads/bridge-read.ts';
 import { readNodes, recordedLeases, recordedNodes } from '../reads/node-read.ts';
 import { type ListedInstance, readRegistry, readRowsIfAllowed } from '../reads/registry-read.ts';
+import { readSpaceReport } from '../reads/space-read.ts';
 import { readSyncs } from '../reads/sync-read.ts';
 import { hostReleases, type RunningRelease } from '../releases.ts';
 import { journalEnd, readJournalIfPossible } from '../service/journal-read.ts';
@@ -153,6 +155,7 @@ async function quorumFindings(session: Session, asked: readonly AskedEndpoint[])
     const findings = [
       ...memberCertificateFindings(reports, nowMs),
       ...memberFindings(statuses, nowMs),
+      ...(await spaceCheck(session, statuses, reports)),
       ...loadFindings(reports),
       ...memberLimitFindings(reports),
       ...memberTaskFindings(reports, nowMs),
@@ -178,6 +181,15 @@ async function memberReport(session: Session, { member, status }: AskedMember, i
   const tls = readClientTls(session.global);
   const [facts, text] = await Promise.all([serverFacts(url, tls), isEtcd ? '' : serverMetrics(url, tls)]);
   return { ...known, facts, text };
+}
+
+async function spaceCheck(
+  session: Session,
+  members: readonly AskedMember[],
+  reports: readonly MemberReport[],
+): Promise<Finding[]> {
+  const report = await readSpaceReport(session, members);
+  return report === undefined ? shareFindings(members, reports) : spaceFindings(report);
 }
 
 function isLearner(status: StatusResponse | Error): boolean {

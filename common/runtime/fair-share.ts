@@ -44,9 +44,9 @@ export class FairShare implements Limit {
     return this.#root.held;
   }
 
-  /** Whether the client may have `amount` more. */
-  admits(holder: Holder, amount = 1): boolean {
-    const excess = this.used + amount - this.max;
+  /** Whether the client may have `amount` more. `used`: for an owner that measures the total itself. */
+  admits(holder: Holder, amount = 1, used: number = this.used): boolean {
+    const excess = used + amount - this.max;
     if (excess <= 0) return true;
     let branch: Branch | undefined = this.#root;
     return holder.some((name, depth) => {
@@ -96,11 +96,11 @@ export class FairShare implements Limit {
   }
 
   /** Follows the largest branch for as long as it holds most of what its parent holds. */
-  largestHolder(): string | undefined {
+  largestHolder(depthMax: number = Number.POSITIVE_INFINITY): string | undefined {
     const names: string[] = [];
     for (let parent = this.#root; parent.branches !== undefined && parent.branches.size > 0; ) {
       const [name, branch] = [...parent.branches].reduce((most, each) => (each[1].held > most[1].held ? each : most));
-      if (names.length > 0 && 2 * branch.held <= parent.held) break;
+      if (names.length === depthMax || (names.length > 0 && 2 * branch.held <= parent.held)) break;
       names.push(name);
       parent = branch;
     }
