@@ -41,6 +41,7 @@ export interface PartialFeedOptions extends Omit<MirrorOptions, keyof Receiver>,
   readonly loads: SlicedLoads;
   readonly subscriptions: Subscriptions;
   readonly isCandidate?: () => boolean;
+  readonly isStoreFull?: () => boolean;
   readonly isPrepared: Promise<unknown>;
   /** The coverage has changed, or a name has been looked for. */
   readonly onRead: () => void;
