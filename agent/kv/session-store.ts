@@ -103,7 +103,7 @@ export class SessionStore {
     const keys = rows.map(({ key }) => key.slice(prefix.length));
     const freeAll = (): Promise<unknown> =>
       runBounded(
-        keys.map((key) => () => endedLocks.free(key, id, { isEnding: freesFirst })),
+        keys.map((key) => async () => void (await endedLocks.free(key, id, { isEnding: freesFirst }))),
         locksFreedAtOnce,
       );
     // Once the lease is gone, any other agent may begin the whole delay.
