@@ -80,6 +80,7 @@ export function serveApi(parts: ApiParts): AgentApi {
   const { acls, agent, client, clock, datacenter, listeners, log, random, registry, values } = parts;
   const { node } = parts.identity;
   const { polls, problems } = agent;
+  parts.limitList?.add(polls.limit);
   const access = openAccess(parts);
   const reviews = reviewReaders(access, parts);
   const bodies = new BodyReader(clock, requestBytesMax);
@@ -96,6 +97,7 @@ export function serveApi(parts: ApiParts): AgentApi {
     random,
     log,
     tasks: parts.tasks,
+    limitList: parts.limitList,
     node,
     nodes,
     checks: () => ownChecks(agent),
@@ -184,7 +186,7 @@ function addFleetRoutes(router: Routes, parts: ApiParts, bodies: BodyReader): re
   addOperatorRoutes(router, coreSource(client));
   addLeaveRoutes(router, { ...parts, node, service: client });
   return [
-    ...(logFeed === undefined ? [] : [addMonitorRoute(router, logFeed, node)]),
+    ...(logFeed === undefined ? [] : [addMonitorRoute(router, logFeed, node, parts.limitList)]),
     ...(upstream === undefined
       ? [addEventRoutes(router, { ...parts, bodies, recipient, startRevision, polls: agent.polls, service: client })]
       : []),

@@ -13,7 +13,6 @@ export type ProblemSubject =
   | 'files'
   | 'limits'
   | 'login file'
-  | 'logins'
   | 'registrations'
   | 'rights'
   | 'tasks';
