@@ -5,7 +5,7 @@
 
 import { Buffer } from 'node:buffer';
 import type { Clock } from '../common/runtime/clock.ts';
-import { FairShare } from '../common/runtime/fair-share.ts';
+import { FairShare, type Holder } from '../common/runtime/fair-share.ts';
 import type { Random } from '../common/runtime/random.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
 import { waitsMax } from '../registry/resolve/resolution.ts';
@@ -226,7 +226,9 @@ export class Responder {
   }
 
   #ask(main: MainThread, query: Query, client: Client): Buffer | Promise<Buffer> {
-    const holder = domainHolder(client.address, query.key.slice(0, -2));
+    // Every name that does not exist comes this way, so clients are named only once many queries wait.
+    const isQuiet = this.#asked.used < askedOctetsMax / 16;
+    const holder: Holder = isQuiet ? [''] : domainHolder(client.address, query.key.slice(0, -2));
     const release = this.#asked.take(holder, Math.max(askedOctetsMin, query.packet.length));
     if (release === undefined) return this.#refuse(query, overloaded);
     // The main thread counts this query.
