@@ -182,6 +182,8 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     isRunning,
     service: client,
     leaseTtlMs: values.leaseTtl,
+    registeredBytesMax: values.maxRegisteredBytes,
+    limitList: setup.limitList,
     onLease: setup.onLease,
     pace: setup.pace,
     joined: setup.joined,

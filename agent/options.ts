@@ -77,6 +77,13 @@ export const options = defineOptions({
     help: 'exit code after "consul leave", by which a service manager knows not to start the process again',
   },
   'lease-ttl': { ...leaseTtl, section, help: 'how long registrations remain after the agent has crashed' },
+  'max-registered-bytes': {
+    kind: 'size',
+    default: '16MiB',
+    min: 64 * 1024,
+    section,
+    help: 'size limit of all services of this host, and separately of what its clients register through the catalog',
+  },
   'sessions-end-with-node': {
     kind: 'boolean',
     default: false,

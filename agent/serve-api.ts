@@ -29,6 +29,7 @@ import { addUsageRoutes } from './api/usage-routes.ts';
 import { IgnoredFields } from './definitions/ignored-fields.ts';
 import type { Recipient } from './events/event-record.ts';
 import { addEventRoutes } from './events/event-routes.ts';
+import { CatalogRoom } from './external/catalog-room.ts';
 import { ExternalNodes } from './external/external-nodes.ts';
 import { addLeaveRoutes } from './external/leave-routes.ts';
 import { Transactions } from './external/transactions.ts';
@@ -112,7 +113,8 @@ export function serveApi(parts: ApiParts): AgentApi {
   const uses = registry.usage && new ReadUses(registry.usage, access);
   const ignored = new IgnoredFields(log);
   const onChanged = (name: string): Promise<void> => kv.remoteSessions.nodeChanged(name);
-  const catalogParts = { node, service: client, clock, registry, ignored, onChanged };
+  const room = new CatalogRoom({ ...parts, registeredBytesMax: values.maxRegisteredBytes });
+  const catalogParts = { node, service: client, clock, registry, ignored, onChanged, room };
   const streams: { close(): void }[] = [];
   const routes = agentRequestListener({
     access,
