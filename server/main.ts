@@ -136,6 +136,7 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
     passwords: new Passwords(passwordThread(), bcryptCost(config.bcryptCost, log)),
     signingKeys: setup.signingKeys,
     audit: setup.audit.forNode,
+    limitList: environment.limitList,
     clock,
     random,
     log,
@@ -315,13 +316,14 @@ function serveClients(
     maxRequestBytes: config.node.requestBytesMax,
     ...(config.concurrentStreamsMax === undefined ? {} : { concurrentStreamsMax: config.concurrentStreamsMax }),
     connectionsMax: config.connectionsMax,
+    limitList: environment.limitList,
     ...config.browsers,
     guards: dashboard.guards,
     entranceRoutes: joined?.routes,
     forGuests: joined && { guests: joined.guests, openRoutes: [joined.routes, dashboard.routes] },
     routes: (router, stats) => {
       dashboard.addRoutes(router);
-      addV2KeysRoutes(router, { service, clock, log });
+      addV2KeysRoutes(router, { ...environment, service });
       addV2MembersRoutes(router, { service, isRemoved: (id) => membership.isRemoved(id), clock, log });
       const { traffic } = metrics;
       addV2StatsRoutes(router, { node, name: config.name, traffic, peers: () => transport.status(), stats, clock });

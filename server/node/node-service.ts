@@ -165,6 +165,8 @@ export function nodeService(parts: NodeServiceParts): NodeService {
     callers,
     isLearner: () => membership.learners.includes(identity.memberId),
   });
+  const limits = [...clients.limits(), passwords.limit, snapshotFiles.limit, admission.limit];
+  const listed = limits.map((limit) => options.limitList?.add(limit));
   const { audit } = options;
   const admitted = admittedService(service, { admission, shares, store, lessor, tick, clock, log });
   const served = clients.over(leaderRequirement.over(admitted));
@@ -178,6 +180,7 @@ export function nodeService(parts: NodeServiceParts): NodeService {
     quota,
     sizes,
     stop: () => {
+      for (const unlist of listed) unlist?.();
       leaderRequirement.stop();
       quota.stop();
       return snapshotFiles.stop();

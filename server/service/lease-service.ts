@@ -65,7 +65,7 @@ export class LeaseService implements Pick<Service, LeaseCalls> {
     const command = { ...emptyCommand, leaseGrant: { id, ttl } };
     const grant = (): Promise<object> =>
       callers.propose(command, call, (permissions, requester) => permissions.someone(requester));
-    const client = clients.nameOf(call);
+    const client = clients.holderOf(call);
     if (!clients.take(client, 'leases')) throw apiError('tooManyRequests');
     const release = (): void => clients.release(client, 'leases');
     try {
