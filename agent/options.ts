@@ -79,10 +79,10 @@ export const options = defineOptions({
   'lease-ttl': { ...leaseTtl, section, help: 'how long registrations remain after the agent has crashed' },
   'max-registered-bytes': {
     kind: 'size',
-    default: '16MiB',
-    min: 64 * 1024,
+    default: '20MiB',
+    min: 256 * 1024,
     section,
-    help: 'size limit of all services of this host, and separately of what its clients register through the catalog',
+    help: 'size limit of all services of this host, and separately of its registrations in the catalog; records above 2KiB may take a quarter',
   },
   'sessions-end-with-node': {
     kind: 'boolean',

@@ -2,13 +2,11 @@
 // records have no owner in the cluster, so the agent remembers which of them it has made or enlarged.
 // ../DESIGN.md has the rules.
 
-import type { FairShare } from '../../common/runtime/fair-share.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
-import { nearShare, usedShare } from '../../common/runtime/limit-list.ts';
 import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { Refusal } from '../refusal.ts';
-import { bytesRefusal, bytesShare, type RoomOptions, type Share, shareOf } from '../state/registration-room.ts';
+import { RegisteredBytes, type RoomOptions, type Share, shareOf } from '../state/registered-bytes.ts';
 import type { StoredNode } from './stored-node.ts';
 
 export interface CatalogChange {
@@ -38,13 +36,13 @@ interface RecordFields {
 }
 
 export class CatalogRoom {
-  readonly #bytes: FairShare;
+  readonly #bytes: RegisteredBytes;
   /** By key, in latin1. */
   readonly #entries = new Map<string, Entry>();
   #prunedAtVersion: number | undefined;
 
   constructor(options: RoomOptions) {
-    this.#bytes = bytesShare('catalog bytes', options);
+    this.#bytes = new RegisteredBytes('catalog bytes', options);
   }
 
   /**
@@ -52,7 +50,7 @@ export class CatalogRoom {
    * like `write`, or with a Refusal if there is no room.
    */
   async counted<T>(change: CatalogChange, write: () => Promise<T>, isWritten: (outcome: T) => boolean): Promise<T> {
-    if (usedShare(this.#bytes) >= nearShare) this.#prune(change.catalog);
+    if (this.#bytes.isNear) this.#prune(change.catalog);
     const replaced = new Map<string, Replacement>();
     let hasSucceeded = false;
     try {
@@ -89,10 +87,9 @@ export class CatalogRoom {
       if (!grows && known === undefined) continue;
       const node = fields.service === undefined ? fields.name : undefined;
       const bytes = key.length + requestPut.value.length;
-      const share: Share =
-        node === undefined ? shareOf(fields.service!, bytes) : { holder: nodeHolder(node, bytes), bytes };
-      if (grows && !this.#bytes.admits(share.holder, bytes - (known?.bytes ?? 0)))
-        throw new Refusal(429, bytesRefusal(this.#bytes));
+      const share = node === undefined ? shareOf(fields.service!, bytes) : shareOf(node, bytes, 'node');
+      const refusal = grows ? this.#bytes.refusalOf({ after: share, before: known }) : undefined;
+      if (refusal !== undefined) throw new Refusal(429, refusal);
       replace(key, { ...share, node, isPending: true });
     }
   }
@@ -108,20 +105,10 @@ export class CatalogRoom {
   }
 
   #set(key: string, entry: Entry | undefined): void {
-    const before = this.#entries.get(key);
-    if (before !== undefined) this.#bytes.remove(before.holder, before.bytes);
-    if (entry === undefined) {
-      this.#entries.delete(key);
-      return;
-    }
-    this.#bytes.add(entry.holder, entry.bytes);
-    this.#entries.set(key, entry);
+    this.#bytes.replace({ after: entry, before: this.#entries.get(key) });
+    if (entry === undefined) this.#entries.delete(key);
+    else this.#entries.set(key, entry);
   }
-}
-
-function nodeHolder(node: string, bytes: number): Share['holder'] {
-  const [kind, ...names] = shareOf(node, bytes).holder;
-  return [kind, ...names.map((name) => name.replace('service', 'node'))];
 }
 
 /** The size of a record without what a change of health changes. */

@@ -15,9 +15,11 @@ import { realClock } from '../../common/runtime/real-clock.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
+import { sessionHeader } from '../../dashboard/messages.ts';
 import type { AuthStore } from '../../server/auth/auth-store.ts';
 import { LoginLanes, waitingLoginsMax } from '../../server/auth/login-lanes.ts';
 import { SimpleTokens } from '../../server/auth/simple-tokens.ts';
+import { Sessions } from '../../server/dashboard/sessions.ts';
 import { Clients, clientLimitDefaults } from '../../server/service/client-limits.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
@@ -169,6 +171,22 @@ test('copies with an old password, and logins that were given up, hold up the ne
   gone.cancel();
   await clock.runFor(2_001);
   t.is(answers.at(-1), 'billing');
+});
+
+test('an address that shows unknown sessions leaves room for the lookup of another one', async (t) => {
+  const limitList = new LimitList();
+  const { clock, node } = await TestNode.open();
+  const parts = { clock, limitList, log: silentLogger, random: seededRandom(1) };
+  const sessions = new Sessions({ ...parts, node, lanes: new LoginLanes(parts), ttlMs: 60_000 });
+  const show = (remoteAddress: string): Promise<unknown> => {
+    const request = { headers: { [sessionHeader]: 'unknown' }, socket: { remoteAddress, remotePort: 1 } };
+    return sessions.of(request as unknown as IncomingMessage, { isChange: true }).catch((error) => error.message);
+  };
+  const answers = [...Array.from({ length: 65 }, () => show('10.0.0.1')), show('10.0.0.2')];
+  t.deepEqual(holders(limitList), ['session lookups: address 10.0.0.1, connection 10.0.0.1:1']);
+  const ended = 'your session has ended: sign in again';
+  t.deepEqual((await clock.outcome(Promise.all(answers))).slice(-3), [ended, tooMany, ended]);
+  sessions.close();
 });
 
 async function v2Port(t: ExecutionContext, limitList: LimitList): Promise<(path: string) => Promise<number>> {

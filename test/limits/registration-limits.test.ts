@@ -35,7 +35,7 @@ const names: Record<string, (at: number) => string> = {
 
 async function filled(t: ExecutionContext, way: string, nameOf = names['one name']!) {
   const limitList = new LimitList();
-  const host = await serving(t, {}, { limitList, registeredBytesMax: 64 * 1024 });
+  const host = await serving(t, {}, { limitList, registeredBytesMax: 256 * 1024 });
   const register = (service: Registration): Promise<Answer> => ways[way]!(host, service);
   const leak = (at: number): Promise<Answer> => register({ Service: nameOf(at), ID: `r${at}`, Tags: tags });
   let count = 0;
@@ -50,7 +50,7 @@ for (const way of Object.keys(ways)) {
       t.true(count >= 5 && count <= 7, `${count} were accepted`);
       const { status, text } = await leak(count);
       t.is(status, 429);
-      t.regex(text, /limit of 65536 \w+ bytes \(--max-registered-bytes\)/);
+      t.regex(text, /limit of 65536 \w+ bytes in large records; see --max-registered-bytes/);
       t.is((await register({ Service: 'web', ID: 'web' })).status, 200);
       t.is((await leak(0)).status, 200, 'the same again');
       t.regex(limitList.near()[0]!.holder!, words === 'one name' ? /^large registrations, service report$/ : /^large/);
@@ -80,7 +80,7 @@ test('at the limit of the catalog, health changes, and a removal by anybody make
 });
 
 test('what was saved before loads beyond the limit', async (t) => {
-  const { agent } = await serving(t, {}, { registeredBytesMax: 64 * 1024 });
+  const { agent } = await serving(t, {}, { registeredBytesMax: 256 * 1024 });
   for (let at = 0; at < 20; at++) {
     const fields = { service: 'report', id: `r${at}`, tags };
     agent.table.submit(fields.id, { kind: 'stored', part: { api: { fields, definition: definitionOf(fields) } } });
@@ -107,3 +107,11 @@ for (const [words, nameOf] of Object.entries({
     t.is(room.refusalOf(definitionOf({ service: 'web' })), undefined);
   });
 }
+
+test('small services reach the limit of bytes too, and leave room for another service', (t) => {
+  const room = new RegistrationRoom({ registeredBytesMax: 256 * 1024 });
+  const leaked = definitionOf({ service: 'job', tags: tags.slice(0, 1) });
+  for (let count = 0; room.refusalOf(leaked) === undefined; count++) room.set(`job-${count}`, leaked);
+  t.regex(room.refusalOf(leaked)!, /limit of 262144 registered bytes;/);
+  t.is(room.refusalOf(definitionOf({ service: 'web' })), undefined);
+});

@@ -17,7 +17,7 @@ import { RegistryReader } from '../../../agent/registry-reader.ts';
 import { ApiAccess, type ApiAccessOptions } from '../../../agent/requests/api-access.ts';
 import { requestBytesMax } from '../../../agent/requests/json-body.ts';
 import { ownChecks, sessionChecks } from '../../../agent/session-checks.ts';
-import type { RoomOptions } from '../../../agent/state/registration-room.ts';
+import type { RoomOptions } from '../../../agent/state/registered-bytes.ts';
 import { noRegistrationStore, type RegistrationStore } from '../../../agent/store/registration-store.ts';
 import { chosenAddress } from '../../../common/client/host-address.ts';
 import { silentLogger } from '../../../common/log.ts';
