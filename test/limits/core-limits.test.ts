@@ -1,10 +1,12 @@
 // The limits that the clients of a core node share. In each case, one client takes all that it can get,
 // and another one is still served.
 
+import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import test, { type ExecutionContext } from 'ava';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { joinPaths } from '../../common/join/join-routes.ts';
 import { silentLogger } from '../../common/log.ts';
 import { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import { serveService } from '../../common/port/serve/serve-service.ts';
@@ -20,6 +22,7 @@ import type { AuthStore } from '../../server/auth/auth-store.ts';
 import { LoginLanes, waitingLoginsMax } from '../../server/auth/login-lanes.ts';
 import { SimpleTokens } from '../../server/auth/simple-tokens.ts';
 import { Sessions } from '../../server/dashboard/sessions.ts';
+import { Entrance, type EntranceParts } from '../../server/join/entrance.ts';
 import { Clients, clientLimitDefaults } from '../../server/service/client-limits.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
@@ -187,6 +190,19 @@ test('an address that shows unknown sessions leaves room for the lookup of anoth
   const ended = 'your session has ended: sign in again';
   t.deepEqual((await clock.outcome(Promise.all(answers))).slice(-3), [ended, tooMany, ended]);
   sessions.close();
+});
+
+test('an address that joins with many keys leaves room for another address', async (t) => {
+  const limitList = new LimitList();
+  const { clock, node } = await TestNode.open();
+  const parts = { clock, limitList, log: silentLogger, node, isSettled: () => false };
+  const entrance = new Entrance(parts as unknown as EntranceParts);
+  const replies = [...Array<string>(129).fill('10.0.0.1'), '10.0.0.2'].map((address) =>
+    entrance.reply(joinPaths.host, {}, { from: address, publicKey: generateKeyPairSync('ed25519').publicKey }),
+  );
+  t.deepEqual(holders(limitList), ['joins: address 10.0.0.1']);
+  const refused = (await Promise.all(replies)).map(({ body }) => /many machines/.test(JSON.stringify(body)));
+  t.deepEqual(refused.slice(-3), [false, true, false]);
 });
 
 async function v2Port(t: ExecutionContext, limitList: LimitList): Promise<(path: string) => Promise<number>> {
