@@ -2,7 +2,6 @@
 // and another one is still served.
 
 import { generateKeyPairSync } from 'node:crypto';
-import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import test, { type ExecutionContext } from 'ava';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
@@ -25,6 +24,7 @@ import { Sessions } from '../../server/dashboard/sessions.ts';
 import { Entrance, type EntranceParts } from '../../server/join/entrance.ts';
 import { Clients, clientLimitDefaults } from '../../server/service/client-limits.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 import { TestNode } from '../harness/test-node.ts';
 import { addUser, enableAuth } from '../server/auth/node-users.ts';
@@ -220,7 +220,7 @@ async function v2Port(t: ExecutionContext, limitList: LimitList): Promise<(path:
   t.teardown(() => served.close(0));
   return async (path) => {
     const request = get(`http://127.0.0.1:${served.addresses[0]!.port}/v2/keys/${path}?wait=true`, { agent: false });
-    const [response] = (await once(request, 'response')) as [IncomingMessage];
+    const [response] = (await nextEvent(request, 'response')) as [IncomingMessage];
     response.on('error', () => {}).resume();
     return response.statusCode!;
   };
