@@ -12,6 +12,6 @@ export function withOuterHolder(share: FairShare): Limit {
     get used() {
       return share.used;
     },
-    largestHolder: () => share.largestHolder()?.split(', ', 1)[0],
+    largestHolder: () => share.largestHolder(1),
   };
 }

@@ -1,6 +1,9 @@
 // An application fills the store of a core node, and that of an etcd, while hosts come and go.
 
+import { readFileSync } from 'node:fs';
 import test from 'ava';
+import { samplesOf } from '../../cli/doctor/metric-samples.ts';
+import { limitMetric } from '../../common/metrics/limit-metrics.ts';
 import { runToEnd } from '../cli/verb-run.ts';
 import { Etcd } from '../harness/etcd.ts';
 import { eventually } from '../harness/eventually.ts';
@@ -26,7 +29,7 @@ async function startAgent(t, endpoint, node, ...flags) {
     JSON.parse((await call('GET', `health/service/${name}?passing`)).text).map(({ Service }) => Service.ID);
   const shows = (name, ids) =>
     eventually(`${name} is ${ids} on ${node}`, async () => String((await passing(name)).sort()) === ids);
-  return { call, passing, process, register, shows };
+  return { call, passing, process, register, shows, url: `http://${address}` };
 }
 
 async function fill({ call }) {
@@ -81,6 +84,14 @@ test('discovery goes on in a full store, doctor names the cause, and deleting ke
   const { stdout } = await runToEnd(['--endpoints', endpoint, 'doctor']);
   t.regex(stdout, /space: the store uses 9\d% of its quota.* taken by \/rollcall-kv\/data\/uploads\/ \(4 MiB\)/);
   t.regex((await a.call('PUT', 'kv/small', 'x')).text, /space exceeded/);
+  const metrics = await Promise.all([endpoint, a.url].map(async (url) => (await fetch(`${url}/metrics`)).text()));
+  const limits = samplesOf(metrics.join(''), limitMetric);
+  t.true(limits.find(({ labels }) => labels.limit === 'stored bytes').value > 0.9);
+  const manual = readFileSync('docs/sizing.md', 'utf8');
+  t.deepEqual(
+    limits.filter(({ labels }) => !manual.includes(`\`${labels.limit}\``)),
+    [],
+  );
 
   await a.call('DELETE', 'kv/uploads/?recurse');
   await eventually('the alarm has ended', async () => (await a.call('PUT', 'kv/small', 'x')).status === 200);
