@@ -185,6 +185,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     service: client,
     leaseTtlMs: values.leaseTtl,
     registeredBytesMax: values.maxRegisteredBytes,
+    hasJoined: setup.joined !== undefined,
     limitList: setup.limitList,
     onLease: setup.onLease,
     pace: setup.pace,

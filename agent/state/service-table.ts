@@ -15,13 +15,12 @@ import { catalogTagsIn, withCatalogTags } from './catalog-tags.ts';
 import type { CheckReport } from './desired-records.ts';
 import { type LocalService, reportOf, Service, type Surroundings } from './local-service.ts';
 import { maintenanceReport, nodeSubject } from './maintenance.ts';
-import type { RoomOptions } from './registered-bytes.ts';
-import { RegistrationRoom } from './registration-room.ts';
+import { RegistrationRoom, type RegistrationRoomOptions } from './registration-room.ts';
 import { chosenChecks, chosenService, isEmpty, type Row } from './row.ts';
 import { type LocalCheck, RunningChecks, type RunningChecksOptions } from './running-checks.ts';
 import { type Effect, type RowEvent, transition } from './transition.ts';
 
-export interface ServiceTableOptions extends RunningChecksOptions, RoomOptions {
+export interface ServiceTableOptions extends RunningChecksOptions, RegistrationRoomOptions {
   readonly node: string;
   /** For services without an address of their own. Call `hostMoved` when it has changed. */
   readonly hostAddress: () => string | undefined;

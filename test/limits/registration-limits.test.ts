@@ -6,7 +6,13 @@ import { FieldReader } from '../../agent/definitions/field-reader.ts';
 import { readService } from '../../agent/definitions/read-service.ts';
 import { RegistrationRoom } from '../../agent/state/registration-room.ts';
 import { LimitList } from '../../common/runtime/limit-list.ts';
+import { seededRandom } from '../../common/runtime/random.ts';
+import { RightsOnDemand } from '../../registry/join/rights-on-demand.ts';
+import { recordPutter } from '../../registry/publish/record-calls.ts';
 import { type Answer, type Serving, serving, whileTimePasses } from '../agent/api/serving-agent.ts';
+import { RecordingLogger } from '../harness/recording-logger.ts';
+import { TestNode } from '../harness/test-node.ts';
+import { addUser, callAs, enableAuth } from '../server/auth/node-users.ts';
 
 const tags = Array.from({ length: 10 }, (_, at) => String(at).repeat(1_000));
 const definitionOf = (fields: object) =>
@@ -114,4 +120,46 @@ test('small services reach the limit of bytes too, and leave room for another se
   for (let count = 0; room.refusalOf(leaked) === undefined; count++) room.set(`job-${count}`, leaked);
   t.regex(room.refusalOf(leaked)!, /limit of 262144 registered bytes;/);
   t.is(room.refusalOf(definitionOf({ service: 'web' })), undefined);
+});
+
+test('a program that leaks service names on a joined host is refused before the rights of that host run out', (t) => {
+  const limitList = new LimitList();
+  const room = new RegistrationRoom({ hasJoined: true, limitList });
+  const register = (name, id = name) => {
+    const definition = definitionOf({ service: name, id });
+    const refusal = room.refusalOf(definition);
+    if (refusal === undefined) room.set(id, definition);
+    return refusal;
+  };
+  let count = 0;
+  while (register(`job-${count}`) === undefined) count++;
+  t.true(count >= 1_000 && count < 1_100, String(count));
+  t.regex(register('job-x1'), /1000 different names/);
+  t.like(limitList.near(), [{ name: 'service names', holder: 'names with digits, services job*' }]);
+  t.deepEqual(
+    [register('job-1', 'another instance'), register('web'), register('s3')],
+    [undefined, undefined, undefined],
+  );
+  for (let at = 0; at < 100; at++) room.set(`job-${at}`, undefined);
+  t.is(register('job-x1'), undefined);
+});
+
+test('a service for which the host gets no right does not fail the others in its transaction', async (t) => {
+  const node = await TestNode.open();
+  await addUser(node, 'a', [['READWRITE', '/rollcall/services/web/', '/rollcall/services/web0']]);
+  await enableAuth(node);
+  const { clock, service } = node;
+  const call = await callAs(node, 'a');
+  const environment = { clock, random: seededRandom(1), log: new RecordingLogger() };
+  const ask = () => Promise.reject(new Error('no more rights'));
+  const rights = new RightsOnDemand({ ...environment, node: 'a', tokenId: () => '', ask });
+  const client = { ...service, put: (it) => service.put(it, call), txn: (it) => service.txn(it, call) };
+  const putRecord = recordPutter(rights.over(client), clock);
+  const puts = ['web', 'job'].map((name) =>
+    putRecord({ key: `/rollcall/services/${name}/a~1~m`, value: Buffer.from('x'), leaseId: 0n }),
+  );
+  t.like(await clock.outcome(Promise.allSettled(puts)), [
+    { status: 'fulfilled' },
+    { reason: { message: 'no more rights' } },
+  ]);
 });
