@@ -9,7 +9,6 @@ import { formatHostPort } from '../common/config/host-port.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
 import { lookUpHost } from '../common/host/look-up-host.ts';
 import type { Logger } from '../common/log.ts';
-import { withinDescriptors } from '../common/port/listener/descriptor-limit.ts';
 import { hasInherited } from '../common/port/listener/kept-sockets.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
 import { seededRandom } from '../common/runtime/random.ts';
@@ -100,7 +99,7 @@ export async function serve(
   const forwarder = createForwarder(settings, values.staleFor, { clock, random, log }, stats);
   const lookup =
     forwarder === undefined ? lookUpHost : withRecursors(lookUpHost, (asked) => forwarder.askUncached(asked));
-  const hosts = new HostAddresses({ isOwn, lookup, clock, log, limitList: environment.limitList });
+  const hosts = new HostAddresses({ isOwn, lookup, clock, log });
   let threads: AnsweringThreads | undefined;
   const follow = (): void => {
     stats.unreadableValues = registry.unreadableValues;
@@ -145,9 +144,7 @@ export async function serve(
     forwarder,
   };
   const responder = new Responder(answering);
-  const { limitList } = environment;
-  limitList?.add(responder.firstLookups);
-  const tcpLimits = { connectionsMax: withinDescriptors(values.tcpConnections), idleMs: values.tcpIdle, limitList };
+  const tcpLimits = { connectionsMax: values.tcpConnections, idleMs: values.tcpIdle };
   const security = readSecurity(values, settings, { clock, log });
   const batches = await loadDatagramBatches();
   const threadsMax = threadsMaxOf(values, batches !== undefined, log);
@@ -256,12 +253,12 @@ function busyMeter(): () => boolean {
 function createForwarder(
   { recursors: addresses, recursorClients: clients }: DnsSettings,
   staleForMs: number,
-  { clock, limitList, random, log }: RoleEnvironment,
+  { clock, random, log }: RoleEnvironment,
   stats: DnsStats,
 ): Forwarder | undefined {
   if (addresses.length === 0) return undefined;
   const recursors = addresses.map((address) => new Recursor(address, log));
-  return new Forwarder({ recursors, exchange, clock, random, stats, clients, staleForMs, limitList });
+  return new Forwarder({ recursors, exchange, clock, random, stats, clients, staleForMs });
 }
 
 function readSecurity(

@@ -96,7 +96,6 @@ export class HostRegistry {
       staleForMs,
       copy,
       isCandidate,
-      isStoreFull: () => this.#keeper.isStoreFull,
       onChange,
       pace: this.pace,
     });

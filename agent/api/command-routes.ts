@@ -6,8 +6,6 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { FairShare } from '../../common/runtime/fair-share.ts';
-import type { LimitList } from '../../common/runtime/limit-list.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -24,7 +22,6 @@ import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { datacenterIn, otherDatacenter } from '../requests/other-datacenters.ts';
 import { first } from '../requests/read-query.ts';
-import { clientOf } from '../requests/request-holder.ts';
 
 /** Requests in progress. A command makes up to six at once. */
 const requestsMax = 64;
@@ -37,7 +34,6 @@ export interface CommandRoutesOptions {
   readonly acls: HostAcls | undefined;
   readonly clock: Clock;
   readonly datacenter: string;
-  readonly limitList?: LimitList | undefined;
   readonly values: Omit<ReaderFacts, 'isFiltered'>;
   readonly service: Service;
   /** Rejects with a Refusal if there is no way into that datacenter. */
@@ -48,8 +44,7 @@ export interface CommandRoutesOptions {
 export function addCommandRoutes(router: Routes, options: CommandRoutesOptions): void {
   const { acls, clock, values } = options;
   const layouts = foreignLayoutsOf(values);
-  const running = new FairShare({ name: 'reads for commands', max: requestsMax });
-  options.limitList?.add(running);
+  let running = 0;
 
   const sightOf = (context: Context): Sees => {
     const caller = callerOf(context);
@@ -64,14 +59,14 @@ export function addCommandRoutes(router: Routes, options: CommandRoutesOptions):
   };
   const add = (path: string, answer: (context: Context, call: Call) => Promise<string>): void => {
     router.get(path, reads('per row'), async (context) => {
-      const release = running.take(clientOf(context));
-      if (release === undefined) {
+      if (running >= requestsMax) {
         context.set('Retry-After', '1');
         throw new Refusal(429, `this agent already reads the registry for ${requestsMax} requests`);
       }
       const call = outgoingCall({ timeoutMs });
       const deadline = clock.after(timeoutMs, () => call.cancel());
       context.res.once('close', () => call.cancel());
+      running++;
       try {
         context.body = await answer(context, call);
         context.type = 'json';
@@ -80,7 +75,7 @@ export function addCommandRoutes(router: Routes, options: CommandRoutesOptions):
         if (error instanceof ApiError) context.set(statusHeader, String(error.status));
         throw new Refusal(500, messageOf(error));
       } finally {
-        release();
+        running--;
         deadline.cancel();
       }
     });

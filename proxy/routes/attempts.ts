@@ -17,7 +17,6 @@ import { Leg, type LegOwner, type Loss } from './leg.ts';
 import type { Place } from './open-instance.ts';
 import type { SavedInstance } from './saved-instance.ts';
 import { savedInstance } from './saved-instance.ts';
-import type { SocketShares, SocketUser } from './socket-shares.ts';
 
 const deliveriesMax = 2;
 /** Limits the work for one client while most instances of a large service are down. */
@@ -54,8 +53,8 @@ export interface Work {
 }
 
 export interface Failure {
-  readonly kind: 'no instance' | 'broken' | 'timeout' | 'idle' | 'full';
-  /** For `no instance`: why the last one could not be reached, or empty. For `full`: the limit. */
+  readonly kind: 'no instance' | 'broken' | 'timeout' | 'idle';
+  /** For `no instance`: why the last one could not be reached, or empty. */
   readonly cause: string;
   readonly absence?: Absence | undefined;
 }
@@ -81,14 +80,15 @@ export interface AttemptsContext {
   readonly accessLog: Pick<AccessLog, 'write'> | undefined;
   /** Absent if no connection outlives this process. */
   readonly joined?: JoinedTable | undefined;
-  /** Without them, no work is refused. */
-  readonly shares?: SocketShares | undefined;
 }
 
-export interface Plan extends SocketUser {
+export interface Plan {
+  readonly target: Target;
   readonly limits: Limits;
   /** The instance that this client should stay with. */
   readonly preferred?: InstanceLoad | undefined;
+  /** The address of the client. */
+  readonly address?: string | undefined;
   /** A health check of Rollcall, which counts as no use. */
   readonly isProbe?: boolean;
 }
@@ -131,7 +131,6 @@ export class Attempts implements LegOwner {
   #unmatchedMs = 0;
   #use: UseMark | undefined;
   #timer: Timer | undefined;
-  #release: (() => void) | undefined;
   #isOver = false;
 
   constructor(context: AttemptsContext, work: Work, plan: Plan) {
@@ -142,7 +141,6 @@ export class Attempts implements LegOwner {
   }
 
   start(): void {
-    if (!this.#takeSockets(false)) return;
     this.#whenKnown(() => {
       if (!this.#openNext()) this.#giveUp('');
     });
@@ -158,7 +156,6 @@ export class Attempts implements LegOwner {
     this.#legs = [leg];
     this.#latest = leg;
     this.#legCount = 1;
-    this.#takeSockets(true);
     this.#whenKnown(() => {});
     return leg;
   }
@@ -180,14 +177,6 @@ export class Attempts implements LegOwner {
       bytesSent,
       bytesReceived,
     };
-  }
-
-  /** Returns false if the work has been refused. */
-  #takeSockets(isOpen: boolean): boolean {
-    const taken = this.#context.shares?.take(this.#plan, isOpen);
-    if (typeof taken === 'string') this.#abort({ kind: 'full', cause: taken });
-    else this.#release = taken;
-    return typeof taken !== 'string';
   }
 
   /** Waits until the resolver has an answer. Then the work counts as a use, and its time limits run. */
@@ -243,7 +232,6 @@ export class Attempts implements LegOwner {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#timer?.cancel();
-    this.#release?.();
     this.#abandon(this.#legs);
     for (const leg of this.#legs) this.#end(leg);
     this.#work.ended(this.#latest?.attempt?.instance.service ?? '');

@@ -23,12 +23,12 @@ export interface Services {
 /** Starts reading the registry, and does not wait for it. */
 export function followServices(
   registry: HostRegistry,
-  { clock, limitList, random, log }: RoleEnvironment,
+  { clock, random, log }: RoleEnvironment,
   metrics?: MetricsRegistry,
   isHandingOver: () => boolean = () => false,
 ): Services {
   const { resolver, usage } = registry;
-  const hosts = new HostAddresses({ isOwn: () => false, lookup: lookUpHost, clock, log, limitList });
+  const hosts = new HostAddresses({ isOwn: () => false, lookup: lookUpHost, clock, log });
   const unfollow = registry.onChange(() => hosts.follow(resolver.hostNames));
   hosts.follow(resolver.hostNames);
   const probes = new FrozenProbes(clock);

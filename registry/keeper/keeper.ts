@@ -27,13 +27,7 @@ export class Keeper {
     this.#election = new Election({
       ...options,
       onElected: (term) => {
-        // Readers wait for as long as there is a keeper, and decide by themselves without one.
-        const onNoSpace = (): void => {
-          if (term.isOver || stream?.owesDecision !== true) return;
-          options.log.warn('the keeper cannot decide about expired instances, because the store is full');
-          this.#election.stepDown();
-        };
-        const context = { ...options, prefix, term, onNoSpace };
+        const context = { ...options, prefix, term };
         stream = new ChangeStream({ ...context, duties: options.duties(context) });
         void stream.start();
       },
@@ -50,10 +44,6 @@ export class Keeper {
 
   get isCandidate(): boolean {
     return this.#election.isCandidate;
-  }
-
-  get isStoreFull(): boolean {
-    return this.#election.isStoreFull;
   }
 
   /** Becomes a candidate. */

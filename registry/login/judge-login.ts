@@ -17,10 +17,7 @@ interface Findings {
 }
 
 export type Judgement = Readonly<Findings> &
-  (
-    | { readonly refusal: LoginRefusal }
-    | { readonly method: AuthMethod; readonly links: BoundLinks; readonly subject: string }
-  );
+  ({ readonly refusal: LoginRefusal } | { readonly method: AuthMethod; readonly links: BoundLinks });
 
 export interface LoginJudgeOptions {
   /** The ACLs of this moment. */
@@ -49,8 +46,7 @@ export class LoginJudge {
       if (this.#verifierOf(method) !== verifier) throw new LoginRefusal('method', 'the method has just changed');
       findings.claims = mapClaims(claims, verifier.settings);
       findings.outcomes = applyRules(table(), method, findings.claims, verifier.settings);
-      const subject = typeof claims.sub === 'string' ? claims.sub : '';
-      return { ...findings, method, links: linksOf(findings.outcomes, datacenter), subject };
+      return { ...findings, method, links: linksOf(findings.outcomes, datacenter) };
     } catch (error) {
       if (error instanceof LoginRefusal) return { ...findings, refusal: error };
       throw error;

@@ -3,21 +3,16 @@
 // a proxy with ten thousand clients needs.
 //
 // A client is a user, wherever its calls come from. Without one (authentication is disabled, or the
-// caller has no valid credentials), it is the address that the call comes from. Several programs
-// may be one client, so each limit has a reserve for its other programs and connections.
+// caller has no valid credentials), it is the address that the call comes from.
 
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { FairShare } from '../../common/runtime/fair-share.ts';
-import type { Limit } from '../../common/runtime/limit-list.ts';
-import { withOuterHolder } from '../../common/runtime/outer-holder.ts';
 import type { Rate } from '../../common/runtime/token-bucket.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { addressOf } from '../../common/wire/api/caller-path.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import type { MethodName, Service } from '../../common/wire/api/generated/service.ts';
-import { proxyClientsName } from '../../common/wire/api/proxy-path.ts';
 import { BoundStream } from './bound-stream.ts';
 import { decorated } from './decorated-service.ts';
 
@@ -32,13 +27,10 @@ export const clientLimitDefaults: ClientLimits = {
   // clients (node/open-replica.ts).
   requests: 40_000,
   streams: 100_000,
-  // Half of what a member serves.
+  // Half of what a member serves (node/core-node.ts).
   watches: 500_000,
   leases: 500_000,
 };
-
-/** The watches of all clients. Small clients may exceed `max` by `reserve`. */
-export const memberWatches = { max: 1_000_000, reserve: 100_000 } as const;
 
 /** Calls that wait for other clients count as streams, however long they take. */
 const waitingCalls: ReadonlySet<MethodName> = new Set(['lock', 'campaign']);
@@ -46,38 +38,27 @@ const waitingCalls: ReadonlySet<MethodName> = new Set(['lock', 'campaign']);
 const sweepAtMin = 1_024;
 /**
  * A host shares its address, and perhaps its user, with the programs on it. So a connection with few
- * calls may exceed the limit of requests by a share, whatever another connection does. Requests are
- * only counted, because a FairShare would cost each of them time.
+ * calls may exceed the limit of requests by a share, whatever another connection does.
  */
 const fewCalls = 64;
 const reserveShare = 0.2;
 const lineRate: Rate = { burst: 2, perSecond: 0.1 };
 
-/** Metadata that is longer does not tell programs apart, because it would be kept with each lease. */
-const labelCharsMax = 256;
-
-type Lasting = Exclude<Resource, 'requests'>;
-type Usage = { requests: number } & Record<Lasting, FairShare | undefined>;
+type Usage = Record<Resource, number>;
 
 export interface ClientsOptions {
   readonly limits: ClientLimits;
   readonly userOf: (call: Call) => string | undefined;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Fewer for tests. */
-  readonly memberWatches?: { readonly max: number; readonly reserve: number };
 }
 
 /** A client, as `Clients` knows it: `user alice`, or `address 10.0.0.7`. */
 export type ClientName = string;
 
-/** Only the first part may be shown: the caller chooses the text of the others. */
-export type ClientHolder = readonly [client: ClientName, program: string, connection: string];
-
 export class Clients {
   readonly #options: ClientsOptions;
   readonly #usages = new Map<ClientName, Usage>();
-  readonly #watches: FairShare;
   readonly #log: ThrottledLog;
   #sweepAt = sweepAtMin;
   /** The last caller, a user or the address of one without: its next call needs no search. */
@@ -85,11 +66,10 @@ export class Clients {
   #lastPeer: string | undefined;
   #lastUsage: Usage = nothing();
   /** Numbers since the start, for metrics. */
-  readonly refusals: Record<Resource, number> = { requests: 0, streams: 0, watches: 0, leases: 0 };
+  readonly refusals: Usage = nothing();
 
   constructor(options: ClientsOptions) {
     this.#options = options;
-    this.#watches = new FairShare({ name: 'watches', ...(options.memberWatches ?? memberWatches) });
     this.#log = new ThrottledLog(options.log, options.clock, lineRate);
   }
 
@@ -106,79 +86,44 @@ export class Clients {
     return user === undefined ? addressOf(call.peer) : `user ${user}`;
   }
 
-  holderOf(call: Call): ClientHolder {
-    const label = (name: string): string => {
-      const text = call.metadata.get(name) ?? '';
-      return text.length > labelCharsMax ? '' : text;
-    };
-    return [this.nameOf(call), label('user-agent'), call.peer + label(proxyClientsName)];
-  }
-
-  /** Counts one more, unless the holder is refused. Each needs its `release`. */
-  take(holder: ClientHolder, resource: Lasting): boolean {
-    const [client, ...inner] = holder;
-    const max = this.#options.limits[resource];
+  /** Counts one more, unless the client has reached its limit. Each needs its `release`. */
+  take(client: ClientName, resource: Resource): boolean {
     const usage = this.#usages.get(client) ?? this.#add(client);
-    usage[resource] ??= new FairShare({ name: resource, max, reserve: max * reserveShare });
-    if (!usage[resource].admits(inner)) return this.#refused(client, resource);
-    if (resource === 'watches') {
-      if (!this.#watches.admits(holder)) return this.#refused(client, resource, this.#watches);
-      this.#watches.add(holder);
+    if (usage[resource] >= this.#options.limits[resource]) {
+      this.#refused(client, resource);
+      return false;
     }
-    usage[resource].add(inner);
+    usage[resource]++;
     return true;
   }
 
-  #refused(client: ClientName, resource: Resource, ofMember?: Limit): false {
+  #refused(client: ClientName, resource: Resource): void {
     this.refusals[resource]++;
-    const max = ofMember?.max ?? this.#options.limits[resource];
-    this.#log.warn(`${ofMember ? 'this member' : 'a client'} has reached its limit of ${resource}`, { client, max });
-    return false;
+    const max = this.#options.limits[resource];
+    this.#log.warn(`a client has reached its limit of ${resource}`, { client, max });
   }
 
-  release(holder: ClientHolder, resource: Lasting, count = 1): void {
-    const [client, ...inner] = holder;
-    this.#usages.get(client)![resource]!.remove(inner, count);
-    if (resource === 'watches') this.#watches.remove(holder, count);
+  release(client: ClientName, resource: Resource, count = 1): void {
+    this.#usages.get(client)![resource] -= count;
   }
 
   /** The most that any client uses now. */
   largest(resource: Resource): number {
-    return this.#largest(resource).used;
-  }
-
-  #largest(resource: Resource): { readonly client?: ClientName; readonly used: number } {
-    let most: { readonly client?: ClientName; readonly used: number } = { used: 0 };
-    for (const [client, usage] of this.#usages) {
-      const used = usedOf(usage, resource);
-      if (used > most.used) most = { client, used };
-    }
+    let most = 0;
+    for (const usage of this.#usages.values()) most = Math.max(most, usage[resource]);
     return most;
-  }
-
-  /** For the list of the process. A limit for each client is as full as it is for the largest one. */
-  limits(): readonly Limit[] {
-    const ofOneClient = resources.map((resource): Limit => {
-      const largest = () => this.#largest(resource);
-      return {
-        name: `${resource} of one client`,
-        max: this.#options.limits[resource],
-        get used() {
-          return largest().used;
-        },
-        largestHolder: () => largest().client,
-      };
-    });
-    return [...ofOneClient, withOuterHolder(this.#watches)];
   }
 
   /** Returns the same Service, with limits for requests and streams. */
   over(service: Service): Service {
     return decorated(service, {
       unary: (handler, name) => {
-        const isWaiting = waitingCalls.has(name);
+        const resource: Resource = waitingCalls.has(name) ? 'streams' : 'requests';
         return (request, call) => {
-          const release = isWaiting ? this.#admitStream(call) : this.#admitRequest(call);
+          const usage = this.#admit(call, resource);
+          const release = (): void => {
+            usage[resource]--;
+          };
           let result: unknown;
           try {
             result = handler(request, call);
@@ -192,30 +137,23 @@ export class Clients {
         };
       },
       stream: (open) => (call, out) => {
-        const stream = new BoundStream(out, this.#admitStream(call));
+        const usage = this.#admit(call, 'streams');
+        const stream = new BoundStream(out, () => usage.streams--);
         return stream.open(() => open(call, stream));
       },
     });
   }
 
-  /** Counts a call, until the result is called. Its usage is not removed as long as it is counted. */
-  #admitRequest(call: Call): () => void {
+  /** Counts a call. Its usage is not removed as long as it is counted. */
+  #admit(call: Call, resource: Resource): Usage {
     const usage = this.#usageOf(call);
-    const max = this.#options.limits.requests;
-    if (usage.requests >= max && !fitsReserve(call, usage.requests - max, max)) {
-      this.#refused(this.nameOf(call), 'requests');
+    const max = this.#options.limits[resource];
+    if (usage[resource] >= max && !(resource === 'requests' && fitsReserve(call, usage.requests - max, max))) {
+      this.#refused(this.nameOf(call), resource);
       throw apiError('tooManyRequests');
     }
-    usage.requests++;
-    return () => {
-      usage.requests--;
-    };
-  }
-
-  #admitStream(call: Call): () => void {
-    const holder = this.holderOf(call);
-    if (!this.take(holder, 'streams')) throw apiError('tooManyRequests');
-    return () => this.release(holder, 'streams');
+    usage[resource]++;
+    return usage;
   }
 
   #usageOf(call: Call): Usage {
@@ -233,7 +171,7 @@ export class Clients {
   #add(client: ClientName): Usage {
     if (this.#usages.size >= this.#sweepAt) {
       for (const [name, usage] of this.#usages) {
-        if (resources.every((resource) => usedOf(usage, resource) === 0)) this.#usages.delete(name);
+        if (resources.every((resource) => usage[resource] === 0)) this.#usages.delete(name);
       }
       this.#sweepAt = Math.max(sweepAtMin, 2 * this.#usages.size);
       this.#lastUser = undefined;
@@ -250,9 +188,5 @@ function fitsReserve({ concurrentCalls = Number.POSITIVE_INFINITY }: Call, exces
 }
 
 function nothing(): Usage {
-  return { requests: 0, streams: undefined, watches: undefined, leases: undefined };
-}
-
-function usedOf(usage: Usage, resource: Resource): number {
-  return resource === 'requests' ? usage.requests : (usage[resource]?.used ?? 0);
+  return { requests: 0, streams: 0, watches: 0, leases: 0 };
 }

@@ -5,10 +5,8 @@
 
 import { createHash } from 'node:crypto';
 import type { Logger } from '../../common/log.ts';
-import { FairShare } from '../../common/runtime/fair-share.ts';
 import { apiVersion } from '../../common/version.ts';
 import type { Call, Inbound, MaybePromise, Outbound } from '../../common/wire/api/call.ts';
-import { addressOf } from '../../common/wire/api/caller-path.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { type SnapshotRequest, SnapshotResponse } from '../../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
@@ -33,7 +31,6 @@ export interface SnapshotServiceOptions {
 }
 
 export class SnapshotService {
-  readonly limit: FairShare = new FairShare({ name: 'snapshots', max: snapshotsMax, reserve: 1 });
   readonly #options: SnapshotServiceOptions;
   readonly #running = new Map<SnapshotCall, Promise<void>>();
   #stopped = false;
@@ -49,26 +46,22 @@ export class SnapshotService {
     return {
       message: () => {
         const admission = admit();
-        if (!(admission instanceof Promise)) this.#begin(snapshot, call, out);
-        else admission.then(() => this.#begin(snapshot, call, out)).catch((error: Error) => out.fail(error));
+        if (!(admission instanceof Promise)) this.#begin(snapshot, out);
+        else admission.then(() => this.#begin(snapshot, out)).catch((error: Error) => out.fail(error));
       },
       end: () => {},
       cancel: () => snapshot.cancel(apiError('requestCancelled')),
     };
   }
 
-  #begin(snapshot: SnapshotCall, { peer }: Call, out: Outbound<SnapshotResponse>): void {
-    const release = this.#stopped ? undefined : this.limit.take([addressOf(peer)]);
-    if (release === undefined) {
+  #begin(snapshot: SnapshotCall, out: Outbound<SnapshotResponse>): void {
+    if (this.#stopped || this.#running.size >= snapshotsMax) {
       out.fail(apiError(this.#stopped ? 'stopped' : 'tooManyRequests'));
       return;
     }
     this.#running.set(
       snapshot,
-      snapshot.run().finally(() => {
-        release();
-        this.#running.delete(snapshot);
-      }),
+      snapshot.run().finally(() => this.#running.delete(snapshot)),
     );
   }
 

@@ -6,8 +6,7 @@ import type { Freshness, Source } from '../../registry/catalog/source.ts';
 import { Resolver } from '../../registry/resolve/resolver.ts';
 import { SimulatedClock } from './simulated-clock.ts';
 
-/** `wait`: what a question waits for while the catalog cannot answer. */
-export function fixedResolver(catalog: Catalog, freshness: () => Freshness, wait?: () => Promise<boolean>): Resolver {
+export function fixedResolver(catalog: Catalog, freshness: () => Freshness): Resolver {
   const causes = { loading: 'unread', expired: 'expired', live: undefined, stale: undefined } as const;
   const home: Source = {
     name: 'dc1',
@@ -21,7 +20,7 @@ export function fixedResolver(catalog: Catalog, freshness: () => Freshness, wait
     problem: undefined,
     obstacleTo() {
       const cause = causes[freshness()];
-      return cause && { cause, datacenter: undefined, ...(wait && { wait }) };
+      return cause && { cause, datacenter: undefined };
     },
     doubtAbout: () => undefined,
     subscribe: () => () => {},

@@ -6,13 +6,8 @@ import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
 import type { Logger } from '../../../log.ts';
 import type { Clock } from '../../../runtime/clock.ts';
-import { FairShare } from '../../../runtime/fair-share.ts';
-import type { LimitList } from '../../../runtime/limit-list.ts';
-import { withOuterHolder } from '../../../runtime/outer-holder.ts';
-import { addressOf } from '../../../wire/api/caller-path.ts';
 import type { ResponseHeader } from '../../../wire/api/generated/messages.ts';
 import type { Service } from '../../../wire/api/generated/service.ts';
-import { GatewayCall } from '../../gateway/gateway-call.ts';
 import type { Routes } from '../../routes/routes.ts';
 import { BodyRefused, readBoundedBody } from '../bounded-body.ts';
 import type { V2Caller } from '../v2-caller.ts';
@@ -28,7 +23,6 @@ export interface V2KeysOptions {
   readonly service: Service;
   readonly clock: Clock;
   readonly log: Logger;
-  readonly limitList?: LimitList | undefined;
   /** Prefix of the v3 keys; default `/rollcall/v2`. */
   readonly prefix?: string;
 }
@@ -50,12 +44,11 @@ export function addV2KeysRoutes(router: Routes, options: V2KeysOptions): void {
 class V2KeysApi {
   readonly #options: V2KeysOptions;
   readonly #credentials: V2Credentials;
-  readonly #waits = new FairShare({ name: 'v2 waits', max: waitsMax });
+  #waits = 0;
 
   constructor(options: V2KeysOptions) {
     this.#options = options;
     this.#credentials = new V2Credentials(options.service);
-    options.limitList?.add(withOuterHolder(this.#waits));
   }
 
   async serve(context: Context): Promise<void> {
@@ -115,8 +108,8 @@ class V2KeysApi {
 
   /** Resolves when the wait is over. Rejects with the error if nothing has been sent yet. */
   #wait(caller: V2Caller, context: Context, path: string, { recursive, waitIndex }: V2Parameters): Promise<void> {
-    const release = this.#waits.take([addressOf(new GatewayCall(context.req).peer), path]);
-    if (release === undefined) throw new V2Error('raftInternal', `more than ${waitsMax} requests are waiting`);
+    if (this.#waits >= waitsMax) throw new V2Error('raftInternal', `more than ${waitsMax} requests are waiting`);
+    this.#waits++;
     const { res } = context;
     return new Promise((resolve, reject) => {
       const wait = startWait(
@@ -139,7 +132,7 @@ class V2KeysApi {
         },
       );
       res.on('close', () => {
-        release();
+        this.#waits--;
         wait.cancel();
         resolve();
       });
