@@ -60,6 +60,10 @@ export function agentDashboard(options: AgentDashboardOptions): AgentDashboard {
     service: cluster,
     mayWrite: access.refusal('write', message) === undefined,
     name: `${nameOf(access.callerOf(message, 'the dashboard').holder)} at ${message.socket.remoteAddress ?? 'this host'}`,
+    holder: [
+      `address ${message.socket.remoteAddress ?? 'of this host'}`,
+      nameOf(access.callerOf(message, 'the dashboard').holder),
+    ],
     partialRights: () => access.callerOf(message, 'the dashboard').partialRights,
     onRightsChange: (review) => access.whileReading(review),
     call: () => outgoingCall({ timeoutMs }),

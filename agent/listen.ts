@@ -12,10 +12,12 @@ import { httpPort } from '../common/port/listener/http-port.ts';
 import { isKept } from '../common/port/listener/kept-sockets.ts';
 import type { ListenAddress } from '../common/port/serve/client-port.ts';
 import type { Clock } from '../common/runtime/clock.ts';
+import { heldRequestsLimit, type LimitSize } from '../common/runtime/held-requests.ts';
 import { StartError } from '../common/runtime/role.ts';
+import { pollsMax } from './requests/long-polls.ts';
 
-/** Enough for thousands of long polls from one host. */
-const connectionsMax = 10_000;
+/** One address may have half of them: all long polls with their reserve, and its other requests. */
+const connectionsMax = 20_000;
 /**
  * How long a connection may be idle. Consul never closes one, and a client that sends a request
  * just then gets an error. So this is long, and not an interval at which programs usually ask.
@@ -52,7 +54,7 @@ export async function listenHttp(
   const wait = (request: IncomingMessage, response: ServerResponse): void => void early.push([request, response]);
   server.on('request', wait);
   const connections = limitConnections(server, {
-    connectionsMax: Math.floor(withinDescriptors(connectionsMax * ports) / ports),
+    connectionsMax: connectionsOfEach(ports),
     option: flag,
     clock,
     log,
@@ -86,6 +88,15 @@ export async function listenHttp(
       return closing;
     },
   };
+}
+
+/** The limit of the long polls of an agent with so many listeners. */
+export function waitsLimit(ports: number): LimitSize {
+  return heldRequestsLimit({ wanted: pollsMax, connectionsMax: connectionsOfEach(ports) });
+}
+
+function connectionsOfEach(ports: number): number {
+  return Math.floor(withinDescriptors(connectionsMax * ports) / ports);
 }
 
 function listenError(error: NodeJS.ErrnoException, address: HostPort, flag: string): StartError {

@@ -33,7 +33,7 @@ import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { openDefinitionDirectory } from './definitions/definition-directory.ts';
 import { startContainers } from './docker/docker-options.ts';
 import { lookForFormerId, savedNodeId } from './former-id.ts';
-import { type HttpListener, listenHttp } from './listen.ts';
+import { type HttpListener, listenHttp, waitsLimit } from './listen.ts';
 import { ConsulFigures } from './monitoring/consul-figures.ts';
 import { type OpenedAgent, openAgent } from './open-agent.ts';
 import type { AgentValues } from './options.ts';
@@ -176,12 +176,17 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     metrics,
     node,
     random,
+    problems: setup.problems,
     tasks: setup.tasks,
     udpPorts,
+    waitsLimit: waitsLimit(setup.httpPlaces.length),
     machine: { hostName: hostname(), process: ownProcess(), release: productVersion },
     isRunning,
     service: client,
     leaseTtlMs: values.leaseTtl,
+    registeredBytesMax: values.maxRegisteredBytes,
+    hasJoined: setup.joined !== undefined,
+    limitList: setup.limitList,
     onLease: setup.onLease,
     pace: setup.pace,
     joined: setup.joined,

@@ -77,6 +77,13 @@ export const options = defineOptions({
     help: 'exit code after "consul leave", by which a service manager knows not to start the process again',
   },
   'lease-ttl': { ...leaseTtl, section, help: 'how long registrations remain after the agent has crashed' },
+  'max-registered-bytes': {
+    kind: 'size',
+    default: '20MiB',
+    min: 256 * 1024,
+    section,
+    help: 'size limit of all services of this host, and separately of its registrations in the catalog; records above 2KiB may take a quarter',
+  },
   'sessions-end-with-node': {
     kind: 'boolean',
     default: false,

@@ -29,6 +29,7 @@ import { addUsageRoutes } from './api/usage-routes.ts';
 import { IgnoredFields } from './definitions/ignored-fields.ts';
 import type { Recipient } from './events/event-record.ts';
 import { addEventRoutes } from './events/event-routes.ts';
+import { CatalogRoom } from './external/catalog-room.ts';
 import { ExternalNodes } from './external/external-nodes.ts';
 import { addLeaveRoutes } from './external/leave-routes.ts';
 import { Transactions } from './external/transactions.ts';
@@ -80,6 +81,7 @@ export function serveApi(parts: ApiParts): AgentApi {
   const { acls, agent, client, clock, datacenter, listeners, log, random, registry, values } = parts;
   const { node } = parts.identity;
   const { polls, problems } = agent;
+  parts.limitList?.add(polls.limit);
   const access = openAccess(parts);
   const reviews = reviewReaders(access, parts);
   const bodies = new BodyReader(clock, requestBytesMax);
@@ -96,6 +98,7 @@ export function serveApi(parts: ApiParts): AgentApi {
     random,
     log,
     tasks: parts.tasks,
+    limitList: parts.limitList,
     node,
     nodes,
     checks: () => ownChecks(agent),
@@ -112,7 +115,8 @@ export function serveApi(parts: ApiParts): AgentApi {
   const uses = registry.usage && new ReadUses(registry.usage, access);
   const ignored = new IgnoredFields(log);
   const onChanged = (name: string): Promise<void> => kv.remoteSessions.nodeChanged(name);
-  const catalogParts = { node, service: client, clock, registry, ignored, onChanged };
+  const room = new CatalogRoom({ ...parts, registeredBytesMax: values.maxRegisteredBytes });
+  const catalogParts = { node, service: client, clock, registry, ignored, onChanged, room };
   const streams: { close(): void }[] = [];
   const routes = agentRequestListener({
     access,
@@ -184,7 +188,7 @@ function addFleetRoutes(router: Routes, parts: ApiParts, bodies: BodyReader): re
   addOperatorRoutes(router, coreSource(client));
   addLeaveRoutes(router, { ...parts, node, service: client });
   return [
-    ...(logFeed === undefined ? [] : [addMonitorRoute(router, logFeed, node)]),
+    ...(logFeed === undefined ? [] : [addMonitorRoute(router, logFeed, node, parts.limitList)]),
     ...(upstream === undefined
       ? [addEventRoutes(router, { ...parts, bodies, recipient, startRevision, polls: agent.polls, service: client })]
       : []),

@@ -5,6 +5,7 @@ import { commonOptions } from '../common/config/common-options.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import { defineOptions, type OptionTable, type OptionValues } from '../common/config/option.ts';
 import { LogFeed } from '../common/log-feed.ts';
+import { LimitList } from '../common/runtime/limit-list.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 import { TaskList } from '../common/runtime/task-list.ts';
 import { versionText } from '../common/version-text.ts';
@@ -146,6 +147,7 @@ async function startAll(
     logFeed,
     leave,
     tasks: new TaskList(),
+    limitList: new LimitList(),
     command,
     dns: () => running.find(({ dns }) => dns !== undefined)?.dns,
   };
@@ -161,6 +163,7 @@ async function startAll(
     const server = await serverModule.start(load(serverModule.options, argv.server), {
       ...environment,
       tasks: new TaskList(),
+      limitList: new LimitList(),
       log: log.child({ role: 'server' }),
     });
     running.push(server);

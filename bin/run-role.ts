@@ -10,6 +10,7 @@ import { LogFeed } from '../common/log-feed.ts';
 import { keepSockets, keepSocketsOnRequest } from '../common/port/listener/kept-sockets.ts';
 import { ProxyInstead } from '../common/port/serve/proxy-mode.ts';
 import type { Clock } from '../common/runtime/clock.ts';
+import { LimitList } from '../common/runtime/limit-list.ts';
 import type { Random } from '../common/runtime/random.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
 import { TaskList } from '../common/runtime/task-list.ts';
@@ -56,6 +57,7 @@ export async function runRole(name: ServingName, argv: readonly string[], contex
     log,
     logFeed,
     tasks: new TaskList(),
+    limitList: new LimitList(),
     leave: () => leaving.abort(),
   };
   const sockets = await (name === 'server' ? keepSocketsOnRequest : keepSockets)(shell.env, log);

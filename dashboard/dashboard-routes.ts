@@ -62,6 +62,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
   const wantedBy = ({ query }: Context, caller: PageCaller): WantedView => ({
     datacenter: String(query.site ?? ''),
     rights: caller.partialRights?.(),
+    holder: caller.holder,
   });
   const show = (context: Context, read: (view: Dashboard, caller: PageCaller) => Promise<unknown>): Promise<void> =>
     answer(context, async (caller) => read(await views.loaded(wantedBy(context, caller)), caller));
@@ -73,7 +74,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       const { res } = context;
       const digest = caller.partialRights?.()?.digest;
       const dashboard = await views.of(wantedBy(context, caller));
-      if (!dashboard.hasRoom)
+      if (!dashboard.hasRoomFor(caller.holder))
         throw new ApiError(Status.RESOURCE_EXHAUSTED, 'too many dashboards are open on this node');
       context.respond = false;
       if (context.req.socket.destroyed) return;

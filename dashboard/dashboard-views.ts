@@ -4,6 +4,7 @@
 
 import type { Timer } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import { FairShare, type Holder } from '../common/runtime/fair-share.ts';
 import { type Changes, waitUntil } from '../common/runtime/wait.ts';
 import { apiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
@@ -33,6 +34,8 @@ export interface WantedView {
   readonly datacenter: string;
   /** Undefined if nothing is hidden. */
   readonly rights: Rights | undefined;
+  /** A view counts for the client that has asked for it first. */
+  readonly holder: Holder;
 }
 
 interface OpenView {
@@ -47,10 +50,13 @@ export class DashboardViews {
   readonly home: Dashboard;
   readonly #options: DashboardViewsOptions;
   readonly #views = new Map<string, OpenView>();
+  readonly #share = new FairShare({ name: 'dashboard views', max: viewsMax });
+  readonly #unlist: (() => void) | undefined;
   #isClosed = false;
 
   constructor(options: DashboardViewsOptions) {
     this.#options = options;
+    this.#unlist = options.limitList?.add(this.#share);
     this.home = new Dashboard(options);
   }
 
@@ -59,14 +65,14 @@ export class DashboardViews {
   }
 
   /** Rejects with an ApiError. A view whose link was renewed is replaced, and its pages connect again. */
-  async of({ datacenter, rights }: WantedView): Promise<Dashboard> {
+  async of({ datacenter, holder, rights }: WantedView): Promise<Dashboard> {
     if (datacenter === '' && rights === undefined) return this.home;
     const record = datacenter === '' ? undefined : await this.#recordOf(datacenter);
     if (this.#isClosed) throw apiError('stopped');
     const key = `${datacenter} ${rights?.digest}`;
     const access = record && orRefusal(() => remoteAccess(record, this.#options.accessFiles));
     if (this.#views.get(key)?.fingerprint !== access?.fingerprint) this.#end(key);
-    const view = this.#views.get(key) ?? this.#open({ access, record, rights });
+    const view = this.#views.get(key) ?? this.#open({ access, holder, record, rights });
     this.#views.set(key, view);
     view.idle?.cancel();
     view.idle = this.#options.clock.after(viewIdleMs, () => this.#end(key));
@@ -85,6 +91,7 @@ export class DashboardViews {
 
   close(): void {
     this.#isClosed = true;
+    this.#unlist?.();
     this.home.close();
     for (const key of this.#views.keys()) this.#end(key);
   }
@@ -95,8 +102,8 @@ export class DashboardViews {
     throw new ApiError(Status.NOT_FOUND, `this cluster knows no datacenter ${JSON.stringify(name.slice(0, 64))}`);
   }
 
-  #open({ access, record, rights }: ViewParts): OpenView {
-    if (this.#views.size >= viewsMax) {
+  #open({ access, holder, record, rights }: ViewParts): OpenView {
+    if (!this.#share.admits(holder)) {
       const message = `this dashboard already shows ${viewsMax} views of other rights or datacenters; use another host`;
       throw new ApiError(Status.RESOURCE_EXHAUSTED, message);
     }
@@ -120,7 +127,9 @@ export class DashboardViews {
     });
     // Otherwise, a view without an open page would grow old unnoticed.
     const unfollow = registry.follow(() => {});
+    this.#share.add(holder);
     const close = (): void => {
+      this.#share.remove(holder);
       unfollow();
       dashboard.close();
       registry.close();
@@ -137,7 +146,7 @@ export class DashboardViews {
   }
 }
 
-interface ViewParts extends Pick<WantedView, 'rights'> {
+interface ViewParts extends Pick<WantedView, 'holder' | 'rights'> {
   readonly record: DatacenterRecord | undefined;
   readonly access: RemoteAccess | undefined;
 }

@@ -2,6 +2,7 @@
 // the streams. It follows both only while a page is open. `dashboard-routes.ts` puts it on a port.
 
 import type { ServerResponse } from 'node:http';
+import { FairShare, type Holder } from '../common/runtime/fair-share.ts';
 import type { TaskEnvironment } from '../common/runtime/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Rights } from '../registry/acl/rights.ts';
@@ -34,6 +35,8 @@ export interface PageCaller extends KeyAccess, ActionAccess {
   readonly mayWrite: boolean;
   /** For the journal: `somebody at 10.0.0.7`. */
   readonly name: string;
+  /** For the limits of views and pages: the address, and then the token or user. */
+  readonly holder: Holder;
   /** Who has signed in. */
   readonly person?: string | undefined;
   /** The ACL rules of this moment, if they hide a part of the registry. */
@@ -79,6 +82,8 @@ export class Dashboard implements PageSource {
   readonly #board = new Board();
   readonly #cluster: ClusterWatch | undefined;
   readonly #streams: PageStreams;
+  readonly #pages = new FairShare({ name: 'dashboard pages', max: pagesMax });
+  readonly #unlist: (() => void) | undefined;
   readonly journal: JournalFollower;
   readonly troubles: TroubleFollower;
   readonly vacancies: VacancyFollower;
@@ -105,6 +110,7 @@ export class Dashboard implements PageSource {
   constructor(options: DashboardOptions) {
     this.#options = options;
     this.#streams = new PageStreams({ source: this, clock: options.clock });
+    this.#unlist = options.limitList?.add(this.#pages);
     this.journal = new JournalFollower(options);
     const reports = new UsageCache(options);
     this.usage = new DashboardUsage({ ...options, reports });
@@ -131,18 +137,22 @@ export class Dashboard implements PageSource {
   }
 
   /** Whether the process can serve one more page. */
-  get hasRoom(): boolean {
-    return this.#streams.size < pagesMax;
+  hasRoomFor(holder: Holder): boolean {
+    return this.#pages.admits(holder);
   }
 
   /** Sends everything, then changes, until the page disconnects or `check` rejects. */
-  open(response: ServerResponse, { check, mayWrite, person }: Pick<PageCaller, 'check' | 'mayWrite' | 'person'>): void {
+  open(response: ServerResponse, caller: Pick<PageCaller, 'check' | 'holder' | 'mayWrite' | 'person'>): void {
+    const { check, holder, mayWrite, person } = caller;
+    this.#pages.add(holder);
+    response.once('close', () => this.#pages.remove(holder));
     const { command } = this.#options;
     const hello: Hello = { ...this.hello, mayWrite, person, ...(command === undefined ? {} : { command }) };
     this.#streams.add(response, JSON.stringify(hello), check);
   }
 
   close(): void {
+    this.#unlist?.();
     this.#streams.close();
     this.watched(false);
   }

@@ -4,6 +4,7 @@
 
 import { prefixRange } from '../common/client/prefix-range.ts';
 import type { Call } from '../common/wire/api/call.ts';
+import { grantDiscoveryLease } from '../common/wire/api/discovery-lease.ts';
 import { isApiError } from '../common/wire/api/errors.ts';
 import {
   type KeyValue,
@@ -138,7 +139,7 @@ function deletionOf({ key }: KeyValue): RequestOp {
 /** As `rollcall service drain` sets it. */
 async function markOf({ service, call }: ActionAccess, action: InstanceAction, stored: KeyValue): Promise<RequestOp> {
   const key = Buffer.from(drainedKey(action.service, action.slot));
-  const lease = (await service.leaseGrant(LeaseGrantRequest.create({ ttl: drainedTtlSeconds }), call())).id;
+  const lease = (await grantDiscoveryLease(service, LeaseGrantRequest.create({ ttl: drainedTtlSeconds }), call())).id;
   const spreadMs = await confirmationSpreadMs(service, [action], call());
   return put(key, formatDrainedMark(action.nowMs, spreadMs, instanceOf(stored)), lease);
 }

@@ -6,7 +6,7 @@ import type { ServerResponse } from 'node:http';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import { pulseMs } from './messages.ts';
 
-/** More pages are refused. Each costs a connection and some kilobytes. */
+/** Beyond this, only a client with few pages gets one. Each costs a connection and some kilobytes. */
 export const pagesMax = 100;
 /** Between two updates. It doubles as long as no pause is quiet. */
 export const updatePauseMs = 250;
@@ -53,10 +53,6 @@ export class PageStreams {
   constructor({ source, clock }: PageStreamsOptions) {
     this.#source = source;
     this.#clock = clock;
-  }
-
-  get size(): number {
-    return this.#pages.size;
   }
 
   /** Sends `hello` and everything known, then changes until the page disconnects. */

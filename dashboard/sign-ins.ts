@@ -5,9 +5,12 @@ import { hash } from 'node:crypto';
 import { eachKey } from '../common/client/pages.ts';
 import { prefixRange } from '../common/client/prefix-range.ts';
 import type { Clock } from '../common/runtime/clock.ts';
+import { FairShare, type Holder } from '../common/runtime/fair-share.ts';
 import { objectIn } from '../common/runtime/json-in.ts';
+import type { Limit } from '../common/runtime/limit-list.ts';
 import { newSecret, type Random } from '../common/runtime/random.ts';
 import type { Call } from '../common/wire/api/call.ts';
+import { grantDiscoveryLease } from '../common/wire/api/discovery-lease.ts';
 import { type KeyValue, LeaseGrantRequest, RangeRequest, TxnRequest } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
@@ -17,6 +20,7 @@ import { signInsPrefix } from '../registry/model/key-kinds.ts';
 export const signInsMax = 1_000;
 /** Another session of the same user ends the oldest one, so no user can take all the room. */
 export const sessionsOfUserMax = 20;
+const limitName = 'sign-ins';
 const idChars = 12;
 
 export interface SignInRecord {
@@ -52,9 +56,23 @@ export interface SignInsOptions {
 /** All methods reject if the cluster does. */
 export class SignIns {
   readonly #options: SignInsOptions;
+  /** As of the last sign-in. */
+  #largestHolder: string | undefined;
 
   constructor(options: SignInsOptions) {
     this.#options = options;
+  }
+
+  /** `count` returns how many the cluster has. */
+  limit(count: () => number): Limit {
+    return {
+      name: limitName,
+      max: signInsMax,
+      get used() {
+        return count();
+      },
+      largestHolder: () => this.#largestHolder,
+    };
   }
 
   /** Those that have not expired, the oldest first. */
@@ -82,11 +100,18 @@ export class SignIns {
     const all = await this.list();
     const own = all.filter(({ user }) => user !== undefined && user.name === fields.user?.name);
     const replaced = link === undefined ? own.slice(0, 1 - sessionsOfUserMax) : [link];
-    if (all.length - replaced.length >= signInsMax) {
+    const share = new FairShare({ name: limitName, max: signInsMax });
+    for (const each of all) share.add(holderOf(each));
+    this.#largestHolder = share.largestHolder();
+    if (replaced.length === 0 && !share.admits(holderOf(fields))) {
       const message = `the dashboard has ${signInsMax} links and sessions; end some with "rollcall dashboard revoke"`;
       throw new ApiError(Status.RESOURCE_EXHAUSTED, message);
     }
-    const lease = await service.leaseGrant(LeaseGrantRequest.create({ ttl: Math.ceil(ttlMs / 1000) }), call());
+    const lease = await grantDiscoveryLease(
+      service,
+      LeaseGrantRequest.create({ ttl: Math.ceil(ttlMs / 1000) }),
+      call(),
+    );
     const [secret, createdMs] = [newSecret(random), clock.wallMs()];
     const record: SignInRecord = { ...fields, createdMs, expiresMs: createdMs + ttlMs };
     const request = TxnRequest.create({
@@ -109,6 +134,10 @@ export class SignIns {
     const id = key.toString('latin1', signInsPrefix.length, signInsPrefix.length + idChars);
     return [{ ...record, id, key, modRevision }];
   }
+}
+
+function holderOf({ name, user }: Pick<SignInRecord, 'name' | 'user'>): Holder {
+  return user === undefined ? ['links', `for ${name}`] : ['passwords', `user ${user.name}`];
 }
 
 function keyOf(secret: string): Buffer {

@@ -9,6 +9,7 @@ import { formatHostPort } from '../common/config/host-port.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
 import { lookUpHost } from '../common/host/look-up-host.ts';
 import type { Logger } from '../common/log.ts';
+import { withinDescriptors } from '../common/port/listener/descriptor-limit.ts';
 import { hasInherited } from '../common/port/listener/kept-sockets.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
 import { seededRandom } from '../common/runtime/random.ts';
@@ -99,7 +100,7 @@ export async function serve(
   const forwarder = createForwarder(settings, values.staleFor, { clock, random, log }, stats);
   const lookup =
     forwarder === undefined ? lookUpHost : withRecursors(lookUpHost, (asked) => forwarder.askUncached(asked));
-  const hosts = new HostAddresses({ isOwn, lookup, clock, log });
+  const hosts = new HostAddresses({ isOwn, lookup, clock, log, limitList: environment.limitList });
   let threads: AnsweringThreads | undefined;
   const follow = (): void => {
     stats.unreadableValues = registry.unreadableValues;
@@ -144,7 +145,9 @@ export async function serve(
     forwarder,
   };
   const responder = new Responder(answering);
-  const tcpLimits = { connectionsMax: values.tcpConnections, idleMs: values.tcpIdle };
+  const { limitList } = environment;
+  limitList?.add(responder.firstLookups);
+  const tcpLimits = { connectionsMax: withinDescriptors(values.tcpConnections), idleMs: values.tcpIdle, limitList };
   const security = readSecurity(values, settings, { clock, log });
   const batches = await loadDatagramBatches();
   const threadsMax = threadsMaxOf(values, batches !== undefined, log);
@@ -253,12 +256,12 @@ function busyMeter(): () => boolean {
 function createForwarder(
   { recursors: addresses, recursorClients: clients }: DnsSettings,
   staleForMs: number,
-  { clock, random, log }: RoleEnvironment,
+  { clock, limitList, random, log }: RoleEnvironment,
   stats: DnsStats,
 ): Forwarder | undefined {
   if (addresses.length === 0) return undefined;
   const recursors = addresses.map((address) => new Recursor(address, log));
-  return new Forwarder({ recursors, exchange, clock, random, stats, clients, staleForMs });
+  return new Forwarder({ recursors, exchange, clock, random, stats, clients, staleForMs, limitList });
 }
 
 function readSecurity(

@@ -145,7 +145,7 @@ export const options = defineOptions({
     section: limits,
     min: 1,
     max: 65_535,
-    help: 'limit of TCP connections; at the limit, a new one replaces the one that has been idle longest',
+    help: 'limit of TCP connections; at the limit, a new one replaces an idle one, first of a busy address',
   },
   'tcp-idle': {
     kind: 'duration',

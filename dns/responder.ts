@@ -5,6 +5,7 @@
 
 import { Buffer } from 'node:buffer';
 import type { Clock } from '../common/runtime/clock.ts';
+import { FairShare, type Holder } from '../common/runtime/fair-share.ts';
 import type { Random } from '../common/runtime/random.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
 import { waitsMax } from '../registry/resolve/resolution.ts';
@@ -18,6 +19,7 @@ import {
 } from './answer-cache.ts';
 import { optRecord } from './edns.ts';
 import { datagramOctetsMax, ExtendedError, headerOctets, plainUdpOctetsMax, Rcode, tcpOctetsMax } from './protocol.ts';
+import { domainHolder, nameHolder } from './query-holder.ts';
 import { Query, type Verdict } from './query-reader.ts';
 import { recursionAvailableBit } from './recursion/foreign-answer.ts';
 import type { Forwarder } from './recursion/forwarder.ts';
@@ -38,11 +40,8 @@ export interface MainThread {
   readonly isRecursive: boolean;
   /** The main thread outdates the answers that it has handed out. */
   readonly resolver?: undefined;
-  /**
-   * The response, or undefined if too many queries are waiting. The promise never rejects. `packet`
-   * may change after the call.
-   */
-  ask(packet: Buffer, client: Client): Promise<Buffer> | undefined;
+  /** The response. The promise never rejects. `packet` may change after the call. */
+  ask(packet: Buffer, client: Client): Promise<Buffer>;
 }
 
 /** A cached answer for use in another thread. */
@@ -80,6 +79,9 @@ const verdictRcodes: Readonly<Record<Exclude<Verdict, 'ok' | 'drop'>, Rcode>> = 
 
 /** Queries that wait for the first read of a service. */
 const waitingMax = 4_096;
+/** Queries that wait for the main thread. Each counts as at least `askedOctetsMin`, which allows 10,000. */
+const askedOctetsMax = 8_000_000;
+const askedOctetsMin = 800;
 
 const noOpt = Buffer.alloc(0);
 
@@ -91,6 +93,8 @@ const overloaded: Refusal = { rcode: Rcode.SERVFAIL, extendedError: undefined };
 type Refused = Pick<Query, 'packet' | 'questionEnd' | 'hasEdns' | 'dnssecOk'>;
 
 export class Responder {
+  readonly firstLookups: FairShare = new FairShare({ name: 'first lookups', max: waitingMax });
+  readonly #asked = new FairShare({ name: 'queries for the main thread', max: askedOctetsMax });
   readonly #view: ZoneView | MainThread;
   readonly #stats: DnsStats;
   readonly #udpOctetsMax: number;
@@ -103,7 +107,6 @@ export class Responder {
   readonly #opts = new Map<number, Buffer>();
   #cachedFreshness: Freshness;
   #cachedVersion: number | undefined;
-  #waiting = 0;
 
   constructor({ view, clock, random, stats, udpOctetsMax, isLocal, host, forwarder, cacheBounds }: ResponderOptions) {
     this.#view = view;
@@ -176,7 +179,9 @@ export class Responder {
       this.#stats.cacheMisses++;
       // The last two octets of the key are the type; the rest is the name.
       const question = { name: query.key.slice(0, -2), type: query.type, client: client.address };
-      const mayWait = waits < waitsMax && this.#waiting < waitingMax;
+      const lookups = this.firstLookups;
+      const mayWait =
+        waits < waitsMax && (lookups.used < waitingMax || lookups.admits(nameHolder(client.address, question.name)));
       const made = this.#cache.add(query.key, question, recipient, () => resolve(view, question, mayWait));
       if ('rcode' in made) {
         made.use?.set(client.address);
@@ -207,12 +212,13 @@ export class Responder {
     return this.#forward(query, client, refusal) ?? this.#refuse(query, refusal);
   }
 
-  #wait({ packet }: Query, client: Client, until: Promise<boolean>, waits: number): Promise<Buffer> {
+  #wait({ key, packet }: Query, client: Client, until: Promise<boolean>, waits: number): Promise<Buffer> {
     // A copy, because the query and its packet are reused.
     const kept = Buffer.from(packet);
-    this.#waiting++;
+    const holder = nameHolder(client.address, key.slice(0, -2));
+    this.firstLookups.add(holder);
     return until.then((wasInTime) => {
-      this.#waiting--;
+      this.firstLookups.remove(holder);
       const query = this.#query;
       query.read(kept);
       return this.#answer(query, client, wasInTime ? waits + 1 : waitsMax);
@@ -220,10 +226,15 @@ export class Responder {
   }
 
   #ask(main: MainThread, query: Query, client: Client): Buffer | Promise<Buffer> {
-    const response = main.ask(query.packet, client);
-    if (response === undefined) return this.#refuse(query, overloaded);
+    // Every name that does not exist comes this way, so clients are named only once many queries wait.
+    const isQuiet = this.#asked.used < askedOctetsMax / 16;
+    const holder: Holder = isQuiet ? [''] : domainHolder(client.address, query.key.slice(0, -2));
+    const release = this.#asked.take(holder, Math.max(askedOctetsMin, query.packet.length));
+    if (release === undefined) return this.#refuse(query, overloaded);
     // The main thread counts this query.
     this.#stats.udpQueries--;
+    const response = main.ask(query.packet, client);
+    void response.then(release);
     return response;
   }
 

@@ -1,9 +1,13 @@
 // DNS over TCP (RFC 7766): messages split at any point, pipelining, an idle timeout, and a limit of
-// connections that closes the one that has been idle longest. CONTRIBUTING.md says why this is not
-// the server of dns2.
+// connections that closes the one that has been idle longest, first among those of addresses that
+// have many. CONTRIBUTING.md says why this is not the server of dns2.
 
 import { Server, type Socket } from 'node:net';
+import { peerNetwork } from '../common/host/peer-network.ts';
 import { bind } from '../common/port/listener/bind.ts';
+import { FairShare, type Holder } from '../common/runtime/fair-share.ts';
+import { shownName } from '../common/runtime/holder-names.ts';
+import type { LimitList } from '../common/runtime/limit-list.ts';
 import { FrameReader } from './frame-reader.ts';
 import type { Responder } from './responder.ts';
 import type { DnsStats } from './stats.ts';
@@ -11,10 +15,12 @@ import type { DnsStats } from './stats.ts';
 export interface TcpLimits {
   readonly connectionsMax: number;
   readonly idleMs: number;
+  readonly limitList?: LimitList | undefined;
 }
 
 interface Connection {
   readonly socket: Socket;
+  readonly holder: Holder;
   readonly frames: FrameReader;
   /**
    * Received octets that are not processed until the client has read earlier responses; at most one
@@ -40,12 +46,18 @@ const stopMsMax = 1_000;
 /** Further queries are not read while this many responses are still to come. */
 const lateMax = 100;
 
+/** An address has many connections if it has this part of the limit. */
+const manyPart = 0.1;
+/** How many connections are searched for one of such an address. */
+const searchedMax = 1_000;
+
 export class TcpListener extends Server {
   readonly #responder: Responder;
   readonly #stats: DnsStats;
   readonly #limits: TcpLimits;
   /** Ordered by activity; the connection that has been idle longest comes first. */
-  readonly #connections = new Set<Socket>();
+  readonly #connections = new Map<Socket, Holder>();
+  readonly #share: FairShare;
   #isStopping = false;
 
   constructor(responder: Responder, stats: DnsStats, limits: TcpLimits) {
@@ -55,16 +67,29 @@ export class TcpListener extends Server {
     this.#responder = responder;
     this.#stats = stats;
     this.#limits = limits;
+    const max = limits.connectionsMax;
+    this.#share = new FairShare({ name: 'DNS connections', max, reserve: max * manyPart });
+    const unlist = limits.limitList?.add(this.#share);
+    this.once('close', () => unlist?.());
   }
 
   /** Called for each connection. */
   protected handle(socket: Socket): void {
     const stats = this.#stats;
     stats.tcpAccepted++;
-    this.#connections.add(socket);
-    if (this.#connections.size > this.#limits.connectionsMax) this.#evictOldest();
+    if (this.#connections.size >= this.#limits.connectionsMax) this.#evictOne();
+    const holder: Holder = [shownName('address', peerNetwork(socket.remoteAddress))];
+    this.#connections.set(socket, holder);
+    this.#share.add(holder);
     stats.tcpConnections = this.#connections.size;
-    const connection: Connection = { socket, frames: new FrameReader(), waiting: undefined, late: 0, hasEnded: false };
+    const connection: Connection = {
+      socket,
+      holder,
+      frames: new FrameReader(),
+      waiting: undefined,
+      late: 0,
+      hasEnded: false,
+    };
     socket.setNoDelay(true);
     socket.setTimeout(this.#limits.idleMs);
     socket.on('timeout', () => {
@@ -79,7 +104,7 @@ export class TcpListener extends Server {
     // Many resolvers end connections with a reset.
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
-      this.#connections.delete(socket);
+      this.#forget(socket);
       stats.tcpConnections = this.#connections.size;
     });
   }
@@ -96,20 +121,19 @@ export class TcpListener extends Server {
     this.#isStopping = true;
     return new Promise((resolve) => {
       const timer = setTimeout(() => {
-        for (const socket of this.#connections) socket.destroy();
+        for (const socket of this.#connections.keys()) socket.destroy();
       }, stopMsMax);
       this.close(() => {
         clearTimeout(timer);
         resolve();
       });
-      for (const socket of this.#connections) socket.setTimeout(farewellMs);
+      for (const socket of this.#connections.keys()) socket.setTimeout(farewellMs);
     });
   }
 
   #read(connection: Connection, chunk: Buffer): void {
     const { socket, frames } = connection;
-    this.#connections.delete(socket);
-    this.#connections.add(socket);
+    if (this.#connections.delete(socket)) this.#connections.set(socket, connection.holder);
     socket.cork();
     const taken = frames.push(chunk, (message) => this.#respond(connection, message));
     socket.uncork();
@@ -162,12 +186,25 @@ export class TcpListener extends Server {
     return connection.late < lateMax;
   }
 
-  #evictOldest(): void {
-    const [oldest] = this.#connections;
-    if (oldest === undefined) return;
+  #evictOne(): void {
+    let [evicted] = this.#connections.keys();
+    let left = searchedMax;
+    for (const [socket, holder] of this.#connections) {
+      if (left-- === 0) break;
+      if (this.#share.admits(holder)) continue;
+      evicted = socket;
+      break;
+    }
+    if (evicted === undefined) return;
     this.#stats.tcpEvicted++;
-    this.#connections.delete(oldest);
-    oldest.destroy();
+    this.#forget(evicted);
+    evicted.destroy();
+  }
+
+  #forget(socket: Socket): void {
+    const holder = this.#connections.get(socket);
+    if (holder !== undefined) this.#share.remove(holder);
+    this.#connections.delete(socket);
   }
 }
 

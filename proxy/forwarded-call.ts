@@ -4,13 +4,14 @@
 
 import { callToken } from '../common/client/call-token.ts';
 import type { Call } from '../common/wire/api/call.ts';
+import { discoveryLeaseName } from '../common/wire/api/discovery-lease.ts';
 import { extendProxyClients, extendProxyPath, proxyClientsName, proxyPathName } from '../common/wire/api/proxy-path.ts';
 
 /**
  * Besides the token: etcd's WithRequireLeader and client version, and trace context
- * (w3.org/TR/trace-context).
+ * (w3.org/TR/trace-context), and the mark of a lease for service discovery.
  */
-const forwarded = ['hasleader', 'client-api-version', 'traceparent', 'tracestate'] as const;
+const forwarded = ['hasleader', 'client-api-version', 'traceparent', 'tracestate', discoveryLeaseName] as const;
 
 /**
  * etcd takes the common name of a certificate for the user of a call without a token, unless the

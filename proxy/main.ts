@@ -129,7 +129,7 @@ async function serve(
   { name, mode, values, usesRegistry, ...inheritance }: Serving,
   environment: RoleEnvironment,
 ): Promise<RunningRole> {
-  const { clock, random, log } = environment;
+  const { clock, limitList, random, log } = environment;
   const client = parts.upstream;
   const metrics = createProxyMetrics(() => client.endpointStatus(), parts.metrics);
   const probe = new UpstreamProbe(client, clock, { isOnDemand: parts.isUpstreamSeparate === true });
@@ -141,7 +141,7 @@ async function serve(
     await servicePorts?.close(0);
   };
   const readTimeoutMs = values.readTimeout > 0 ? values.readTimeout : undefined;
-  const proxied = createProxyService({ name, upstream: client, clock, random, log, metrics, readTimeoutMs });
+  const proxied = createProxyService({ name, upstream: client, clock, random, limitList, log, metrics, readTimeoutMs });
   const gate = mode.needsUsers === true ? new UsersGate(proxied, clock) : undefined;
   let addresses = mode.listen;
   const forwarding = withMemberUrls(namespaceService(gate?.guard(proxied) ?? proxied, values.namespace), {
@@ -181,6 +181,7 @@ async function serve(
             gate,
             bodyBytesMax: v2FormFactor * values.maxRequestBytes,
             clock,
+            limitList,
           });
         }
         router.get('/proxy/health', 'public', (context) => {

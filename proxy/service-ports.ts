@@ -17,6 +17,7 @@ import { parseRoute, type Route, repeatedAddress } from './routes/route.ts';
 import { RouteTable } from './routes/route-table.ts';
 import { RoutesFile } from './routes/routes-file.ts';
 import { followServices } from './routes/services.ts';
+import { SocketShares } from './routes/socket-shares.ts';
 import { registerServiceMetrics, statusReport } from './routes/status-report.ts';
 import { untilQuiet } from './routes/until-quiet.ts';
 import { VirtualPort } from './virtual-port.ts';
@@ -59,7 +60,7 @@ export async function openServicePorts(
   values: ProxyValues,
   environment: RoleEnvironment,
 ): Promise<ServicePorts> {
-  const { clock, log } = environment;
+  const { clock, limitList, log } = environment;
   const fixed = readRoutes(values.route);
   // A proxy whose last port was removed only finishes what it has inherited.
   const isNeeded = hasServicePorts(values) || addresses !== undefined;
@@ -71,8 +72,10 @@ export async function openServicePorts(
   };
   keep(fixed);
   registerServiceMetrics(metrics, services.balancer);
-  const context = { balancer: services.balancer, clock, log, accessLog, joined: handover?.joined };
-  const table = new RouteTable(context, () => virtual?.connections ?? 0);
+  const shares = new SocketShares();
+  for (const limit of [shares.sockets, shares.httpRequests]) limitList?.add(limit);
+  const context = { balancer: services.balancer, clock, limitList, log, accessLog, joined: handover?.joined, shares };
+  const table = new RouteTable(context);
   let sides: HttpSides | undefined;
   const httpSides = (): HttpSides => (sides ??= new HttpSides({ ...context, metrics, values }, environment));
   const replace = async (routes: readonly Route[]): Promise<void> => {

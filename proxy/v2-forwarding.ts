@@ -7,11 +7,15 @@ import { pipeline } from 'node:stream/promises';
 import type { Context } from 'koa';
 import type { EndpointStatus } from '../common/client/cluster-client.ts';
 import { type EndpointAddress, parseEndpoint } from '../common/client/endpoint-address.ts';
+import { peerNetwork } from '../common/host/peer-network.ts';
 import { sendRequest } from '../common/http/send-request.ts';
 import type { Routes } from '../common/port/routes/routes.ts';
 import { readBoundedBody } from '../common/port/v2-api/bounded-body.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import { FairShare, type Holder } from '../common/runtime/fair-share.ts';
+import { hiddenName, shownName } from '../common/runtime/holder-names.ts';
+import type { LimitList } from '../common/runtime/limit-list.ts';
 import type { ClientTls } from '../common/tls/client-tls.ts';
 import { apiError, isApiError } from '../common/wire/api/errors.ts';
 import { extendProxyPath, proxyPathName } from '../common/wire/api/proxy-path.ts';
@@ -29,6 +33,7 @@ export interface V2ForwardingOptions {
   readonly gate?: UsersGate | undefined;
   readonly bodyBytesMax: number;
   readonly clock: Clock;
+  readonly limitList?: LimitList | undefined;
 }
 
 const root = '/v2/keys';
@@ -44,12 +49,23 @@ export function addV2ForwardingRoutes(router: Routes, options: V2ForwardingOptio
   router.all(`${root}/{*path}`, 'cluster', (context) => forwarding.serve(context));
 }
 
+/** Basic authentication has a password, so not even a digest of it is used. */
+function holderOf({ path, req }: Context): Holder {
+  const [first, ...rest] = path
+    .slice(root.length)
+    .split('/')
+    .filter((segment) => segment !== '');
+  const address = shownName('address', peerNetwork(req.socket.remoteAddress));
+  return [address, shownName('key', first), hiddenName('rest', rest.join('/'))];
+}
+
 class V2Forwarding {
   readonly #options: V2ForwardingOptions;
-  #requests = 0;
+  readonly #requests = new FairShare({ name: 'v2 requests', max: requestsMax });
 
   constructor(options: V2ForwardingOptions) {
     this.#options = options;
+    options.limitList?.add(this.#requests);
   }
 
   async serve(context: Context): Promise<void> {
@@ -57,15 +73,15 @@ class V2Forwarding {
       refuse(context, 501, apiError('readonlyProxy').message);
       return;
     }
-    if (this.#requests >= requestsMax) {
+    const release = this.#requests.take(holderOf(context));
+    if (release === undefined) {
       refuse(context, 503, `more than ${requestsMax} requests of the v2 API are in progress`);
       return;
     }
-    this.#requests++;
     try {
       await this.#forward(context);
     } finally {
-      this.#requests--;
+      release();
     }
   }
 

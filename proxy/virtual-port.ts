@@ -24,6 +24,7 @@ import { causeOf } from './routes/destination.ts';
 import { resetSocket } from './routes/joined-sockets.ts';
 import { setVirtualRange } from './routes/own-ports.ts';
 import { limitsOf, routeDefaults } from './routes/route.ts';
+import { httpConnectionsMax } from './routes/socket-shares.ts';
 import type { RouteContext } from './routes/tcp-route.ts';
 import { clientSocketOptions } from './routes/tcp-route.ts';
 import { Tunnel } from './routes/tunnel.ts';
@@ -68,10 +69,6 @@ export class VirtualPort {
     if (failure?.code !== 'EACCES') return opened;
     await opened.close(0);
     throw new StartError(failure.error);
-  }
-
-  get connections(): number {
-    return this.#clients.size + (this.#sniffer?.connections ?? 0);
   }
 
   /** Whether a client is not joined with an instance yet. */
@@ -128,7 +125,6 @@ export class VirtualPort {
     const destination = addresses.nameAt(dialed);
     if (dialed === addresses.range.testAddress) client.end(testGreeting).destroySoon();
     else if (destination === undefined) this.#refuse(client, { address: dialed, cause: 'no name has this address' });
-    else if (!context.hasDescriptors()) this.#refuse(client, { address: dialed, cause: 'too many open files' });
     else {
       this.#clients.add(client);
       client.once('close', () => this.#clients.delete(client));
@@ -146,7 +142,14 @@ export class VirtualPort {
       const { clock, log } = context;
       this.#clients.delete(client);
       peers.set(client, { socket: client, address: from.host, destination });
-      this.#sniffer ??= new Sniffer({ clock, log, http, http2, option: '--virtual-range' });
+      this.#sniffer ??= new Sniffer({
+        clock,
+        log,
+        http,
+        http2,
+        option: '--virtual-range',
+        connectionsMax: httpConnectionsMax,
+      });
       this.#sniffer.admit(client.resume());
       return;
     }

@@ -5,6 +5,7 @@
 import { eachKey, type ReadPage } from '../common/client/pages.ts';
 import { prefixRange } from '../common/client/prefix-range.ts';
 import type { Call } from '../common/wire/api/call.ts';
+import { grantDiscoveryLease } from '../common/wire/api/discovery-lease.ts';
 import { isApiError, unless } from '../common/wire/api/errors.ts';
 import {
   LeaseGrantRequest,
@@ -37,7 +38,7 @@ export async function forgetNode(service: Service, node: string, call: () => Cal
   }
   // Commands also show what only the journal remembers.
   await unless(['noSpace'], async () => {
-    const lease = (await service.leaseGrant(LeaseGrantRequest.create({ ttl: goneForMs / 1000 }), call())).id;
+    const lease = (await grantDiscoveryLease(service, LeaseGrantRequest.create({ ttl: goneForMs / 1000 }), call())).id;
     await service.put(PutRequest.create({ key: Buffer.from(forgottenNodesPrefix() + node), lease }), call());
   });
   const kept: string[] = [];

@@ -96,6 +96,7 @@ export class HostRegistry {
       staleForMs,
       copy,
       isCandidate,
+      isStoreFull: () => this.#keeper.isStoreFull,
       onChange,
       pace: this.pace,
     });

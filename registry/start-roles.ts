@@ -5,6 +5,7 @@
 import type { ClientOptions, ClusterClient } from '../common/client/cluster-client.ts';
 import { MemberNews } from '../common/client/member-news.ts';
 import { createRoleClient, type RoleClientValues } from '../common/client/role-client.ts';
+import { registerLimitMetric } from '../common/metrics/limit-metrics.ts';
 import { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { registerProcessMetrics } from '../common/metrics/process-metrics.ts';
 import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
@@ -164,6 +165,7 @@ export async function startRoles({
     registerVacancyMetric(metrics, () => registry.vacant);
     closers.add(registerProcessMetrics(metrics, clock));
     registerTaskMetrics(metrics, options);
+    registerLimitMetric(metrics, options);
     const isStarting = (): boolean => prepared.length > 1 && running.length < prepared.length;
     const parts = {
       upstream: needsSecond ? reportingAs(own, upstream) : own,

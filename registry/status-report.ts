@@ -2,14 +2,19 @@
 // registry, what its roles still have open, and its problems. presence/reader-presence.ts decides
 // when that is written. An agent shows problems and ACLs in the record of its node instead.
 
+import type { Timer } from '../common/runtime/clock.ts';
 import type { RegistryValues } from './catalog/registry-options.ts';
 import type { Datacenter } from './follow/datacenter.ts';
 import type { Datacenters } from './follow/datacenters.ts';
 import type { AclReport } from './model/acl-report.ts';
+import { limitProblems } from './model/limit-problems.ts';
 import { ProblemList } from './model/problem-list.ts';
 import type { Complaint } from './model/proxy-reports.ts';
 import { type DnsLack, type OpenTraffic, openField, type ReaderState } from './model/reader-record.ts';
 import { ReaderPresence, type ReaderPresenceOptions } from './presence/reader-presence.ts';
+
+/** Limits change with every request, so they are looked at instead of followed. */
+const limitsEveryMs = 5_000;
 
 export interface StatusReportOptions extends Omit<ReaderPresenceOptions, 'state'> {
   readonly home: Datacenter;
@@ -32,6 +37,7 @@ export class StatusReport {
   readonly #options: StatusReportOptions;
   readonly #presence: ReaderPresence;
   readonly #answering: Answering[] = [];
+  readonly #limitsTimer: Timer | undefined;
   /** The versions that `#presence` has been told. */
   #toldPosition: Readonly<Record<'followed' | 'marks', readonly number[]>> = { followed: [0], marks: [0] };
   #hasAgent = false;
@@ -43,6 +49,9 @@ export class StatusReport {
     this.#presence = new ReaderPresence({ ...options, state: () => this.#readerState() });
     this.problems = new ProblemList(options.tasks);
     this.problems.onChange(() => this.#hasAgent || this.#presence.changed());
+    const { clock, limitList } = options;
+    this.#limitsTimer =
+      limitList && clock.every(limitsEveryMs, () => this.problems.set('limits', limitProblems(limitList)));
   }
 
   /** Adds a role whose clients a drain must wait for. A process without one has no record. */
@@ -106,6 +115,7 @@ export class StatusReport {
   }
 
   close(): Promise<void> {
+    this.#limitsTimer?.cancel();
     return this.#presence.close({ keepsRecord: this.#answering.some((role) => role.isHandingOver?.()) });
   }
 

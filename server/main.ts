@@ -3,6 +3,7 @@
 // peer-links.ts connects to the other members.
 
 import type { Logger } from '../common/log.ts';
+import { registerLimitMetric } from '../common/metrics/limit-metrics.ts';
 import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
 import { keepForNext } from '../common/port/listener/kept-sockets.ts';
 import type { HealthChecks } from '../common/port/operations/operations-routes.ts';
@@ -101,6 +102,7 @@ async function startMember(
   const tls = await openListenerTls(config.clientTls, environment, entered && connections.objection);
   const metrics = new ServerMetrics(environment.clock);
   registerTaskMetrics(metrics.registry, environment);
+  registerLimitMetric(metrics.registry, { ...environment, namesHolders: true });
   let files: NodeFiles | undefined;
   let audit: OpenedAudit | undefined;
   try {
@@ -134,6 +136,7 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
     passwords: new Passwords(passwordThread(), bcryptCost(config.bcryptCost, log)),
     signingKeys: setup.signingKeys,
     audit: setup.audit.forNode,
+    limitList: environment.limitList,
     clock,
     random,
     log,
@@ -313,13 +316,14 @@ function serveClients(
     maxRequestBytes: config.node.requestBytesMax,
     ...(config.concurrentStreamsMax === undefined ? {} : { concurrentStreamsMax: config.concurrentStreamsMax }),
     connectionsMax: config.connectionsMax,
+    limitList: environment.limitList,
     ...config.browsers,
     guards: dashboard.guards,
     entranceRoutes: joined?.routes,
     forGuests: joined && { guests: joined.guests, openRoutes: [joined.routes, dashboard.routes] },
     routes: (router, stats) => {
       dashboard.addRoutes(router);
-      addV2KeysRoutes(router, { service, clock, log });
+      addV2KeysRoutes(router, { ...environment, service });
       addV2MembersRoutes(router, { service, isRemoved: (id) => membership.isRemoved(id), clock, log });
       const { traffic } = metrics;
       addV2StatsRoutes(router, { node, name: config.name, traffic, peers: () => transport.status(), stats, clock });

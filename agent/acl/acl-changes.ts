@@ -1,6 +1,7 @@
 // The changes that Consul's API makes to ACLs, and their limits. acl-bodies.ts judges what a client has sent.
 
 import { JsonFields } from '../../common/consul/json-fields.ts';
+import type { Holder } from '../../common/runtime/fair-share.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
 import {
@@ -44,6 +45,7 @@ export const pathNames: Readonly<Record<AclList, string>> = {
 export interface AclRequest {
   readonly body: unknown;
   readonly caller: Caller;
+  readonly client: Holder;
   readonly secret: string | undefined;
 }
 
@@ -79,8 +81,8 @@ export class AclChanges {
   }
 
   /** An empty id creates one. Here and in `remove`, the id of a method is its name. */
-  put(list: AclList, id: string, { body, caller }: AclRequest): Promise<Shape> {
-    return this.#put(caller, (table) => {
+  put(list: AclList, id: string, { body, caller, client }: AclRequest): Promise<Shape> {
+    return this.#put(caller, client, (table) => {
       if (list === 'methods') return { list, put: methodIn(body, id, this.#draft(table, undefined)) };
       if (id !== '' && this.shapeOf(table, list, id) === undefined) throw absent(list);
       if (list === 'bindings') return { list, put: bindingIn(body, this.#draft(table, table.get(list, id))) };
@@ -92,12 +94,12 @@ export class AclChanges {
     });
   }
 
-  clone(id: string, { body, caller }: AclRequest): Promise<Shape> {
+  clone(id: string, { body, caller, client }: AclRequest): Promise<Shape> {
     const description = JsonFields.read(body, (fields) => {
       fields.ignore('CreateTime');
       return fields.text('Description');
     });
-    return this.#put(caller, (table) => {
+    return this.#put(caller, client, (table) => {
       if (this.shapeOf(table, 'tokens', id) === undefined) throw absent('tokens');
       const stored = table.get('tokens', id);
       if (stored === undefined || stored.login)
@@ -111,14 +113,14 @@ export class AclChanges {
   }
 
   /** As in Consul, the first token needs none. */
-  async bootstrap(body: unknown): Promise<Shape> {
+  async bootstrap({ body, client }: AclRequest): Promise<Shape> {
     const SecretID = JsonFields.read(body, (fields) => fields.text('BootstrapSecret'));
     const wanted = {
       SecretID,
       Description: 'Bootstrap Token (Global Management)',
       Policies: [{ ID: managementPolicy.id }],
     };
-    const shape = await this.#put(undefined, (table) => {
+    const shape = await this.#put(undefined, client, (table) => {
       if (table.all('tokens').some(({ id }) => id !== anonymousToken.id) || table.unreadable('tokens').length > 0) {
         throw new Refusal(403, 'Permission denied: ACL bootstrap no longer allowed; use "rollcall acl bootstrap"');
       }
@@ -128,9 +130,9 @@ export class AclChanges {
     return { ID: shape.SecretID, ...shape };
   }
 
-  async remove(list: AclList, name: string, { caller }: AclRequest): Promise<true> {
+  async remove(list: AclList, name: string, { caller, client }: AclRequest): Promise<true> {
     let removed: string | undefined;
-    await this.#store.change((table) => {
+    await this.#store.change(client, (table) => {
       caller.permit(toWrite('acl'));
       const id = list === 'methods' ? (table.named(list, name)?.id ?? name) : name;
       if (list === 'policies' ? builtInPolicies.has(id) : id === anonymousToken.id) {
@@ -145,18 +147,18 @@ export class AclChanges {
       return [];
     });
     if (removed !== undefined) this.#log('deleted', list, removed, caller);
-    if (list === 'methods') await this.#removeDead();
+    if (list === 'methods') await this.#removeDead(client);
     return true;
   }
 
   /** The rules and tokens of a deleted method count for nothing, but hosts of 0.3.0 would accept these tokens. */
-  async #removeDead(): Promise<void> {
+  async #removeDead(client: Holder): Promise<void> {
     const deadIn = (table: AclTable): readonly AclChange[] => [
       ...this.#dead(table, 'bindings'),
       ...this.#dead(table, 'tokens'),
     ];
     for (let table = this.#acls.rules.table; deadIn(table).length > 0; ) {
-      table = await this.#store.change((current) => deadIn(current).slice(0, deadPerChange));
+      table = await this.#store.change(client, (current) => deadIn(current).slice(0, deadPerChange));
     }
   }
 
@@ -166,9 +168,9 @@ export class AclChanges {
     return table.all(list).flatMap((record) => (table.isDead(record, wallMs) ? { list, remove: record.id } : []));
   }
 
-  async #put(caller: Caller | undefined, decide: (table: AclTable) => Put): Promise<Shape> {
+  async #put(caller: Caller | undefined, client: Holder, decide: (table: AclTable) => Put): Promise<Shape> {
     let decided: Put | undefined;
-    const changed = await this.#store.change((table) => {
+    const changed = await this.#store.change(client, (table) => {
       // The token may have lost its right while the request waited.
       caller?.permit(toWrite('acl'));
       decided = decide(table);

@@ -23,6 +23,7 @@ import type { CatalogPolls } from '../requests/long-polls.ts';
 import { noAcls } from '../requests/not-offered.ts';
 import type { KnownDatacenters } from '../requests/other-datacenters.ts';
 import { type ReadQuery, readQuery } from '../requests/read-query.ts';
+import { askerOf, clientOf } from '../requests/request-holder.ts';
 import { answerDone } from '../requests/text-answers.ts';
 import { singular } from './acl-bodies.ts';
 import { AclChanges, type AclRequest, absent, pathNames } from './acl-changes.ts';
@@ -64,7 +65,13 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
   const indexNow = (): number => acls.rules.table.revision || 1;
   const whileKnown = (context: RouterContext): Promise<void> => {
     const { index, waitMs } = readQuery(context.query);
-    return polls.wait({ key: ':acl', waitMs, isKnown: () => indexNow() === index, signal: clientSignal(context) });
+    return polls.wait({
+      key: ':acl',
+      holder: () => askerOf(context),
+      waitMs,
+      isKnown: () => indexNow() === index,
+      signal: clientSignal(context),
+    });
   };
   /** The host's own table, unless that may be too old for the client. */
   const tableFor = async (context: RouterContext, { ageMsMax }: Pick<ReadQuery, 'ageMsMax'>): Promise<AclTable> => {
@@ -85,6 +92,7 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
       handle(context.params.id ?? '', {
         body: await readJsonBody(bodies, context.req),
         caller: callerOf(context),
+        client: clientOf(context),
         secret: tokenIn(context.req.headers),
       }),
     );
@@ -160,7 +168,7 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
   router.put(
     '/v1/acl/bootstrap',
     writes('nothing'),
-    change((_, { body }) => changes.bootstrap(body)),
+    change((_, request) => changes.bootstrap(request)),
   );
   // The JWT is the credential, so this route alone is open to other machines without a token.
   router.post('/v1/acl/login', 'public', async (context, next) => {
@@ -169,7 +177,9 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
     if (acls.rules.knowledge !== 'known')
       throw new Refusal(500, 'this host has not read the ACLs from its cluster yet');
     await refuseOtherPlaces(context, options);
-    await answer(async () => logins.logIn(await readJsonBody(bodies, context.req), clientText(context)))(context, next);
+    await answer(async () =>
+      logins.logIn(await readJsonBody(bodies, context.req), clientText(context), clientOf(context)),
+    )(context, next);
   });
   router.post(
     '/v1/acl/logout',

@@ -4,6 +4,8 @@
 import { ViewAge } from '../../common/client/view-age.ts';
 import { noAnswer } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Holder } from '../../common/runtime/fair-share.ts';
+import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { waitUntil } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -30,15 +32,17 @@ export interface AclStoreOptions {
   readonly clock: Clock;
   /** The name of this host, for advice. */
   readonly node: string;
+  readonly limitList?: LimitList | undefined;
 }
 
 /** Its methods reject with a Refusal. */
 export class AclStore {
   readonly #options: AclStoreOptions;
-  readonly #queue = new ChangeQueue('ACLs');
+  readonly #queue: ChangeQueue;
 
   constructor(options: AclStoreOptions) {
     this.#options = options;
+    this.#queue = new ChangeQueue('ACLs', options.limitList);
   }
 
   /** With every change that has been acknowledged. If the cluster has lost its ACLs, those in force here. */
@@ -47,8 +51,8 @@ export class AclStore {
   }
 
   /** `decide` may run several times, and may throw a Refusal. Resolves with a table that has the changes. */
-  change(decide: (table: AclTable) => readonly AclChange[]): Promise<AclTable> {
-    return this.#queue.run(() => this.#change(decide));
+  change(client: Holder, decide: (table: AclTable) => readonly AclChange[]): Promise<AclTable> {
+    return this.#queue.run(client, () => this.#change(decide));
   }
 
   async #change(decide: (table: AclTable) => readonly AclChange[]): Promise<AclTable> {

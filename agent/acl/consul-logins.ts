@@ -1,6 +1,7 @@
 // While a host forwards keys and sessions to Consul, Consul judges the token of those requests. So a login
 // with an imported method is made there too, and the host's token takes Consul's secret. It ends there too.
 
+import type { Holder } from '../../common/runtime/fair-share.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
 import type { ConsulUpstream } from '../forward/consul-upstream.ts';
@@ -18,8 +19,12 @@ export interface TokenIds {
 }
 
 /** Undefined if that Consul has no ACLs. Rejects with a Refusal. */
-export async function logInToConsul(upstream: ConsulUpstream, body: unknown): Promise<TokenIds | undefined> {
-  const { status, text } = await send(upstream, 'POST', 'login', { body });
+export async function logInToConsul(
+  upstream: ConsulUpstream,
+  body: unknown,
+  holder: Holder,
+): Promise<TokenIds | undefined> {
+  const { status, text } = await send(upstream, 'POST', 'login', { body, holder });
   if (status === 401) return undefined;
   const {
     AccessorID: id = '',
@@ -47,7 +52,11 @@ async function send(
   upstream: ConsulUpstream,
   method: 'POST' | 'DELETE',
   route: string,
-  { body, secret }: { readonly body?: unknown; readonly secret?: string | undefined },
+  {
+    body,
+    holder = ['logouts'],
+    secret,
+  }: { readonly body?: unknown; readonly holder?: Holder; readonly secret?: string | undefined },
 ): Promise<{ readonly status: number; readonly text: string }> {
   const answer = await upstream.send({
     method,
@@ -55,6 +64,7 @@ async function send(
     headers: headersForConsul({}, secret),
     body: Buffer.from(JSON.stringify(body) ?? ''),
     kind: 'other',
+    holder,
     signal: new AbortController().signal,
   });
   return { status: answer.status, text: await answer.text(answerBytesMax).catch(() => '') };

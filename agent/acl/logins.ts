@@ -3,6 +3,8 @@
 
 import { JsonFields } from '../../common/consul/json-fields.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
+import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
+import { hiddenName, shownName } from '../../common/runtime/holder-names.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { TokenBucket } from '../../common/runtime/token-bucket.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
@@ -25,7 +27,6 @@ import { deleteInConsul, logInToConsul, logOutOfConsul, type TokenIds } from './
 /** For each method, so that a slow issuer leaves room for the others. */
 const runningMax = 1_024;
 const metaCharsMax = 1_024;
-const warnFrom = 8_000;
 const loggedRefusals = { burst: 100, perSecond: 2 } as const;
 /** The middle of the accessors that hosts make. With it, a host can tell another host's login from a deleted token. */
 const accessorMark = '-0000-8000-8000-';
@@ -46,7 +47,7 @@ export class Logins {
   readonly #options: LoginsOptions;
   readonly #judge: LoginJudge;
   /** By the name of the method, in lower case. */
-  readonly #running = new Map<string, number>();
+  readonly #running = new Map<string, { readonly share: FairShare; readonly unlist: (() => void) | undefined }>();
   readonly #logged: TokenBucket;
   /** The logins since all tokens were last looked at. */
   #sinceSweep = 0;
@@ -56,34 +57,30 @@ export class Logins {
     this.#options = options;
     this.#judge = new LoginJudge({ ...options, table: () => acls.rules.table });
     this.#logged = new TokenBucket(loggedRefusals, clock.monotonicMs());
-    acls.onChange(() => this.#report());
-    this.#report();
+    options.limitList?.add(acls.logins.limit((token) => acls.isOver(token)));
   }
 
   /** `by`: the client, for the log. */
-  async logIn(body: unknown, by: string): Promise<Shape> {
+  async logIn(body: unknown, by: string, client: Holder): Promise<Shape> {
     const { acls } = this.#options;
     const request = JsonFields.read(body, requestIn);
-    const name = request.methodName.toLowerCase();
-    const running = this.#running.get(name) ?? 0;
-    if (running >= runningMax) throw new Refusal(429, `${runningMax} logins with this method are already waiting`);
-    this.#running.set(name, running + 1);
+    const holder = [...client, hiddenName('JWT', request.jwt)] as const;
+    const end = this.#begin(request.methodName.toLowerCase(), holder);
     try {
       const judgement = await this.#judge.judge(request.methodName, request.jwt);
       if ('refusal' in judgement) throw this.#refused(judgement.refusal, { method: request.methodName, by });
       await this.#makeRoom();
-      const ids = await this.#idsFor(judgement.method, body);
+      // Before Consul makes a token that nobody would get.
+      this.#refuseIfFull(this.#tokenOf({ id: '', secret: '' }, judgement, ''));
+      const ids = await this.#idsFor(judgement.method, body, holder);
       const token = this.#tokenOf(ids, judgement, request.description);
-      this.#refuseIfFull();
+      this.#refuseIfFull(token);
       await this.#saved(acls.logins.add(token));
       this.#options.problems.set('login file', []);
       this.#options.log.info('a client has logged in', { method: judgement.method.name, accessor: token.id, by });
-      if (this.#sinceSweep === 0 || !this.#options.problems.bySubject.get('logins')?.length) this.#report();
       return { ...tokenShape(token, acls.rules.table), SecretID: ids.secret };
     } finally {
-      const left = this.#running.get(name)! - 1;
-      if (left === 0) this.#running.delete(name);
-      else this.#running.set(name, left);
+      end();
     }
   }
 
@@ -100,7 +97,7 @@ export class Logins {
     log.info('a client has logged out', { accessor: id });
     if (isStored(id)) {
       await store
-        .change(() => (isStored(id) ? [{ list: 'tokens', remove: id }] : []))
+        .change(['logouts'], () => (isStored(id) ? [{ list: 'tokens', remove: id }] : []))
         .catch((error: unknown) => {
           log.warn('an imported token has logged out only on this host', { accessor: id, error: messageOf(error) });
         });
@@ -134,6 +131,20 @@ export class Logins {
     return true;
   }
 
+  /** Counts a running login, until the result is called. */
+  #begin(method: string, client: Holder): () => void {
+    const share = this.#running.get(method)?.share ?? new FairShare({ name: 'running logins', max: runningMax });
+    const release = share.take([shownName('method', method), ...client]);
+    if (release === undefined) throw new Refusal(429, `${runningMax} logins with this method are already waiting`);
+    if (share.used === 1) this.#running.set(method, { share, unlist: this.#options.limitList?.add(share) });
+    return () => {
+      release();
+      if (share.used > 0) return;
+      this.#running.get(method)!.unlist?.();
+      this.#running.delete(method);
+    };
+  }
+
   #isInConsul(token: Token | undefined): boolean {
     return token?.login !== undefined && !token.id.includes(accessorMark);
   }
@@ -143,20 +154,20 @@ export class Logins {
       const reason = codeOf(error) || messageOf(error);
       // Only the next login that is saved ends this problem.
       this.#options.problems.set('login file', [`--data-dir: cannot save logins (${reason}), so it refuses them`]);
-      this.#report();
       throw new Refusal(500, `nothing was changed, because this host cannot save it: ${reason}`);
     });
   }
 
-  async #idsFor(method: AuthMethod, body: unknown): Promise<TokenIds> {
+  async #idsFor(method: AuthMethod, body: unknown, holder: Holder): Promise<TokenIds> {
     const { random, upstream } = this.#options;
-    const theirs = upstream !== undefined && method.isImported ? await logInToConsul(upstream, body) : undefined;
+    const theirs =
+      upstream !== undefined && method.isImported ? await logInToConsul(upstream, body, holder) : undefined;
     return theirs ?? { id: newUuid(random).replace(/-.{4}-.{4}-.{4}-/, accessorMark), secret: newUuid(random) };
   }
 
   #tokenOf(
     { consulIndex, id, secret }: TokenIds,
-    { links, method }: { readonly links: BoundLinks; readonly method: AuthMethod },
+    { links, method, subject }: { readonly links: BoundLinks; readonly method: AuthMethod; readonly subject: string },
     description: string,
   ): Stored<Token> {
     const [createdMs, { revision }] = [this.#options.clock.wallMs(), this.#options.acls.rules.table];
@@ -168,7 +179,12 @@ export class Logins {
       isLocal: true,
       createdMs,
       ...(method.tokenLifeMs > 0 && { expiresMs: createdMs + method.tokenLifeMs }),
-      login: { method: method.id, methodName: method.name, ...(consulIndex !== undefined && { consulIndex }) },
+      login: {
+        method: method.id,
+        methodName: method.name,
+        subject: hiddenName('subject', subject),
+        ...(consulIndex !== undefined && { consulIndex }),
+      },
       createRevision: revision,
       modRevision: revision,
     };
@@ -181,11 +197,10 @@ export class Logins {
     const wallMs = clock.wallMs();
     const dead = acls.logins.all().flatMap((token) => (acls.rules.table.isDead(token, wallMs) ? token.id : []));
     await this.#saved(acls.logins.remove(dead));
-    this.#refuseIfFull();
   }
 
-  #refuseIfFull(): void {
-    if (this.#options.acls.logins.size < loginsMax) return;
+  #refuseIfFull(token: Token): void {
+    if (this.#options.acls.logins.admits(token)) return;
     throw new Refusal(429, `this host already has ${loginsMax} tokens from logins; delete those that are not used`);
   }
 
@@ -197,16 +212,6 @@ export class Logins {
     if (check === 'keys')
       return new Refusal(500, "this host cannot get the keys of the issuer; the host's log says why");
     return new Refusal(403, `${check === 'method' ? unknownToken : 'Permission denied'}: ${reason}`);
-  }
-
-  #report(): void {
-    const { acls, problems } = this.#options;
-    const isCrowded =
-      acls.logins.size >= warnFrom && acls.logins.all().filter((it) => !acls.isOver(it)).length >= warnFrom;
-    problems.set(
-      'logins',
-      isCrowded ? [`logins: has over ${warnFrom} tokens, and refuses logins at ${loginsMax}`] : [],
-    );
   }
 }
 

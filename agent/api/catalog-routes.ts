@@ -25,6 +25,7 @@ import {
   sourceOf,
 } from '../requests/read-sources.ts';
 import type { ReadUse, ReadUses } from '../requests/read-uses.ts';
+import { askerOf } from '../requests/request-holder.ts';
 import { AnswerCache, type CachedAnswer, compressedOctetsMin } from './answer-cache.ts';
 import type { HotAnswers } from './hot-answers.ts';
 import { checkFilter } from './sample-rows.ts';
@@ -234,7 +235,13 @@ class WaitingReads {
     const key = `:catalog:${this.#count++}`;
     const unsubscribe = source.subscribe(() => this.#polls.changed(key));
     try {
-      await this.#polls.wait({ key, waitMs: query.waitMs, isKnown, signal: clientSignal(context) });
+      await this.#polls.wait({
+        key,
+        holder: () => askerOf(context),
+        waitMs: query.waitMs,
+        isKnown,
+        signal: clientSignal(context),
+      });
     } finally {
       unsubscribe();
     }

@@ -6,6 +6,8 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { FairShare } from '../../common/runtime/fair-share.ts';
+import type { LimitList } from '../../common/runtime/limit-list.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -22,6 +24,7 @@ import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { datacenterIn, otherDatacenter } from '../requests/other-datacenters.ts';
 import { first } from '../requests/read-query.ts';
+import { clientOf } from '../requests/request-holder.ts';
 
 /** Requests in progress. A command makes up to six at once. */
 const requestsMax = 64;
@@ -34,6 +37,7 @@ export interface CommandRoutesOptions {
   readonly acls: HostAcls | undefined;
   readonly clock: Clock;
   readonly datacenter: string;
+  readonly limitList?: LimitList | undefined;
   readonly values: Omit<ReaderFacts, 'isFiltered'>;
   readonly service: Service;
   /** Rejects with a Refusal if there is no way into that datacenter. */
@@ -44,7 +48,8 @@ export interface CommandRoutesOptions {
 export function addCommandRoutes(router: Routes, options: CommandRoutesOptions): void {
   const { acls, clock, values } = options;
   const layouts = foreignLayoutsOf(values);
-  let running = 0;
+  const running = new FairShare({ name: 'reads for commands', max: requestsMax });
+  options.limitList?.add(running);
 
   const sightOf = (context: Context): Sees => {
     const caller = callerOf(context);
@@ -59,14 +64,14 @@ export function addCommandRoutes(router: Routes, options: CommandRoutesOptions):
   };
   const add = (path: string, answer: (context: Context, call: Call) => Promise<string>): void => {
     router.get(path, reads('per row'), async (context) => {
-      if (running >= requestsMax) {
+      const release = running.take(clientOf(context));
+      if (release === undefined) {
         context.set('Retry-After', '1');
         throw new Refusal(429, `this agent already reads the registry for ${requestsMax} requests`);
       }
       const call = outgoingCall({ timeoutMs });
       const deadline = clock.after(timeoutMs, () => call.cancel());
       context.res.once('close', () => call.cancel());
-      running++;
       try {
         context.body = await answer(context, call);
         context.type = 'json';
@@ -75,7 +80,7 @@ export function addCommandRoutes(router: Routes, options: CommandRoutesOptions):
         if (error instanceof ApiError) context.set(statusHeader, String(error.status));
         throw new Refusal(500, messageOf(error));
       } finally {
-        running--;
+        release();
         deadline.cancel();
       }
     });

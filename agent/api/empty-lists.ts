@@ -7,6 +7,7 @@ import { reads } from '../../registry/acl/route-needs.ts';
 import { answerJson, clientSignal, setIndex } from '../requests/kv-answers.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { readQuery } from '../requests/read-query.ts';
+import { askerOf } from '../requests/request-holder.ts';
 
 /** Below `/v1/`. */
 export const emptyLists: readonly string[] = [
@@ -22,7 +23,14 @@ export function addEmptyLists(router: Routes, polls: CatalogPolls): void {
     router.get(`/v1/${path}`, reads('per row'), async (context) => {
       const { index, waitMs } = readQuery(context.query);
       // An answer at once would make a client that waits for a change ask again at once.
-      if (index > 0) await polls.wait({ key: ':empty', waitMs, isKnown: () => true, signal: clientSignal(context) });
+      if (index > 0)
+        await polls.wait({
+          key: ':empty',
+          holder: () => askerOf(context),
+          waitMs,
+          isKnown: () => true,
+          signal: clientSignal(context),
+        });
       setIndex(context, 1);
       answerJson(context, []);
     });

@@ -25,6 +25,7 @@ import { readJsonBody } from '../requests/json-body.ts';
 import { answerJson, askedKv, clientSignal, type KvRoutesOptions, setIndex } from '../requests/kv-answers.ts';
 import { KvWaits, ofSessions } from '../requests/kv-waits.ts';
 import { readQuery } from '../requests/read-query.ts';
+import { clientOf } from '../requests/request-holder.ts';
 
 /** The checks to which sessions can be bound. */
 export interface SessionChecks extends NodeStates {
@@ -93,6 +94,7 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     const settings: SessionSettings = {
       ...read.settings,
       node,
+      client: clientOf(context),
       ...(!hasAgent && { isAgentless: true }),
       ...(endsWithNode && { endsWithNodeMs }),
     };

@@ -70,6 +70,8 @@ export interface DefinitionDefaults {
 export const definitionLimits = {
   /** Services per agent. */
   services: 10_000,
+  /** All services of an agent together, unless --max-registered-bytes is set. */
+  registeredBytes: 20 * 1024 * 1024,
   checksPerService: 32,
   /** Checks of the node itself. They are in the record of each of its instances. */
   checksPerNode: 16,

@@ -4,6 +4,7 @@ import type { RouterContext } from '@koa/router';
 import { isDenied } from '../../common/client/is-denied.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
+import { hiddenName } from '../../common/runtime/holder-names.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { toRead, toWrite } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
@@ -15,6 +16,7 @@ import { readBody } from '../requests/json-body.ts';
 import { answerJson, clientSignal, setIndex } from '../requests/kv-answers.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { first, readQuery } from '../requests/read-query.ts';
+import { askerOf, clientOf } from '../requests/request-holder.ts';
 import { eventShape, type FiredEvent, filterOf, type UserEvent } from './event-record.ts';
 import { fireEvent } from './fire-event.ts';
 import { FollowedEvents, type FollowedEventsOptions } from './followed-events.ts';
@@ -32,7 +34,7 @@ export interface EventRoutesOptions extends Omit<FollowedEventsOptions, 'onChang
 export function addEventRoutes(router: Routes, options: EventRoutesOptions): { close(): void } {
   const { bodies, polls, random, recipient, service } = options;
   const events = new FollowedEvents({ ...options, onChange: () => polls.changed(pollKey) });
-  const queue = new ChangeQueue('events');
+  const queue = new ChangeQueue('events', options.limitList);
   const refuse = (error: unknown): never => {
     if (!isApiError(error, 'permissionDenied')) throw error;
     const advice = `to allow it: rollcall auth setup --agent ${recipient().node} --kv`;
@@ -43,7 +45,8 @@ export function addEventRoutes(router: Routes, options: EventRoutesOptions): { c
     writes(({ params }) => [toWrite('event', params.name ?? '')]),
     async (context) => {
       const event = eventIn(context, await readBody(bodies, context.req));
-      const fired = await queue.run(() => fireEvent(service, event, random.bits64()).catch(refuse));
+      const client = [...clientOf(context), hiddenName('event', event.name)] as const;
+      const fired = await queue.run(client, () => fireEvent(service, event, random.bits64()).catch(refuse));
       // A client that fires an event expects to find it in the list.
       await events.reached(fired.revision);
       answerJson(context, { ...eventShape(fired), LTime: 0 });
@@ -60,7 +63,7 @@ export function addEventRoutes(router: Routes, options: EventRoutesOptions): { c
     await events.follow();
     if (isDenied(events.problem))
       throw new Refusal(403, `Permission denied: the agent's user may not read ${eventsPrefix}`);
-    await polls.wait({ key: pollKey, waitMs, isKnown, signal: clientSignal(context) });
+    await polls.wait({ key: pollKey, holder: () => askerOf(context), waitMs, isKnown, signal: clientSignal(context) });
     const visible = caller.visible(context, named(), (event) => toRead('event', event.name));
     setIndex(context, indexOf(visible));
     context.set('X-Consul-KnownLeader', String(events.problem === undefined));

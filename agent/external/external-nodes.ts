@@ -18,6 +18,7 @@ import { FieldReader, formatProblem, noEffect, type Problem } from '../definitio
 import type { IgnoredFields } from '../definitions/ignored-fields.ts';
 import { Refusal } from '../refusal.ts';
 import type { Permit } from '../sources/local-needs.ts';
+import type { CatalogRoom } from './catalog-room.ts';
 import { changeNeeds, namedNeeds, removalNeeds } from './change-needs.ts';
 import { type ExternalNode, withoutRemoved, withRegistration } from './external-node.ts';
 import { readExternalRegistration, readExternalRemoval } from './read-external.ts';
@@ -35,6 +36,7 @@ const retryAfterMs = 100;
 
 export interface ExternalNodesOptions extends HolderSources {
   readonly ignored: IgnoredFields;
+  readonly room: CatalogRoom;
   /** The catalog shows a change of this node. Its client gets the answer when this resolves. */
   readonly onChanged: (node: string) => Promise<void>;
   readonly registry: {
@@ -107,19 +109,22 @@ export class ExternalNodes {
     note: ChangeNote,
     change: (before: StoredNode) => MaybePromise<ExternalNode>,
   ): Promise<void> {
-    const { registry, service } = this.#options;
+    const { registry, room, service } = this.#options;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const before = await readStoredNode(service, await registry.current(), name).catch((error) =>
-        this.#refuse(error, { name }),
-      );
+      const catalog = await registry.current();
+      const before = await readStoredNode(service, catalog, name).catch((error) => this.#refuse(error, { name }));
       const after = await change(before);
       const parts = changeOf(before, after);
       // Without the cluster, nobody knows whether it is still so.
       if (parts.success.length === 0 && registry.lostForMs > 0) this.#refuse('it is not reachable', { name });
-      const { revision, succeeded } = await this.#write(parts, note).catch((error) =>
-        this.#refuse(error, { name, sides: [before, after] }),
-      );
-      await registry.reached(revision, succeeded ? shownWithinMs : retryAfterMs);
+      const write = async (): Promise<boolean> => {
+        const { revision, succeeded } = await this.#write(parts, note).catch((error) =>
+          this.#refuse(error, { name, sides: [before, after] }),
+        );
+        await registry.reached(revision, succeeded ? shownWithinMs : retryAfterMs);
+        return succeeded;
+      };
+      const succeeded = await room.counted({ operations: parts.success, before: [before], catalog }, write, Boolean);
       if (succeeded && parts.success.length > 0) await this.#options.onChanged(before.node?.name ?? name);
       if (succeeded) return;
     }

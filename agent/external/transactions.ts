@@ -91,7 +91,7 @@ export class Transactions {
     { by, caller }: TxnClient,
     isStale: boolean,
   ) {
-    const { clock, datacenter, ignored, node, onChanged, registry, store } = this.#options;
+    const { clock, datacenter, ignored, node, onChanged, registry, room, store } = this.#options;
     const stored = await this.#nodesOf(catalog, operations);
     const draft = new CatalogDraft(stored, clock.wallMs(), datacenter);
     const entries = [...operations.entries()].flatMap(([operation, each]) =>
@@ -107,15 +107,20 @@ export class Transactions {
     const note = noteOperation(node, noteBy(by, node, isRemoval));
     const hasRoom = parts.success.length > 0 && parts.success.length + keys.length < notedMax;
     const noted = hasRoom ? { ...parts, success: [...parts.success, note] } : parts;
-    // An agent whose permissions are older than notes makes the change without one.
-    const written = await store.attempt(keys, noted, { isStale }).catch((error: unknown) => {
-      if (noted === parts || !isApiError(error, 'permissionDenied')) throw error;
-      return store.attempt(keys, parts);
-    });
+    const write = async (): Promise<KvOutcome | undefined> => {
+      // An agent whose permissions are older than notes makes the change without one.
+      const outcome = await store.attempt(keys, noted, { isStale }).catch((error: unknown) => {
+        if (noted === parts || !isApiError(error, 'permissionDenied')) throw error;
+        return store.attempt(keys, parts);
+      });
+      if (outcome !== undefined) await registry.reached(outcome.revision ?? 0, shownWithinMs);
+      return outcome;
+    };
+    const change = { operations: parts.success, before: [...stored.values()], catalog };
+    const written = await room.counted(change, write, (outcome) => outcome?.failures.length === 0);
     if (written === undefined) return undefined;
     ignored.log({ request: 'txn' }, draft.ignored);
     const { revision = 0 } = written;
-    await registry.reached(revision, shownWithinMs);
     if (revision > 0) await Promise.all([...stored.values()].map((each) => each.node && onChanged(each.node.name)));
     const results = entries.flatMap(({ operation, kind, outcome }) => {
       const entry = typeof outcome === 'string' ? undefined : outcome(revision);

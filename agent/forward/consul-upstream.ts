@@ -7,6 +7,8 @@ import { type HttpResponse, sendRequest } from '../../common/http/send-request.t
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
+import type { LimitList } from '../../common/runtime/limit-list.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
 import { Refusal } from '../refusal.ts';
 import { loopStatus } from './forwarded-message.ts';
@@ -30,6 +32,7 @@ export interface UpstreamRequest {
   readonly body: Buffer;
   /** For a blocking query, the caller limits the time until the answer begins. */
   readonly kind: keyof typeof forwardedMax;
+  readonly holder: Holder;
   readonly signal: AbortSignal;
 }
 
@@ -38,6 +41,7 @@ export interface UpstreamOptions {
   readonly tls: ClientTls;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly limitList?: LimitList | undefined;
 }
 
 export class ConsulUpstream {
@@ -45,23 +49,28 @@ export class ConsulUpstream {
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #tls: ClientTls;
-  readonly #open = { blocking: 0, current: 0, other: 0 };
+  readonly #open = {
+    blocking: new FairShare({ name: 'forwarded waits', max: forwardedMax.blocking }),
+    current: new FairShare({ name: 'reads after forwarded waits', max: forwardedMax.current }),
+    other: new FairShare({ name: 'forwarded requests', max: forwardedMax.other }),
+  };
   #isFailing = false;
 
-  constructor({ clock, log, tls, url }: UpstreamOptions) {
+  constructor({ clock, limitList, log, tls, url }: UpstreamOptions) {
     this.url = url;
     this.#clock = clock;
     this.#log = log;
     this.#tls = tls;
+    for (const share of Object.values(this.#open)) limitList?.add(share);
   }
 
   /** Resolves when the answer begins, whatever its status. Rejects with a Refusal. */
-  async send({ body, headers, kind, method, signal, target }: UpstreamRequest): Promise<HttpResponse> {
-    if (this.#open[kind] >= forwardedMax[kind]) {
+  async send({ body, headers, holder, kind, method, signal, target }: UpstreamRequest): Promise<HttpResponse> {
+    const release = this.#open[kind].take(holder);
+    if (release === undefined) {
       throw new Refusal(429, `${forwardedMax[kind]} requests are already waiting for Consul at ${this.url.origin}`);
     }
     let isConnected = false;
-    this.#open[kind]++;
     const response = await sendRequest({
       url: this.url,
       tls: this.#tls,
@@ -79,7 +88,7 @@ export class ConsulUpstream {
         if (kind === 'blocking') socket.setKeepAlive(true, probeAfterMs);
       },
     }).catch((error: unknown) => {
-      this.#open[kind]--;
+      release();
       const outcome = isConnected && method !== 'GET' ? '; it may have applied the request' : '';
       const text = `Consul at ${this.url.origin} does not answer: ${messageOf(error)}`;
       if (!signal.aborted) this.#failed(text);
@@ -87,7 +96,7 @@ export class ConsulUpstream {
       throw new Refusal(500, text + outcome);
     });
     const { body: answer } = response;
-    answer.socket.once('close', () => this.#open[kind]--);
+    answer.socket.once('close', release);
     if (answer.statusCode === loopStatus) {
       answer.destroy();
       const text = `--consul-forward ${this.url.origin} leads to a host of Rollcall, not to Consul`;

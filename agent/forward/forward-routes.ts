@@ -17,6 +17,7 @@ import { cleanPathOrRedirect } from '../requests/clean-path.ts';
 import { readBody } from '../requests/json-body.ts';
 import { type LongPolls, pollWait } from '../requests/long-polls.ts';
 import { first } from '../requests/read-query.ts';
+import { askerOf } from '../requests/request-holder.ts';
 import type { ConsulUpstream, UpstreamRequest } from './consul-upstream.ts';
 import {
   formatTarget,
@@ -88,7 +89,13 @@ async function forward(context: Context, options: Forwarding): Promise<void> {
   res.once('close', () => client.abort());
   const body = method === 'GET' ? Buffer.alloc(0) : await readBody(options.bodies, req);
   if (method === 'PUT' && path === '/v1/session/create') options.onSession(body);
-  const request = { method, body, headers: headersForConsul(req.headers, token), signal: client.signal };
+  const request = {
+    method,
+    body,
+    headers: headersForConsul(req.headers, token),
+    holder: askerOf(context),
+    signal: client.signal,
+  };
   const waitMs = waitOf(context);
   const { body: answer } = await (waitMs === undefined
     ? options.upstream.send({ ...request, kind: 'other', target: formatTarget(target) })
@@ -121,7 +128,7 @@ async function blockingAnswer(
   request.signal.addEventListener('abort', () => atConsul.abort(), { once: true });
   const answer = await Promise.race([
     upstream.send({ ...request, kind: 'blocking', target: formatTarget(target), signal: atConsul.signal }),
-    polls.wait({ key: ':forwarded', waitMs, isKnown: () => true, signal: here.signal }),
+    polls.wait({ key: ':forwarded', holder: () => request.holder, waitMs, isKnown: () => true, signal: here.signal }),
   ]).finally(() => here.abort());
   if (answer !== undefined) return answer;
   atConsul.abort();

@@ -5,7 +5,7 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import { isApiError } from '../../common/wire/api/errors.ts';
+import { isApiError, unless } from '../../common/wire/api/errors.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
@@ -38,10 +38,14 @@ export class EndedLocks {
     this.#clock = clock;
   }
 
-  /** Resolves when the key is free of this session. A session that exists keeps the key, unless `isEnding`. */
-  async free(key: string, session: string, { isEnding = false } = {}): Promise<void> {
+  /**
+   * Resolves when the key is free of this session. A session that exists keeps the key, unless `isEnding`.
+   * Resolves with false if the store is full: the first read after that frees the key.
+   */
+  async free(key: string, session: string, { isEnding = false } = {}): Promise<boolean> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      if (await this.#freeOnce(key, session, isEnding)) return;
+      const isFree = await unless(['noSpace'], () => this.#freeOnce(key, session, isEnding));
+      if (isFree !== false) return isFree === true;
     }
     throw new Error(`the key ${JSON.stringify(key)} is written too often to free its lock`);
   }

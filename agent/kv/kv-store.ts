@@ -8,7 +8,7 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { sleep } from '../../common/runtime/wait.ts';
-import { isApiError } from '../../common/wire/api/errors.ts';
+import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import { type Compare, type RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { TxnParts } from '../../common/wire/api/txn.ts';
@@ -188,7 +188,7 @@ export class KvStore {
         at = tree.revision;
         for (const entry of tree.rows.map(entryOf)) entries.set(entry.key, entry);
       }
-      const settled = await this.#withoutEnded([...entries.values()], reading);
+      const settled = await this.#withoutEnded([...entries.values()], reading, operations);
       if (settled === undefined) continue;
       const byKey = new Map(settled.map((entry) => [entry.key, entry]));
       return { entries: byKey, sessions: holders, leases, delayed, revision: at };
@@ -271,9 +271,13 @@ export class KvStore {
 
   /**
    * Frees the locks of sessions that have ended; if there were any, resolves with undefined. A stale
-   * read cannot write, so it gets the entries as they will be.
+   * read cannot write, and neither can one from a full store, so they get the entries as they will be.
    */
-  async #withoutEnded(entries: readonly KvEntry[], reading: Reading): Promise<readonly KvEntry[] | undefined> {
+  async #withoutEnded(
+    entries: readonly KvEntry[],
+    reading: Reading,
+    operations: readonly KvOperation[] = [],
+  ): Promise<readonly KvEntry[] | undefined> {
     const { endedLocks, onSession, service } = this.#options;
     const wanted = new Set(entries.flatMap(({ holder }) => (holder === undefined ? [] : sessionKey(holder.session))));
     if (wanted.size === 0) return entries;
@@ -282,12 +286,18 @@ export class KvStore {
     const found = new Set(rows.map(({ key }) => key));
     if (found.size === wanted.size) return entries;
     const hasEnded = ({ holder }: KvEntry): boolean => holder !== undefined && !found.has(sessionKey(holder.session));
-    if (reading.isStale) {
-      const kept = entries.filter((entry) => !hasEnded(entry) || entry.holder?.behavior !== 'delete');
-      return kept.map((entry) => (hasEnded(entry) ? { ...entry, holder: undefined } : entry));
+    const changes = operations.filter((operation) => !isReadOperation(operation));
+    if (!reading.isStale) {
+      const freed = entries.filter(hasEnded).map(({ key, holder }) => endedLocks.free(key, holder!.session));
+      if ((await Promise.all(freed)).every(Boolean)) return undefined;
+      // If room were made now, a write would skip the lock delay.
+      if (changes.some(({ verb }) => !verb.startsWith('delete'))) throw apiError('noSpace');
     }
-    await Promise.all(entries.filter(hasEnded).map(({ key, holder }) => endedLocks.free(key, holder!.session)));
-    return undefined;
+    // A deletion must find the key as it is stored.
+    const kept = entries.filter(
+      (entry) => !hasEnded(entry) || entry.holder?.behavior !== 'delete' || changes.length > 0,
+    );
+    return kept.map((entry) => (hasEnded(entry) ? { ...entry, holder: undefined } : entry));
   }
 
   async #shared(

@@ -13,6 +13,7 @@ import type { CheckStatus } from '../../registry/model/instance.ts';
 import { nodeSessionsPrefix } from '../../registry/model/kv-layout.ts';
 import { renewLeases } from '../../registry/publish/renew-leases.ts';
 import { agentSessionTtlMs, boundChecks, isKeptByAgent, readSession, type Session } from './session.ts';
+import { sessionsInUse } from './session-limit.ts';
 import type { SessionStore } from './session-store.ts';
 
 const renewPeriodMs = agentSessionTtlMs / 3;
@@ -54,6 +55,7 @@ export class SessionKeeper {
     this.#options = options;
     this.#startedAtMs = clock.monotonicMs();
     this.#mirror = this.#follow();
+    options.limitList?.add(sessionsInUse(() => this.#sessions));
     this.#timers = [
       clock.every(renewPeriodMs, () => {
         void this.renew();

@@ -3,29 +3,26 @@
 // agents free the locked keys (ended-locks.ts).
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { put } from '../../common/wire/api/txn.ts';
-import { countTree, type Reading, type Rows, readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
+import { type Reading, type Rows, readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
 import { sessionsPrefix } from '../../registry/model/key-kinds.ts';
 import { keyBytes, nodeSessionsPrefix, sessionKey, sessionLocksPrefix } from '../../registry/model/kv-layout.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import { grantLease, renewLease, revokeLease } from './lease-calls.ts';
 import { leaseTtlMs, readSession, type Session, type SessionSettings, storedSession } from './session.ts';
+import { SessionLimit } from './session-limit.ts';
 
-/** A client that never ends its sessions must not fill the cluster. */
-export const nodeSessionsMax = 10_000;
 const locksFreedAtOnce = 32;
-
-export class TooManySessionsError extends Error {
-  override readonly name = 'TooManySessionsError';
-}
 
 export interface SessionStoreOptions {
   readonly service: Service;
+  readonly clock: Clock;
   readonly random: Random;
   readonly endedLocks: EndedLocks;
   readonly onCreated: () => void;
@@ -41,18 +38,18 @@ export interface Sessions {
 
 export class SessionStore {
   readonly #options: SessionStoreOptions;
+  readonly #limit: SessionLimit;
 
   constructor(options: SessionStoreOptions) {
     this.#options = options;
+    this.#limit = new SessionLimit(options);
   }
 
   /** Resolves with the id. Rejects with a TooManySessionsError. */
   async create(settings: SessionSettings): Promise<string> {
     const { random, service } = this.#options;
     const ofNode = nodeSessionsPrefix(settings.node);
-    if ((await countTree(service, ofNode)) >= nodeSessionsMax) {
-      throw new TooManySessionsError(`the node ${settings.node} has ${nodeSessionsMax} sessions, the maximum`);
-    }
+    await this.#limit.admit(settings);
     const id = newUuid(random);
     const lease = await grantLease(service, leaseTtlMs(settings));
     const value = storedSession(settings);
@@ -103,7 +100,7 @@ export class SessionStore {
     const keys = rows.map(({ key }) => key.slice(prefix.length));
     const freeAll = (): Promise<unknown> =>
       runBounded(
-        keys.map((key) => () => endedLocks.free(key, id, { isEnding: freesFirst })),
+        keys.map((key) => async () => void (await endedLocks.free(key, id, { isEnding: freesFirst }))),
         locksFreedAtOnce,
       );
     // Once the lease is gone, any other agent may begin the whole delay.

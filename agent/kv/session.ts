@@ -1,5 +1,6 @@
 // A session of Consul: what a client asks for, how it is stored, and how long its lease lives.
 
+import type { Holder } from '../../common/runtime/fair-share.ts';
 import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
 import type { StoredRow } from '../../registry/kv/kv-reads.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
@@ -26,6 +27,8 @@ export interface SessionSettings {
   readonly isAgentless?: true;
   /** With `--sessions-end-with-node`: it ends when its host has been listed as failed for this long. */
   readonly endsWithNodeMs?: number;
+  /** The program that has created it, for the limit of sessions. Releases up to 0.4.0 do not record it. */
+  readonly client?: Holder;
 }
 
 export interface Session extends SessionSettings {

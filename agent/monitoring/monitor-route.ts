@@ -6,10 +6,13 @@ import type { LogLevel } from '../../common/log.ts';
 import { fieldsText, type LogFeed, type LogLine, lineJson } from '../../common/log-feed.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { printableLine } from '../../common/printable-text.ts';
+import { FairShare } from '../../common/runtime/fair-share.ts';
+import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { toRead } from '../../registry/acl/rights.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
 import { Refusal } from '../refusal.ts';
 import { first } from '../requests/read-query.ts';
+import { clientOf } from '../requests/request-holder.ts';
 
 const readersMax = 16;
 const unsentBytesMax = 256 * 1024;
@@ -23,7 +26,9 @@ const levels: ReadonlyMap<string, LogLevel> = new Map([
 ]);
 
 /** The caller closes the result, which ends the streams. */
-export function addMonitorRoute(router: Routes, feed: LogFeed, node: string): { close(): void } {
+export function addMonitorRoute(router: Routes, feed: LogFeed, node: string, limitList?: LimitList): { close(): void } {
+  const share = new FairShare({ name: 'log readers', max: readersMax });
+  limitList?.add(share);
   const readers = new Set<ServerResponse>();
   router.get(
     '/v1/agent/monitor',
@@ -33,16 +38,19 @@ export function addMonitorRoute(router: Routes, feed: LogFeed, node: string): { 
       const name = first(query.loglevel) || 'info';
       const level = levels.get(name.toLowerCase());
       if (level === undefined) throw new Refusal(400, `Unknown log level: ${printableLine(name.slice(0, 80))}`);
-      if (readers.size >= readersMax) throw new Refusal(429, `${readersMax} clients are already reading the log`);
+      const client = clientOf(context);
+      if (!share.admits(client)) throw new Refusal(429, `${readersMax} clients are already reading the log`);
       context.respond = false;
       res.writeHead(200, { 'Content-Type': 'text/plain; charset=utf-8', 'X-Content-Type-Options': 'nosniff' });
       if (context.method === 'HEAD' || res.closed) return void res.end();
       res.flushHeaders();
       const end = feed.follow(level, lineWriter(res, query.logjson === undefined ? textOf : jsonOf));
       readers.add(res);
+      share.add(client);
       res.once('close', () => {
         end();
         readers.delete(res);
+        share.remove(client);
       });
     },
   );

@@ -1,6 +1,7 @@
 // Creates, replaces and deletes prepared queries: who may, and what is refused.
 
 import { JsonFields } from '../../common/consul/json-fields.ts';
+import type { Holder } from '../../common/runtime/fair-share.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
 import { digestOf } from '../../registry/acl/acl-records.ts';
@@ -21,6 +22,7 @@ import type { SessionStore } from '../kv/session-store.ts';
 import { Refusal } from '../refusal.ts';
 import type { Caller } from '../requests/caller.ts';
 import { askedKv } from '../requests/kv-answers.ts';
+import { admitsQuery } from './query-limit.ts';
 import type { QueryStore } from './query-store.ts';
 
 export interface QueryChangesOptions {
@@ -45,7 +47,7 @@ export class QueryChanges {
   }
 
   /** Without an id, it creates one. Resolves with the id. */
-  async put(given: string | undefined, body: unknown, caller: Caller): Promise<string> {
+  async put(given: string | undefined, body: unknown, caller: Caller, client: Holder): Promise<string> {
     const { acls, isManager, random, store } = this.#options;
     const query = JsonFields.read(body, (fields) => {
       if (fields.text('ID') !== '' && given === undefined) throw fields.problem('ID', 'a new query cannot have one');
@@ -58,10 +60,10 @@ export class QueryChanges {
     filledIn(query, query.Name);
     const lease = await this.#leaseOf(query, caller);
     const id = given?.toLowerCase() ?? newUuid(random);
-    await store.change((table) => {
+    await store.change(client, (table) => {
       const before = given === undefined ? undefined : changeable(table, id, caller);
       refuseAliases(table, id, query);
-      if (before === undefined && table.size >= queriesMax) {
+      if (before === undefined && !admitsQuery(table, query)) {
         throw new Refusal(429, `there are already ${queriesMax} prepared queries, the maximum`);
       }
       const Token = storedToken(query.Token, isManager(caller) ? before?.Token : undefined);
@@ -70,8 +72,8 @@ export class QueryChanges {
     return id;
   }
 
-  remove(id: string, caller: Caller): Promise<void> {
-    return this.#options.store.change((table) => {
+  remove(id: string, caller: Caller, client: Holder): Promise<void> {
+    return this.#options.store.change(client, (table) => {
       const query = changeable(table, id, caller);
       const bridge = table.copyOf(query.id)?.copiedBy;
       if (bridge !== undefined)

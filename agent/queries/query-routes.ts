@@ -3,6 +3,7 @@
 import type { RouterContext } from '@koa/router';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
+import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
 import { toRead, toWrite } from '../../registry/acl/rights.ts';
@@ -15,8 +16,10 @@ import { answerJson } from '../requests/kv-answers.ts';
 import { ageHeaders, ReadAge } from '../requests/read-age.ts';
 import { readQuery } from '../requests/read-query.ts';
 import type { ReadUses } from '../requests/read-uses.ts';
+import { clientOf } from '../requests/request-holder.ts';
 import { answerDone } from '../requests/text-answers.ts';
 import { QueryChanges, type QueryChangesOptions, queryNotFound } from './query-changes.ts';
+import { queriesInUse } from './query-limit.ts';
 import { AskedQuery } from './query-results.ts';
 import { QueryStore, type QueryStoreOptions } from './query-store.ts';
 import { QueryWaits, type QueryWaitsOptions } from './query-waits.ts';
@@ -27,6 +30,7 @@ export interface QueryRoutesOptions
     Omit<QueryChangesOptions, 'store' | 'isManager'> {
   readonly bodies: BodyReader;
   readonly uses?: ReadUses | undefined;
+  readonly limitList?: LimitList | undefined;
 }
 
 export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): void {
@@ -34,6 +38,7 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
   const isManager = (caller: Caller): boolean => acls?.rules.mode !== 'enforce' || caller.may(toWrite('acl'));
   const [store, waits, turns] = [new QueryStore(options), new QueryWaits(options), new SharedTurns(clock)];
   const changes = new QueryChanges({ ...options, store, isManager });
+  options.limitList?.add(queriesInUse(() => registry.catalog.routing.queries));
   const orders = seededRandom(options.random.below(2 ** 31));
   const definitions = async (context: RouterContext): Promise<QueryTable> => {
     const known = await store.known();
@@ -56,7 +61,12 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
     answerJson(context, (isManager(caller) ? all : seen).map(queryShape));
   });
   router.post('/v1/query', writes('per change'), async (context) => {
-    const ID = await changes.put(undefined, await readJsonBody(bodies, context.req), callerOf(context));
+    const ID = await changes.put(
+      undefined,
+      await readJsonBody(bodies, context.req),
+      callerOf(context),
+      clientOf(context),
+    );
     answerJson(context, { ID });
   });
   router.get('/v1/query/*name/execute', reads('per row'), async (context) => {
@@ -96,11 +106,16 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
     answerJson(context, [queryShape(query)]);
   });
   router.put('/v1/query/:id', writes('per change'), async (context) => {
-    await changes.put(context.params.id!, await readJsonBody(bodies, context.req), callerOf(context));
+    await changes.put(
+      context.params.id!,
+      await readJsonBody(bodies, context.req),
+      callerOf(context),
+      clientOf(context),
+    );
     answerDone(context);
   });
   router.delete('/v1/query/:id', writes('per change'), async (context) => {
-    await changes.remove(context.params.id!, callerOf(context));
+    await changes.remove(context.params.id!, callerOf(context), clientOf(context));
     answerDone(context);
   });
 }

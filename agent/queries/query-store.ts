@@ -3,6 +3,8 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { Holder } from '../../common/runtime/fair-share.ts';
+import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -27,15 +29,17 @@ export interface QueryChange {
 export interface QueryStoreOptions {
   readonly registry: RegistryReader;
   readonly service: Service;
+  readonly limitList?: LimitList | undefined;
 }
 
 /** Its methods reject with a Refusal. */
 export class QueryStore {
   readonly #options: QueryStoreOptions;
-  readonly #queue = new ChangeQueue('queries');
+  readonly #queue: ChangeQueue;
 
   constructor(options: QueryStoreOptions) {
     this.#options = options;
+    this.#queue = new ChangeQueue('queries', options.limitList);
   }
 
   /** As this host knows it. */
@@ -49,8 +53,8 @@ export class QueryStore {
   }
 
   /** `decide` may run several times, and may throw a Refusal. Resolves when this host answers with the change. */
-  change(decide: (table: QueryTable) => QueryChange): Promise<void> {
-    return this.#queue.run(() => this.#change(decide));
+  change(client: Holder, decide: (table: QueryTable) => QueryChange): Promise<void> {
+    return this.#queue.run(client, () => this.#change(decide));
   }
 
   async #change(decide: (table: QueryTable) => QueryChange): Promise<void> {

@@ -1,29 +1,39 @@
 // Runs this host's changes of one table in turn. Each compares the whole table, so of several at once, all but
-// one would have to be repeated.
+// one would have to be repeated. Clients take turns, so a long row of changes delays only its own client.
 
+import { FairQueue } from '../../common/runtime/fair-queue.ts';
+import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
+import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { Refusal } from '../refusal.ts';
 import { asked } from './kv-answers.ts';
 
 const waitingMax = 1000;
 
 export class ChangeQueue {
-  readonly #subject: string;
-  #last: Promise<unknown> = Promise.resolve();
-  #waiting = 0;
+  readonly #share: FairShare;
+  /** What lets each waiting change begin. */
+  readonly #turns = new FairQueue<() => void>();
+  #isRunning = false;
 
-  /** `subject`: what is changed, for the refusal. */
-  constructor(subject: string) {
-    this.#subject = subject;
+  /** `subject`: what is changed, for the name of the limit. */
+  constructor(subject: string, limitList: LimitList | undefined) {
+    this.#share = new FairShare({ name: `changes of ${subject}`, max: waitingMax });
+    limitList?.add(this.#share);
   }
 
-  /** Throws a Refusal if too many are waiting. Errors of the cluster become refusals too. */
-  run<T>(change: () => Promise<T>): Promise<T> {
-    if (this.#waiting >= waitingMax)
-      throw new Refusal(429, `${waitingMax} changes of ${this.#subject} are already waiting`);
-    this.#waiting++;
-    const changed = this.#last.then(() => asked(change));
-    // The caller gets the error, and the next change runs in any case.
-    this.#last = changed.catch(() => {}).then(() => this.#waiting--);
-    return changed;
+  /** Rejects with a Refusal if too many are waiting. Errors of the cluster become refusals too. */
+  async run<T>(client: Holder, change: () => Promise<T>): Promise<T> {
+    const release = this.#share.take(client);
+    if (release === undefined) throw new Refusal(429, `${waitingMax} ${this.#share.name} are already waiting`);
+    if (this.#isRunning) await new Promise<void>((begin) => this.#turns.push(client, begin));
+    this.#isRunning = true;
+    try {
+      return await asked(change);
+    } finally {
+      release();
+      const next = this.#turns.shift();
+      this.#isRunning = next !== undefined;
+      next?.();
+    }
   }
 }

@@ -8,7 +8,7 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import { TreeTooLargeError } from '../../registry/kv/kv-reads.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import { KvLimitError } from '../kv/kv-store.ts';
-import { TooManySessionsError } from '../kv/session-store.ts';
+import { TooManySessionsError } from '../kv/session-limit.ts';
 import type { AcceptedAge } from '../kv/stale-reads.ts';
 import { asRefusal, Refusal } from '../refusal.ts';
 import { formatExactJson } from './kv-shapes.ts';

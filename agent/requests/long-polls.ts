@@ -1,14 +1,16 @@
 // Requests that wait until their answer changes (Consul's blocking queries), grouped by what they
-// wait for. Each uses a connection and a timer, so their number is limited, and they end when their
+// wait for. Each uses a connection and a timer, so clients share a limit, and they end when their
 // client disconnects.
 
 import type { Clock } from '../../common/runtime/clock.ts';
+import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
+import type { LimitSize } from '../../common/runtime/held-requests.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { waitUntil } from '../../common/runtime/wait.ts';
 import { Refusal } from '../refusal.ts';
 
-/** Half of the connections of the API; the rest is for other requests. */
-const pollsMax = 5000;
+/** Fewer if the API has few connections (../listen.ts). */
+export const pollsMax = 5000;
 /** Consul's limits. */
 export const pollWait = { defaultMs: 300_000, maxMs: 600_000 } as const;
 /** How long a client waits at most if it may have missed a change. */
@@ -22,6 +24,8 @@ const jitterPart = 1 / 16;
 export interface LongPoll {
   /** The id of the service that it waits for. */
   readonly key: string;
+  /** Called only if the request really waits. */
+  readonly holder: () => Holder;
   readonly waitMs: number;
   /** The wait is not extended. */
   readonly isPunctual?: boolean;
@@ -34,15 +38,16 @@ export interface LongPoll {
 export type CatalogPolls = Pick<LongPolls, 'wait' | 'changed'>;
 
 export class LongPolls {
+  readonly limit: FairShare;
   readonly #clock: Clock;
   readonly #random: Random;
   /** By key: what makes each poll look at its answer. */
   readonly #polls = new Map<string, Set<() => void>>();
-  #count = 0;
   #isClosed = false;
   #hasSuccessor = false;
 
-  constructor(clock: Clock, random: Random) {
+  constructor(clock: Clock, random: Random, size: LimitSize = { max: pollsMax }) {
+    this.limit = new FairShare({ name: 'waits', ...size });
     this.#clock = clock;
     this.#random = random;
   }
@@ -75,13 +80,14 @@ export class LongPolls {
 
   async #untilOver(poll: LongPoll): Promise<void> {
     if (!poll.isKnown() || poll.signal.aborted) return;
-    if (this.#count >= pollsMax) throw new Refusal(429, `${pollsMax} requests are already waiting for changes`);
+    const release = this.limit.take(poll.holder());
+    if (release === undefined) throw new Refusal(429, `${this.limit.max} requests are already waiting for changes`);
     await waitUntil(this.#clock, {
       isMet: () => this.#isClosed || !poll.isKnown(),
       changes: (look) => this.#add(poll.key, look),
       timeoutMs: Math.min(poll.waitMs, pollWait.maxMs) * (poll.isPunctual ? 1 : 1 + this.#random.next() * jitterPart),
       signal: poll.signal,
-    });
+    }).finally(release);
   }
 
   /**
@@ -96,14 +102,12 @@ export class LongPolls {
     for (const key of this.keys()) this.changed(key);
   }
 
-  /** Counts a poll, until the result is called. */
+  /** Notifies a poll, until the result is called. */
   #add(key: string, look: () => void): () => void {
     const polls = this.#polls.get(key) ?? new Set();
     this.#polls.set(key, polls.add(look));
-    this.#count++;
     return () => {
       polls.delete(look);
-      this.#count--;
       if (polls.size === 0) this.#polls.delete(key);
     };
   }

@@ -10,17 +10,17 @@ import type { DesiredRecord, RecordChanges } from '../../registry/publish/desire
 import type { StoredKey } from '../../registry/publish/record-calls.ts';
 import type { RememberedService, RememberedStates } from '../checks/check-memory.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
-import { definitionLimits } from '../definitions/service-definition.ts';
 import type { RegistrationStore } from '../store/registration-store.ts';
 import { catalogTagsIn, withCatalogTags } from './catalog-tags.ts';
 import type { CheckReport } from './desired-records.ts';
 import { type LocalService, reportOf, Service, type Surroundings } from './local-service.ts';
 import { maintenanceReport, nodeSubject } from './maintenance.ts';
+import { RegistrationRoom, type RegistrationRoomOptions } from './registration-room.ts';
 import { chosenChecks, chosenService, isEmpty, type Row } from './row.ts';
 import { type LocalCheck, RunningChecks, type RunningChecksOptions } from './running-checks.ts';
 import { type Effect, type RowEvent, transition } from './transition.ts';
 
-export interface ServiceTableOptions extends RunningChecksOptions {
+export interface ServiceTableOptions extends RunningChecksOptions, RegistrationRoomOptions {
   readonly node: string;
   /** For services without an address of their own. Call `hostMoved` when it has changed. */
   readonly hostAddress: () => string | undefined;
@@ -50,7 +50,7 @@ export class ServiceTable {
   readonly #entries = new Map<string, Entry>();
   readonly #checks: RunningChecks;
   readonly #surroundings: Surroundings;
-  #runningCount = 0;
+  readonly #room: RegistrationRoom;
   /** The running services by id; undefined after a change. */
   #sorted: readonly Service[] | undefined;
   #nodeChecks: readonly RunningCheck[] = [];
@@ -60,6 +60,7 @@ export class ServiceTable {
 
   constructor(options: ServiceTableOptions) {
     this.#options = options;
+    this.#room = new RegistrationRoom(options);
     this.#checks = new RunningChecks(options, (id) => this.#reportsChanged(id));
     const { details, node, hostAddress } = options;
     const nodeReports = () => this.#nodeReports;
@@ -82,7 +83,7 @@ export class ServiceTable {
     const { row, effects } = transition(entry.row, event, {
       node,
       wallMs: clock.wallMs(),
-      isFull: this.#runningCount >= definitionLimits.services,
+      refusalOf: (definition) => this.#room.refusalOf(definition),
       isUnsaved: (key) => store.isUnsaved(key),
     });
     const isMaintenanceNews = row.maintenance !== entry.row.maintenance;
@@ -241,7 +242,7 @@ export class ServiceTable {
       after.checks = checks;
       after.changed(clock.wallMs(), before ?? recallService?.(row.id));
     }
-    this.#runningCount += Number(after !== undefined) - Number(before !== undefined);
+    this.#room.set(row.id, after?.definition);
     this.#sorted = undefined;
     this.#touched.add(row.id);
     onService?.(row.id);

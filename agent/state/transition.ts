@@ -50,8 +50,8 @@ export type Effect =
 export interface Circumstances {
   readonly node: string;
   readonly wallMs: number;
-  /** The agent runs as many services as it may. */
-  readonly isFull: boolean;
+  /** Why the agent has no room for this service; undefined if it has. */
+  refusalOf(definition: ServiceDefinition): string | undefined;
   /** Whether the disk has refused the last change of this entry. */
   isUnsaved(key: string): boolean;
 }
@@ -89,15 +89,15 @@ function outcomeOf(row: Row, event: RowEvent, now: Circumstances): Outcome {
       return containerChanged(row, event.service, now);
     case 'stored':
       return followed(row, { ...row, ...event.part });
-    case 'register':
+    case 'register': {
       if (row.file !== undefined) throw new Refusal(409, `ID: ${quote(row.id)} is defined in ${row.file.source}`);
-      if (row.api === undefined && now.isFull) {
-        throw new Refusal(429, `this agent has ${definitionLimits.services} services, the maximum`);
-      }
+      const refusal = now.refusalOf(event.api.definition);
+      if (refusal !== undefined) throw new Refusal(429, refusal);
       return {
         row: { ...row, api: event.api },
         effects: [save('service', row.id, event.api.fields), { kind: 'run', renews: event.renews }],
       };
+    }
     case 'deregister':
       return deregistered(row, event.note, now);
     case 'tags': {
@@ -161,7 +161,8 @@ function containerChanged(before: Row, container: ContainerService | undefined, 
     return redefined(before, changed, before.container && ownNote(now, `${before.container.source} has ended`));
   }
   // It is submitted again with the next change of any container.
-  if (now.isFull && chosenService(before) === undefined) return { row: before, effects: [] };
+  if (chosenService(before) === undefined && now.refusalOf(container.definition) !== undefined)
+    return { row: before, effects: [] };
   const { row, effects } = redefined(before, changed, undefined);
   if (container.health === undefined || chosenService(row) !== container) return { row, effects };
   const checkId = healthCheckId(row.id);

@@ -4,6 +4,7 @@
 import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { sleep } from '../../common/runtime/wait.ts';
+import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
 import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
 import { orExit } from '../exit-error.ts';
@@ -50,7 +51,7 @@ export const handOver = defineMode({
     if (missed.length > 0)
       throw refusal(session, `tokens would see other instances in Consul; ${missedRulesAdvice}`, missed);
     const { id } = await orExit(
-      session.client.leaseGrant(LeaseGrantRequest.create({ ttl: handOverMs / 1000 }), session.call()),
+      grantDiscoveryLease(session.client, LeaseGrantRequest.create({ ttl: handOverMs / 1000 }), session.call()),
     );
     const key = Buffer.from(handOverPrefix(node) + host.toLowerCase());
     const { prevKv } = await orExit(

@@ -18,7 +18,6 @@ import { promoteAdvice, refusalAdvice } from './refusals.ts';
 
 /** The clock of an HTTP response has a resolution of a second, and the response takes time. */
 const clockToleranceMs = 3_000;
-const spaceShareMax = 0.8;
 const majorityAdvice = 'start members until a majority runs; until then nothing can be written';
 
 export interface AskedEndpoint {
@@ -156,14 +155,8 @@ export function memberFindings(asked: readonly AskedMember[], nowMs: number): Fi
   for (const alarm of alarms) {
     const advice = alarm.startsWith('CORRUPT')
       ? 'replace that member: see "Replace a member" in docs/recovery.md'
-      : 'free space: see "Disk and memory" in docs/operations.md';
+      : 'free space: see "A full store" in docs/operations.md';
     findings.push(problem('alarms', alarm, advice));
-  }
-  for (const { name, id, bytesInUse = 0, quotaBytes = 0 } of members) {
-    if (quotaBytes === 0 || bytesInUse < quotaBytes * spaceShareMax) continue;
-    const share = Math.round((100 * bytesInUse) / quotaBytes);
-    const advice = 'delete keys that nobody needs, compact, or raise --quota-backend-bytes';
-    findings.push(warning('space', `member ${name || id} uses ${share}% of its quota`, advice));
   }
   return findings;
 }

@@ -2,6 +2,7 @@
 // clocks of agents, and names that this host cannot resolve. Pure.
 
 import type { Instance } from '../../registry/model/instance.ts';
+import { parseLimitProblem } from '../../registry/model/limit-problems.ts';
 import { deniedServices, type Node } from '../../registry/model/node.ts';
 import { parseTaskProblem } from '../../registry/model/task-problems.ts';
 import { scriptWords, type Wording } from '../../registry/model/wording.ts';
@@ -51,7 +52,7 @@ export function agentClockFindings(instances: readonly Instance[], nowMs: number
 export function agentFindings(nodes: readonly Node[]): Finding[] {
   const found = nodes.flatMap(({ name, problems = [] }) =>
     problems
-      .filter((text) => parseTaskProblem(text) === undefined)
+      .filter((text) => parseTaskProblem(text) === undefined && parseLimitProblem(text) === undefined)
       .map((text) =>
         text.includes(': has no effect: ')
           ? warning('agents', `${name}: ${text}`, 'remove it on that host')

@@ -1,5 +1,6 @@
 // Sets the marks of drained instances and nodes, or takes them back.
 
+import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
 import { LeaseGrantRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
 import type { DrainMark } from '../../registry/model/drained-instances.ts';
@@ -40,7 +41,7 @@ export async function markDrained(
   const spreadMs = isDrained ? await orExit(confirmationSpreadMs(client, instances, session.call())) : 0;
   const sinceMs = clock.wallMs();
   const grant = LeaseGrantRequest.create({ ttl: drainedTtlSeconds });
-  const lease = isDrained ? (await orExit(client.leaseGrant(grant, session.call()))).id : 0n;
+  const lease = isDrained ? (await orExit(grantDiscoveryLease(client, grant, session.call()))).id : 0n;
   const operations = instances.map((instance) => {
     const key = Buffer.from(drainedKey(instance.service, instance.slot));
     const value = formatDrainedMark(sinceMs, spreadMs, 'id' in instance ? instance : undefined);

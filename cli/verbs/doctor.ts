@@ -40,6 +40,7 @@ import {
 import { consulFindings } from '../doctor/consul-findings.ts';
 import { etcdHistoryFinding, etcdVersionFindings, historyRevisionsMax } from '../doctor/etcd-findings.ts';
 import { type Finding, problem, warning } from '../doctor/finding.ts';
+import { limitFindings, memberLimitFindings } from '../doctor/limit-findings.ts';
 import { loadFindings } from '../doctor/load-findings.ts';
 import { nodeFindings, serviceFindings, vacancyFindings } from '../doctor/loss-findings.ts';
 import { namesakeFindings } from '../doctor/namesake-findings.ts';
@@ -55,6 +56,7 @@ import {
 } from '../doctor/registry-findings.ts';
 import { rotationFinding } from '../doctor/rotation-finding.ts';
 import { siteFindings } from '../doctor/site-findings.ts';
+import { shareFindings, spaceFindings } from '../doctor/space-findings.ts';
 import { syncFindings } from '../doctor/sync-findings.ts';
 import { memberTaskFindings, taskFindings } from '../doctor/task-findings.ts';
 import { trafficFindings } from '../doctor/traffic-findings.ts';
@@ -71,6 +73,7 @@ import { readAclState } from '../reads/acl-read.ts';
 import { countLocks, readBridges } from '../reads/bridge-read.ts';
 import { readNodes, recordedLeases, recordedNodes } from '../reads/node-read.ts';
 import { type ListedInstance, readRegistry, readRowsIfAllowed } from '../reads/registry-read.ts';
+import { readSpaceReport } from '../reads/space-read.ts';
 import { readSyncs } from '../reads/sync-read.ts';
 import { hostReleases, type RunningRelease } from '../releases.ts';
 import { journalEnd, readJournalIfPossible } from '../service/journal-read.ts';
@@ -152,7 +155,9 @@ async function quorumFindings(session: Session, asked: readonly AskedEndpoint[])
     const findings = [
       ...memberCertificateFindings(reports, nowMs),
       ...memberFindings(statuses, nowMs),
+      ...(await spaceCheck(session, statuses, reports)),
       ...loadFindings(reports),
+      ...memberLimitFindings(reports),
       ...memberTaskFindings(reports, nowMs),
       ...backupFindings(reports, nowMs),
       ...etcdVersionFindings(versions),
@@ -176,6 +181,15 @@ async function memberReport(session: Session, { member, status }: AskedMember, i
   const tls = readClientTls(session.global);
   const [facts, text] = await Promise.all([serverFacts(url, tls), isEtcd ? '' : serverMetrics(url, tls)]);
   return { ...known, facts, text };
+}
+
+async function spaceCheck(
+  session: Session,
+  members: readonly AskedMember[],
+  reports: readonly MemberReport[],
+): Promise<Finding[]> {
+  const report = await readSpaceReport(session, members);
+  return report === undefined ? shareFindings(members, reports) : spaceFindings(report);
 }
 
 function isLearner(status: StatusResponse | Error): boolean {
@@ -254,6 +268,7 @@ async function registryFindings(
       ...trafficFindings(await readTroubles(session, all)),
       ...agentClockFindings(all, clock.wallMs()),
       ...agentFindings(nodes),
+      ...limitFindings([...nodes, ...readers]),
       ...taskFindings(
         [...nodes, ...readers, ...syncs.map(({ node, status }) => ({ ...status, name: node }))],
         clock.wallMs(),

@@ -55,8 +55,7 @@ export class Gatherer<Request, Response> {
 
 /** The transaction has had no effect, because of one operation or of its size. */
 function mayWorkAlone(error: unknown): boolean {
-  if (!(error instanceof ApiError) || isApiError(error, 'tooManyRequests') || isApiError(error, 'noSpace'))
-    return false;
+  if (!(error instanceof ApiError) || isApiError(error, 'tooManyRequests')) return false;
   const { status } = error;
   return (
     status === Status.PERMISSION_DENIED || status === Status.INVALID_ARGUMENT || status === Status.RESOURCE_EXHAUSTED

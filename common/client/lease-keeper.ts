@@ -8,6 +8,7 @@ import type { Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
 import type { TaskEnvironment } from '../runtime/task.ts';
 import { sleep } from '../runtime/wait.ts';
+import { grantDiscoveryLease } from '../wire/api/discovery-lease.ts';
 import { isApiError } from '../wire/api/errors.ts';
 import {
   LeaseGrantRequest,
@@ -149,7 +150,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
   async #grantOnce(request: LeaseGrantRequest, sentMs: number): Promise<void> {
     const call = outgoingCall({ metadata: this.#metadata, timeoutMs: grantTimeoutMs });
     try {
-      const { ttl } = await this.#service.leaseGrant(request, call);
+      const { ttl } = await grantDiscoveryLease(this.#service, request, call);
       this.#granted(request.id, ttl, sentMs);
     } catch (error) {
       // The response to an earlier attempt was lost: the lease is ours, but its age is unknown.

@@ -51,6 +51,13 @@ export class FairQueue<T> {
     return this.#way(path)[path.length]?.size ?? 0;
   }
 
+  /** The first name in the paths of the most items. */
+  longestOwner(): string | undefined {
+    let longest: Branch<T> | undefined;
+    for (const branch of this.#root.branches.values()) if (branch.size > (longest?.size ?? 0)) longest = branch;
+    return longest?.name;
+  }
+
   push(path: readonly string[], item: T, cost: number = turnCost): void {
     let node = this.#root;
     for (const name of [...path, leaf]) {
@@ -70,16 +77,6 @@ export class FairQueue<T> {
   /** Takes the item whose turn it is. */
   shift(): T | undefined {
     return this.length === 0 ? undefined : takeNext(this.#root).item;
-  }
-
-  /** Takes the newest item of the branch below `path` that has the most. The path must have items. */
-  popLongest(path: readonly string[] = []): T {
-    const way = this.#way(path);
-    for (let node = way.at(-1)!; node.branches.size > 0; way.push(node)) {
-      node = [...node.branches.values()].reduce((most, each) => (each.size >= most.size ? each : most));
-    }
-    for (const node of way) node.size--;
-    return way.at(-1)!.entries.pop()!.item;
   }
 
   /** The root, and the branches of the path as far as they exist. */

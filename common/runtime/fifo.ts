@@ -30,11 +30,6 @@ export class Fifo<T> {
     return this.#items.some((item, at) => at >= this.#taken && test(item));
   }
 
-  /** Takes the newest item. */
-  pop(): T | undefined {
-    return this.length === 0 ? undefined : this.#items.pop();
-  }
-
   shift(): T | undefined {
     if (this.length === 0) return undefined;
     const item = this.#items[this.#taken++];

@@ -4,6 +4,7 @@
 import type { LogFields, Logger } from '../log.ts';
 import type { Clock } from './clock.ts';
 import { codeOf, messageOf } from './error-text.ts';
+import type { LimitList } from './limit-list.ts';
 import type { TaskFailure, TaskList } from './task-list.ts';
 import { adviceFor, isOutage } from './task-list.ts';
 
@@ -15,6 +16,8 @@ export interface StatusEnvironment {
   readonly log: Logger;
   /** The tasks of this process. Absent in commands, which show no metrics. */
   readonly tasks?: TaskList | undefined;
+  /** The limits of this process. Absent in commands too. */
+  readonly limitList?: LimitList | undefined;
 }
 
 export interface StatusOptions {

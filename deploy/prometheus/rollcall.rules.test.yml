@@ -132,6 +132,17 @@ tests:
         exp_samples:
           - { labels: '{alertname="RollcallCertificateExpiring", file="a"}', value: 1 }
           - { labels: '{alertname="RollcallCertificateExpiring", file="c"}', value: 1 }
+  - name: a limit that stays almost used up, whoever holds the most
+    interval: 1m
+    input_series:
+      - { series: 'rollcall_limit_used_ratio{limit="leases",holder="user a"}', values: 0.9x3 stale }
+      - { series: 'rollcall_limit_used_ratio{limit="leases",holder="user b"}', values: _x4 1x6 }
+      - { series: 'rollcall_limit_used_ratio{limit="waits"}', values: 0.7x10 }
+    promql_expr_test:
+      - expr: count by (alertname, limit) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{alertname="RollcallLimitAlmostReached", limit="leases"}', value: 1 }
   - name: a task that has not worked for five minutes, whatever its errors were
     interval: 1m
     input_series:

@@ -127,6 +127,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has been unable to {{ $labels.task }} for {{ $value | humanizeDuration }}"
           description: "It recovers by itself once the cause is gone. See its log, and: rollcall doctor"
+      - alert: RollcallLimitAlmostReached
+        expr: max without (holder) (rollcall_limit_used_ratio) >= 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit of {{ $labels.limit }}"
+          description: "The client that holds the most is refused first. To see which one that is, run: rollcall doctor"
       # Less than 14 days and less than a fifth of its life are left. A certificate that renews
       # itself does so earlier.
       - alert: RollcallCertificateExpiring

@@ -4,7 +4,10 @@
 
 import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
+import type { LimitList } from '../../common/runtime/limit-list.ts';
 import type { Name } from '../name.ts';
+import { domainHolder } from '../query-holder.ts';
 import type { DnsStats } from '../stats.ts';
 import { isInNetworks, type Network } from './client-networks.ts';
 import { type Asker, foreignAnswer } from './foreign-answer.ts';
@@ -37,6 +40,7 @@ export interface ForwarderOptions extends RecursorCheckOptions {
   /** How long answers may be used after their TTL while no recursor has new ones. */
   readonly staleForMs: number;
   readonly cacheBounds?: ReplyCacheBounds;
+  readonly limitList?: LimitList | undefined;
 }
 
 /** Undefined if there is no answer. */
@@ -58,7 +62,8 @@ export class Forwarder {
   readonly #asking = new Map<string, Asking>();
   /** When the last attempt to answer a question failed; the oldest come first. */
   readonly #failures = new Map<string, number>();
-  #waiting = 0;
+  readonly #questions = new FairShare({ name: 'questions to recursors', max: questionsMax });
+  readonly #waiting = new FairShare({ name: 'queries that wait for recursors', max: waitingMax });
 
   constructor(options: ForwarderOptions) {
     this.#clock = options.clock;
@@ -68,6 +73,7 @@ export class Forwarder {
     this.#loops = new ZoneLoops(options);
     this.#upstream = new Upstream({ ...options, doubt: (recursor) => this.#check.probe(recursor) });
     this.#cache = new ReplyCache(options.clock, options.staleForMs, options.cacheBounds);
+    for (const limit of [this.#questions, this.#waiting]) options.limitList?.add(limit);
   }
 
   /** Starts to check the recursors, once we can receive what they may send back. */
@@ -102,12 +108,13 @@ export class Forwarder {
     if (isOurs || this.#hasFailed(fullKey, kept === undefined ? failureMs : staleFailureMs)) {
       return this.#fromCache(kept, asker);
     }
-    const asking = this.#asking.get(fullKey) ?? this.#ask(fullKey, name, question);
-    if (asking === undefined || this.#waiting >= waitingMax) return this.#fromCache(kept, asker);
-    this.#waiting++;
+    const holder = domainHolder(address, name);
+    const asking = this.#asking.get(fullKey) ?? this.#ask(fullKey, name, question, holder);
+    const release = asking && this.#waiting.take(holder);
+    if (asking === undefined || release === undefined) return this.#fromCache(kept, asker);
     asking.suspect.asked(address);
     return (kept === undefined ? asking.reply : this.#soon(asking.reply)).then((reply) => {
-      this.#waiting--;
+      release();
       // Over TCP there is no way to say that the reply is incomplete.
       if (reply === undefined || (reply.isTruncated && !asker.mayTruncate)) return this.#fromCache(kept, asker);
       return foreignAnswer(reply, asker, { ageSeconds: 0, isStale: false });
@@ -130,8 +137,9 @@ export class Forwarder {
     return withDeadline(this.#clock, patienceMs, asking, () => undefined);
   }
 
-  #ask(key: string, name: Name, question: ForeignQuestion): Asking | undefined {
-    if (this.#asking.size >= questionsMax) return undefined;
+  #ask(key: string, name: Name, question: ForeignQuestion, holder: Holder): Asking | undefined {
+    const release = this.#questions.take(holder);
+    if (release === undefined) return undefined;
     this.#stats.forwarded++;
     let end = (_reply: Reply | undefined): void => {};
     const suspect = this.#loops.watch(name, () => end(undefined));
@@ -140,6 +148,7 @@ export class Forwarder {
     });
     void this.#upstream.ask(question).then((found) => {
       this.#asking.delete(key);
+      release();
       suspect.close();
       if (found === undefined) this.#fail(key);
       else this.#cache.add(key, { name, type: question.type }, found);

@@ -17,12 +17,6 @@ import { listenerFor } from '../udp-everywhere.ts';
 import type { Ask, FromThread, SharedAnswer, ThreadData, ToThread } from './messages.ts';
 import { ReadVersions } from './shared-versions.ts';
 
-/**
- * Further queries that are not cached get SERVFAIL while this many, or this many octets, wait for
- * the main thread.
- */
-const waitingMax = 10_000;
-const waitingOctetsMax = 8 * 1024 * 1024;
 const statsPeriodMs = 1_000;
 /** The main thread has the other answers. */
 const cacheBounds = { entriesMax: 20_000, octetsMax: 16 * 1024 * 1024 };
@@ -32,16 +26,10 @@ const port = parentPort;
 const { addresses, udpOctetsMax, isRecursive, seed, memory }: ThreadData = workerData;
 const post = (message: FromThread): void => port.postMessage(message);
 
-interface Waiting {
-  readonly octets: number;
-  readonly resolve: (response: Buffer) => void;
-}
-
 const versions = new ReadVersions(memory);
 const stats = createStats();
 const random = seededRandom(seed);
-const waiting = new TransientMap<number, Waiting>();
-let waitingOctets = 0;
+const waiting = new TransientMap<number, (response: Buffer) => void>();
 let asks: Ask[] = [];
 let lastId = 0;
 
@@ -51,13 +39,11 @@ const main: MainThread = {
     return versions.freshness;
   },
   ask(packet: Buffer, { address }: Client) {
-    if (waiting.size >= waitingMax || waitingOctets >= waitingOctetsMax) return undefined;
     const id = ++lastId;
     // All queries of a batch travel together.
     if (asks.length === 0) queueMicrotask(sendAsks);
     asks.push([id, packet.toString('latin1'), address]);
-    waitingOctets += packet.length;
-    return new Promise((resolve) => waiting.set(id, { octets: packet.length, resolve }));
+    return new Promise((resolve) => waiting.set(id, resolve));
   },
 };
 
@@ -81,9 +67,8 @@ const responder = new Responder({
 port.on('message', (replies: ToThread) => {
   for (const [id, response, shared] of replies) {
     if (shared !== undefined) learn(shared);
-    const { octets, resolve } = waiting.get(id)!;
+    const resolve = waiting.get(id)!;
     waiting.delete(id);
-    waitingOctets -= octets;
     resolve(Buffer.from(response, 'latin1'));
   }
 });

@@ -2,10 +2,12 @@
 // have upstream watches of their own while they catch up. This file decides which, translates ids,
 // and sends nothing more to a client that does not read.
 
+import type { FairShare, Holder } from '../../common/runtime/fair-share.ts';
+import { hiddenName, shownName } from '../../common/runtime/holder-names.ts';
 import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
+import { addressOf } from '../../common/wire/api/caller-path.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { type WatchCreateRequest, type WatchRequest, WatchResponse } from '../../common/wire/api/generated/messages.ts';
-import type { ByteBudget } from '../../common/wire/byte-budget.ts';
 import { ClientWatch } from './client-watch.ts';
 import { ClientWatchIds, invalidWatchId } from './client-watch-ids.ts';
 import { CreationOrder } from './creation-order.ts';
@@ -25,7 +27,7 @@ export interface ClientWatchesOptions {
   /** The group of the call's credentials. */
   readonly group: WatchGroup;
   /** Counts the watches of all clients. */
-  readonly room: ByteBudget;
+  readonly room: FairShare;
   /** The stream has ended, and no longer uses the group. */
   readonly closed: () => void;
 }
@@ -34,6 +36,7 @@ export class ClientWatches implements Inbound<WatchRequest> {
   readonly #options: ClientWatchesOptions;
   readonly #out: Outbound<WatchResponse>;
   readonly #peer: string;
+  readonly #holder: Holder;
   readonly #byId = new Map<number, ClientWatch>();
   readonly #followers = new Map<ClientWatch, Follower>();
   readonly #own: OwnWatches;
@@ -60,6 +63,8 @@ export class ClientWatches implements Inbound<WatchRequest> {
 
   constructor(options: ClientWatchesOptions, call: Call, out: Outbound<WatchResponse>) {
     const { context } = options;
+    const token = call.metadata.get('token') ?? call.metadata.get('authorization');
+    this.#holder = [addressOf(call.peer), hiddenName('token', token), shownName('connection', call.peer)];
     this.#options = options;
     this.#out = out;
     this.#peer = call.peer;
@@ -95,7 +100,7 @@ export class ClientWatches implements Inbound<WatchRequest> {
     const { watches, watchStreams } = this.#options.context.metrics;
     watchStreams.add(-1);
     watches.add(-this.#byId.size);
-    this.#options.room.give(this.#byId.size);
+    this.#options.room.remove(this.#holder, this.#byId.size);
     this.#own.close();
     this.#options.group.forgetAsker(this.#asker);
     for (const [watch, follower] of this.#followers) watch.shared?.remove(follower);
@@ -108,7 +113,7 @@ export class ClientWatches implements Inbound<WatchRequest> {
 
   #create(request: WatchCreateRequest): void {
     const { context, room } = this.#options;
-    const id = room.used < room.bytesMax ? this.#ids.take(request.watchId, this.#byId) : noRoom;
+    const id = room.admits(this.#holder) ? this.#ids.take(request.watchId, this.#byId) : noRoom;
     if (typeof id === 'string') {
       const refused = {};
       this.#order.expect(refused);
@@ -117,7 +122,7 @@ export class ClientWatches implements Inbound<WatchRequest> {
       const watch = new ClientWatch(id, request);
       this.#byId.set(id, watch);
       this.#order.expect(watch);
-      room.force(1);
+      room.add(this.#holder);
       context.metrics.watches.add(1);
       this.#place(watch);
     }
@@ -138,7 +143,7 @@ export class ClientWatches implements Inbound<WatchRequest> {
     this.#opening.delete(watch);
     this.#progress.watchesChanged();
     if (!this.#byId.delete(watch.id)) return;
-    this.#options.room.give(1);
+    this.#options.room.remove(this.#holder);
     this.#options.context.metrics.watches.add(-1);
   }
 

@@ -1,8 +1,8 @@
 // The watches of all clients, grouped by credentials.
 
+import { FairShare } from '../../common/runtime/fair-share.ts';
 import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
 import type { WatchRequest, WatchResponse } from '../../common/wire/api/generated/messages.ts';
-import { ByteBudget } from '../../common/wire/byte-budget.ts';
 import { forwardedMetadata } from '../forwarded-call.ts';
 import { CallerGroups } from './caller-groups.ts';
 import { ClientWatches } from './client-watches.ts';
@@ -14,7 +14,7 @@ import type { RelayContext } from './watch-relay.ts';
 const watchesMax = 1_000_000;
 
 export class WatchHub {
-  readonly #room = new ByteBudget(watchesMax);
+  readonly #room = new FairShare({ name: 'proxy watches', max: watchesMax, reserve: watchesMax / 10 });
   readonly #context: RelayContext;
   readonly #seen: SeenRevisions;
   readonly #groups: CallerGroups<WatchGroup>;
@@ -22,6 +22,7 @@ export class WatchHub {
   constructor(context: RelayContext, seen: SeenRevisions) {
     this.#context = context;
     this.#seen = seen;
+    context.limitList?.add(this.#room);
     this.#groups = new CallerGroups((metadata) => new WatchGroup({ context, metadata, seen }));
   }
 

@@ -68,6 +68,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
       limits: context.limits,
       preferred,
       address: request.peer.address,
+      protocol: request.head.version === '2' ? 'http2' : 'http1',
       isProbe: hasOwnUserAgent(request.head.fields),
     });
   }

@@ -55,6 +55,7 @@ export class GrpcRelay implements Work, StreamReceiver {
       target,
       limits,
       address: call.peer.address,
+      protocol: 'grpc',
       isProbe: call.head.fields.some(({ name, value }) => name === 'user-agent' && isOwnUserAgent(value)),
     });
   }

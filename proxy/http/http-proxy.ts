@@ -78,6 +78,7 @@ export class HttpProxy {
     new Tunnel(this.#context, {
       client,
       address: request.peer.address,
+      protocol: 'http1',
       target,
       limits: { ...limits, hedgeMs: 0 },
       preamble: preambleFor(request.peer),

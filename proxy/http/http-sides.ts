@@ -30,7 +30,7 @@ export interface HttpSidesParts extends AttemptsParts {
   readonly metrics: MetricsRegistry;
 }
 
-type AttemptsParts = Pick<HttpContext, 'accessLog' | 'balancer' | 'joined'>;
+type AttemptsParts = Pick<HttpContext, 'accessLog' | 'balancer' | 'joined' | 'shares'>;
 
 export class HttpSides implements Sides {
   readonly http: Http1Side;
@@ -40,7 +40,10 @@ export class HttpSides implements Sides {
   readonly #context: HttpContext;
   #http2Closed: Promise<void> | undefined;
 
-  constructor({ accessLog, balancer, joined, metrics, values }: HttpSidesParts, { clock, random }: RoleEnvironment) {
+  constructor(
+    { accessLog, balancer, joined, metrics, shares, values }: HttpSidesParts,
+    { clock, random }: RoleEnvironment,
+  ) {
     const rules = { domains: values.domain, allowedHosts: values.httpAllowHost };
     loadLlhttp();
     const hasPreamble = values.httpProxyProtocol === 'v2';
@@ -54,6 +57,7 @@ export class HttpSides implements Sides {
       clock,
       accessLog,
       joined,
+      shares,
       pool: new UpstreamPool(clock, preambleFor),
       http2Pool: new Http2Pool(clock, { connectMs, unreadMs, preamble: hasPreamble ? localHeader : undefined }),
       limits: { connectMs, hedgeMs: values.httpHedgeAfter, responseMs, idleMs, frozenMs: responseMs, unmatchedMs: 0 },

@@ -17,6 +17,7 @@ import { Leg, type LegOwner, type Loss } from './leg.ts';
 import type { Place } from './open-instance.ts';
 import type { SavedInstance } from './saved-instance.ts';
 import { savedInstance } from './saved-instance.ts';
+import type { SocketShares, SocketUser } from './socket-shares.ts';
 
 const deliveriesMax = 2;
 /** Limits the work for one client while most instances of a large service are down. */
@@ -53,8 +54,8 @@ export interface Work {
 }
 
 export interface Failure {
-  readonly kind: 'no instance' | 'broken' | 'timeout' | 'idle';
-  /** For `no instance`: why the last one could not be reached, or empty. */
+  readonly kind: 'no instance' | 'broken' | 'timeout' | 'idle' | 'full';
+  /** For `no instance`: why the last one could not be reached, or empty. For `full`: the limit. */
   readonly cause: string;
   readonly absence?: Absence | undefined;
 }
@@ -80,15 +81,14 @@ export interface AttemptsContext {
   readonly accessLog: Pick<AccessLog, 'write'> | undefined;
   /** Absent if no connection outlives this process. */
   readonly joined?: JoinedTable | undefined;
+  /** Without them, no work is refused. */
+  readonly shares?: SocketShares | undefined;
 }
 
-export interface Plan {
-  readonly target: Target;
+export interface Plan extends SocketUser {
   readonly limits: Limits;
   /** The instance that this client should stay with. */
   readonly preferred?: InstanceLoad | undefined;
-  /** The address of the client. */
-  readonly address?: string | undefined;
   /** A health check of Rollcall, which counts as no use. */
   readonly isProbe?: boolean;
 }
@@ -131,6 +131,7 @@ export class Attempts implements LegOwner {
   #unmatchedMs = 0;
   #use: UseMark | undefined;
   #timer: Timer | undefined;
+  #release: (() => void) | undefined;
   #isOver = false;
 
   constructor(context: AttemptsContext, work: Work, plan: Plan) {
@@ -141,6 +142,7 @@ export class Attempts implements LegOwner {
   }
 
   start(): void {
+    if (!this.#takeSockets(false)) return;
     this.#whenKnown(() => {
       if (!this.#openNext()) this.#giveUp('');
     });
@@ -156,6 +158,7 @@ export class Attempts implements LegOwner {
     this.#legs = [leg];
     this.#latest = leg;
     this.#legCount = 1;
+    this.#takeSockets(true);
     this.#whenKnown(() => {});
     return leg;
   }
@@ -177,6 +180,14 @@ export class Attempts implements LegOwner {
       bytesSent,
       bytesReceived,
     };
+  }
+
+  /** Returns false if the work has been refused. */
+  #takeSockets(isOpen: boolean): boolean {
+    const taken = this.#context.shares?.take(this.#plan, isOpen);
+    if (typeof taken === 'string') this.#abort({ kind: 'full', cause: taken });
+    else this.#release = taken;
+    return typeof taken !== 'string';
   }
 
   /** Waits until the resolver has an answer. Then the work counts as a use, and its time limits run. */
@@ -232,6 +243,7 @@ export class Attempts implements LegOwner {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#timer?.cancel();
+    this.#release?.();
     this.#abandon(this.#legs);
     for (const leg of this.#legs) this.#end(leg);
     this.#work.ended(this.#latest?.attempt?.instance.service ?? '');

@@ -2,13 +2,9 @@
 // keeps its socket, and a removed one stops listening, but its connections go on.
 
 import { formatHostPort } from '../../common/config/host-port.ts';
-import { withinDescriptors } from '../../common/port/listener/descriptor-limit.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { Route } from './route.ts';
 import { type RouteContext, TcpRoute } from './tcp-route.ts';
-
-/** A connection uses two sockets. All routes together leave some for the rest of the process. */
-const connectionsMax = withinDescriptors(2_000_000) / 2;
 
 /** How soon a route is tried again whose address was in use. */
 const retryMs = 1_000;
@@ -30,9 +26,8 @@ export class RouteTable {
   #retry: Timer | undefined;
   #isClosed = false;
 
-  /** `others` counts the connections that share the descriptors with those of the routes. */
-  constructor(context: Omit<RouteContext, 'hasDescriptors'>, others: () => number = () => 0) {
-    this.context = { ...context, hasDescriptors: () => this.#connections() + others() < connectionsMax };
+  constructor(context: RouteContext) {
+    this.context = context;
   }
 
   routes(): Iterable<TcpRoute> {
@@ -102,13 +97,6 @@ export class RouteTable {
     });
     await Promise.all(all.map((route) => route.close()));
     timer.cancel();
-  }
-
-  #connections(): number {
-    let sum = 0;
-    for (const route of this.#open.values()) sum += route.connections;
-    for (const route of this.#leaving) sum += route.connections;
-    return sum;
   }
 }
 

@@ -31,6 +31,8 @@ export interface Route extends Destination {
   /** Resets connections to an instance that the route has not led to for this time. 0: never. */
   readonly unmatchedTimeoutMs: number;
   readonly connectionsMax: number;
+  /** How many more there may be for clients that have few. */
+  readonly connectionsReserve: number;
 }
 
 const connectTimeoutMsDefault = 2_000;
@@ -50,6 +52,7 @@ export const routeDefaults = {
   idleTimeoutMs: 0,
   unmatchedTimeoutMs: 0,
   connectionsMax: connectionsMaxDefault,
+  connectionsReserve: connectionsMaxDefault / 2,
 } as const;
 
 export function limitsOf(route: Pick<Route, Extract<keyof Route, `${string}TimeoutMs`>>): Limits {
@@ -97,6 +100,7 @@ const setters: Readonly<Record<string, Setter>> = {
   'unmatched-timeout': duration('unmatchedTimeoutMs', 1),
   'max-connections': (settings, value) => {
     settings.connectionsMax = Number(value);
+    settings.connectionsReserve = 0;
     return /^[1-9]\d{0,6}$/.test(value) ? undefined : 'a whole number from 1 to 9999999';
   },
 };

@@ -23,12 +23,12 @@ export interface Services {
 /** Starts reading the registry, and does not wait for it. */
 export function followServices(
   registry: HostRegistry,
-  { clock, random, log }: RoleEnvironment,
+  { clock, limitList, random, log }: RoleEnvironment,
   metrics?: MetricsRegistry,
   isHandingOver: () => boolean = () => false,
 ): Services {
   const { resolver, usage } = registry;
-  const hosts = new HostAddresses({ isOwn: () => false, lookup: lookUpHost, clock, log });
+  const hosts = new HostAddresses({ isOwn: () => false, lookup: lookUpHost, clock, log, limitList });
   const unfollow = registry.onChange(() => hosts.follow(resolver.hostNames));
   hosts.follow(resolver.hostNames);
   const probes = new FrozenProbes(clock);

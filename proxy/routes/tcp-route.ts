@@ -5,6 +5,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
 import type { LogFields, Logger } from '../../common/log.ts';
 import { bind, unbind } from '../../common/port/listener/bind.ts';
+import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { AttemptsContext, Failure } from './attempts.ts';
 import { causeOf } from './destination.ts';
@@ -13,12 +14,12 @@ import { keepAliveMs } from './open-instance.ts';
 import { proxyHeaderFor } from './proxy-protocol.ts';
 import type { Route } from './route.ts';
 import { limitsOf } from './route.ts';
+import { RouteConnections } from './route-connections.ts';
 import { Tunnel } from './tunnel.ts';
 
 export interface RouteContext extends AttemptsContext {
   readonly log: Logger;
-  /** Whether the process may open more sockets. */
-  readonly hasDescriptors: () => boolean;
+  readonly limitList?: LimitList | undefined;
 }
 
 /** A client's bytes wait in its socket until an instance has accepted the connection. */
@@ -34,7 +35,8 @@ export class TcpRoute {
   readonly #context: RouteContext;
   readonly #server: Server;
   readonly #fullLog: ThrottledLog;
-  readonly #clients = new Set<Socket>();
+  readonly #clients = new RouteConnections(() => this.route);
+  #unlist: (() => void) | undefined;
   #closed: Promise<void> | undefined;
   /** Why the latest connection found no instance; logged when it changes. */
   #absence: string | undefined;
@@ -58,40 +60,39 @@ export class TcpRoute {
     const opened = new TcpRoute(route, context);
     opened.address = await bind(opened.#server, route.listen);
     opened.#server.on('error', (error) => context.log.warn('accepting a connection failed', { error: error.message }));
+    opened.#unlist = context.limitList?.add(opened.#clients);
     return opened;
   }
 
   get connections(): number {
-    return this.#clients.size;
+    return this.#clients.used;
   }
 
   /** Whether a client is not joined with an instance yet. */
   get isConnecting(): boolean {
-    return [...this.#clients].some((client) => !this.#context.joined?.has(client));
+    return [...this.#clients.sockets()].some((client) => !this.#context.joined?.has(client));
   }
 
   /** Accepts no more connections. Resolves when those that are open have ended. */
   close(): Promise<void> {
+    this.#unlist?.();
     this.#closed ??= new Promise((resolve) => unbind(this.#server, this.address, resolve));
     return this.#closed;
   }
 
   /** Ends the open connections. */
   closeConnections(): void {
-    for (const client of this.#clients) client.destroy();
+    for (const client of this.#clients.sockets()) client.destroy();
   }
 
   #serve(client: Socket): void {
     client.on('error', () => {});
     const { route } = this;
-    if (!this.#hasRoom()) {
-      this.refused++;
-      resetSocket(client);
+    if (!this.#clients.admit(client)) {
+      this.#refuse(client, { kind: 'full', cause: `max-connections=${route.connectionsMax}` });
       return;
     }
     this.total++;
-    this.#clients.add(client);
-    client.once('close', () => this.#clients.delete(client));
     // The addresses of a closed socket are unknown.
     const { remoteAddress: address, remotePort: port = 0 } = client;
     const peer = formatHostPort({ host: address ?? '', port });
@@ -99,6 +100,7 @@ export class TcpRoute {
       client,
       address,
       target: route,
+      route: formatHostPort(this.address),
       limits: limitsOf(route),
       preamble: route.proxyProtocol === 'v2' ? proxyHeaderFor(client) : undefined,
       accept: () => this.#accepted(),
@@ -107,26 +109,18 @@ export class TcpRoute {
     }).start();
   }
 
-  #hasRoom(): boolean {
-    const { connectionsMax } = this.route;
-    const isFull = this.#clients.size >= connectionsMax;
-    if (!isFull && this.#context.hasDescriptors()) return true;
-    this.#fullLog.warn('too many connections: refused a new one', {
-      route: formatHostPort(this.address),
-      open: this.#clients.size,
-      limit: isFull ? `max-connections=${connectionsMax}` : 'open files of this process',
-    });
-    return false;
-  }
-
   #accepted(): void {
     if (this.#absence !== undefined) this.#context.log.info('a route has an instance again', this.#fields());
     this.#absence = undefined;
   }
 
-  #refuse(client: Socket, { absence }: Failure): void {
+  #refuse(client: Socket, { absence, cause: limit, kind }: Failure): void {
     resetSocket(client);
     this.refused++;
+    if (kind === 'full') {
+      const fields = { route: formatHostPort(this.address), open: this.connections, limit };
+      this.#fullLog.warn('too many connections: refused a new one', fields);
+    }
     const cause = absence && causeOf(absence);
     if (cause === undefined || cause === this.#absence) return;
     this.#context.log.warn('a route has no instance: closing its connections', { ...this.#fields(), cause });

@@ -57,6 +57,8 @@ export interface Login {
   readonly method?: string;
   /** Consul's `CreateIndex`, if a host has logged in there too. Only that host's own record has it. */
   readonly consulIndex?: number;
+  /** Tells the workloads of a method apart, by a short digest of the JWT's `sub`. Only hosts' own records have it. */
+  readonly subject?: string;
 }
 
 /** An auth method of the type `jwt`. Its id is new for each creation, so old tokens do not return with its name. */

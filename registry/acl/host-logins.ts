@@ -5,9 +5,12 @@ import { join } from 'node:path';
 import type { Disk } from '../../common/runtime/disk.ts';
 import { DurableMap } from '../../common/runtime/durable-map.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
+import { FairShare } from '../../common/runtime/fair-share.ts';
+import { type Limit, nearShare, usedShare } from '../../common/runtime/limit-list.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { parseAclRecord, type Token } from './acl-records.ts';
 import type { Stored } from './acl-table.ts';
+import { loginHolder } from './login-holder.ts';
 
 /** Of tokens, and separately of logouts. */
 export const loginsMax = 10_000;
@@ -24,6 +27,7 @@ export interface HostLoginsOptions extends RoleEnvironment {
 
 /** Its changes reject with the error of the disk, and then have no effect. */
 export class HostLogins {
+  readonly #share = new FairShare({ name: 'logins', max: loginsMax });
   readonly #options: HostLoginsOptions;
   readonly #path: string;
   readonly #byId = new Map<string, Stored<Token>>();
@@ -31,7 +35,6 @@ export class HostLogins {
   /** Accessors, the oldest first. */
   readonly #loggedOut = new Set<string>();
   #file: Promise<DurableMap> | undefined;
-  #adding = 0;
 
   constructor(options: HostLoginsOptions) {
     this.#options = options;
@@ -40,7 +43,20 @@ export class HostLogins {
 
   /** Includes tokens that are over, and those that are being written. */
   get size(): number {
-    return this.#byId.size + this.#adding;
+    return this.#share.used;
+  }
+
+  /** For the list of the process. Tokens that are over go at the next login, so they are no reason for a warning. */
+  limit(isOver: (token: Stored<Token>) => boolean): Limit {
+    const [share, tokens] = [this.#share, this.#byId];
+    return {
+      name: share.name,
+      max: share.max,
+      get used() {
+        return usedShare(share) < nearShare ? share.used : [...tokens.values()].filter((it) => !isOver(it)).length;
+      },
+      largestHolder: () => share.largestHolder(),
+    };
   }
 
   /** Reads the file if there is one. Never rejects: the next change tries again. */
@@ -72,10 +88,16 @@ export class HostLogins {
     return this.#loggedOut.has(id);
   }
 
-  /** The caller keeps `size` within `loginsMax`. */
+  /** Whether the workload of this token may have another one. */
+  admits(token: Token): boolean {
+    return this.#share.admits(loginHolder(token));
+  }
+
+  /** The caller asks `admits` first. */
   async add(token: Stored<Token>): Promise<void> {
-    this.#adding++;
-    await this.#set(token.id, JSON.stringify(token)).finally(() => this.#adding--);
+    const holder = loginHolder(token);
+    this.#share.add(holder);
+    await this.#set(token.id, JSON.stringify(token)).finally(() => this.#share.remove(holder));
   }
 
   async remove(ids: readonly string[]): Promise<void> {
@@ -106,12 +128,15 @@ export class HostLogins {
   }
 
   #apply(id: string, value: string | undefined): void {
-    this.#byDigest.delete(this.#byId.get(id)?.digest ?? '');
+    const before = this.#byId.get(id);
+    if (before !== undefined) this.#share.remove(loginHolder(before));
+    this.#byDigest.delete(before?.digest ?? '');
     this.#byId.delete(id);
     this.#loggedOut.delete(id);
     if (value === loggedOut) this.#loggedOut.add(id);
     const token = parseAclRecord('tokens', id, value ?? '') as Stored<Token> | undefined;
     if (token === undefined) return;
+    this.#share.add(loginHolder(token));
     this.#byId.set(id, token);
     this.#byDigest.set(token.digest, token);
   }

@@ -237,8 +237,9 @@ export class Catalog implements Versioned {
   }
 
   /** The keeper has had this much more time. Returns how many instances are dropped without it. */
-  waitedForKeeper(ms: number, isCandidate: boolean): number {
-    const deletions = this.silent?.waited(ms, isCandidate) ?? [];
+  waitedForKeeper(ms: number, isCandidate: boolean, isStoreFull = false): number {
+    const deletions =
+      this.silent?.waited(ms, isCandidate, isStoreFull ? (key) => this.#entries.serviceOf(key) : undefined) ?? [];
     if (deletions.length > 0) this.#apply(this.#own!, deletions);
     if (deletions.length > 0 || this.silent?.names.hasChanged) this.#applied(this.revision);
     return deletions.length;

@@ -1,6 +1,8 @@
 // How long a reader goes on returning an instance that has vanished, while it waits for the keeper
 // to hold it or to say that it has decided. Pure.
 
+import { isHeld } from '../keeper/hold-rule.ts';
+
 /**
  * The wait if no keeper is in sight. A decision takes milliseconds, or some seconds if the keeper has
  * died at the same time.
@@ -14,8 +16,14 @@ const keeperMaxMs = 600_000;
  */
 const unseenMaxMs = 6_000;
 
-/** `expected`: it is catching up, or this process is a candidate. */
-export type KeeperState = 'none' | 'expected' | 'current';
+/** `expected`: it is catching up, or this process is a candidate. `no room`: the store is too full to elect one. */
+export type KeeperState = 'none' | 'no room' | 'expected' | 'current';
+
+/** The instances that a reader has of one service, and how many of them wait for a decision. */
+export interface InstanceCounts {
+  readonly all: number;
+  readonly waiting: number;
+}
 
 export interface Wait {
   /** The reader has not seen the deletion itself: the instance was missing from a snapshot. */
@@ -25,7 +33,17 @@ export interface Wait {
 }
 
 /** The part of the wait that is spent after `ms` more with the keeper in this state. */
-export function spentAfter({ isUnseen, spent }: Wait, ms: number, keeper: KeeperState): number {
-  if (keeper === 'none') return spent + ms / decisionMaxMs;
+export function spentAfter(
+  { isUnseen, spent }: Wait,
+  ms: number,
+  keeper: KeeperState,
+  counts: () => InstanceCounts,
+): number {
+  if (keeper === 'none' || (keeper === 'no room' && !wouldBeHeld(counts()))) return spent + ms / decisionMaxMs;
   return spent + ms / (keeper === 'current' && isUnseen ? unseenMaxMs : keeperMaxMs);
+}
+
+/** Agents cannot register again while the store is full, so a reader keeps what a keeper would hold. */
+function wouldBeHeld({ all, waiting }: InstanceCounts): boolean {
+  return isHeld({ vanished: waiting, present: Math.max(0, all - waiting), fading: 0 });
 }

@@ -29,7 +29,7 @@ export const followOptions = defineOptions({
     values: ['all', 'used', 'auto'],
     default: 'all',
     section,
-    help: 'which services to keep in memory: all, or those that clients use; auto means all up to about 20,000 instances, and used above that',
+    help: 'which services to keep in memory: all, or those that clients use; auto means all up to about 20,000 instances and 32MiB, and used above that',
   },
   'follow-services': {
     kind: 'list',

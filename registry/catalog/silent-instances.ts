@@ -50,6 +50,9 @@ export interface Missing {
 /** Keys as the catalog has them: bytes in latin1. */
 type Key = string;
 
+/** Finds the service of an instance. It is the same object for all its instances. */
+type ServiceSizes = (key: Key) => { readonly size: number } | undefined;
+
 export class SilentInstances {
   /** Whether there is a keeper. */
   hasKeeper = false;
@@ -179,16 +182,25 @@ export class SilentInstances {
 
   /**
    * Returns the deletions of the instances about which nobody has decided in time. `isCandidate`:
-   * this process tries to become the keeper.
+   * this process tries to become the keeper. `fullStore` is given if there is no room to elect one.
    */
-  waited(ms: number, isCandidate: boolean): readonly Event[] {
+  waited(ms: number, isCandidate: boolean, fullStore?: ServiceSizes): readonly Event[] {
     const isExpected = this.hasKeeper || isCandidate;
-    const keeper: KeeperState = this.#isKeeperCurrent ? 'current' : isExpected ? 'expected' : 'none';
+    const absent: KeeperState =
+      fullStore !== undefined && !this.hasKeeper ? 'no room' : isExpected ? 'expected' : 'none';
+    const keeper: KeeperState = this.#isKeeperCurrent ? 'current' : absent;
+    const waiting = new Map<object | undefined, number>();
+    for (const key of fullStore === undefined ? [] : this.#undecided.keys())
+      waiting.set(fullStore!(key), (waiting.get(fullStore!(key)) ?? 0) + 1);
     this.names.waited(isExpected ? ms / namesPatience : ms, decisionMaxMs);
     if (this.#census !== undefined) this.#census.spent += (isExpected ? ms / namesPatience : ms) / decisionMaxMs;
     if ((this.#census?.spent ?? 0) >= 1) this.#endCensus();
-    for (const expiry of this.#undecided.values()) {
-      expiry.spent = spentAfter(expiry, ms, keeper);
+    for (const [key, expiry] of this.#undecided) {
+      const service = fullStore?.(key);
+      expiry.spent = spentAfter(expiry, ms, keeper, () => ({
+        all: service?.size ?? 0,
+        waiting: waiting.get(service) ?? 0,
+      }));
       // A busy keeper may yet hold it. If it was the last instance, its name is in doubt from now on.
       if (expiry.spent >= 1 && keeper === 'current' && expiry.listedAs) this.names.listed(expiry.listedAs);
     }

@@ -94,6 +94,11 @@ export class StoredEntries {
     return entry?.kind === 'instance' ? entry.registered : undefined;
   }
 
+  serviceOf(key: string): ServiceEntry | undefined {
+    const entry = this.#entries.get(key);
+    return entry?.kind === 'instance' ? entry.service : undefined;
+  }
+
   /** Clients see instances with their nodes, so from now on a node that comes or goes changes its services. */
   showsNodes(): void {
     if (this.#byNode !== undefined) return;

@@ -29,6 +29,7 @@ export interface FeedOptions extends RoleEnvironment {
   readonly isPrepared: Promise<unknown>;
   /** Whether this process tries to become the keeper of this registry. */
   readonly isCandidate?: () => boolean;
+  readonly isStoreFull?: () => boolean;
   /** That of the process; default: one of its own. */
   readonly pace?: Pace | undefined;
   /** See `PaceOptions`. */

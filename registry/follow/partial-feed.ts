@@ -21,7 +21,7 @@ import { type Coverage, wholeKey } from './coverage.ts';
 import type { FollowedService } from './followed-service.ts';
 import { MirrorSwitch, type Receiver } from './mirror-switch.ts';
 import { PartialMirror } from './partial-mirror.ts';
-import { countInstances, isSmall } from './registry-size.ts';
+import { countInstances, isSmall, RegistryBytes } from './registry-size.ts';
 import type { SlicedLoads } from './sliced-loads.ts';
 import { keyOfTopic, type Subscriptions } from './subscriptions.ts';
 
@@ -29,6 +29,8 @@ const sweepMs = 60_000;
 const recountMs = 3_600_000;
 /** Each costs four watches. A host that uses more follows everything. */
 const servicesMax = 200;
+/** A load that turns out to be too large ends within one page, and a record may have 64 KiB. */
+const measuredPageKeys = 500;
 
 export interface PartialFeedOptions extends Omit<MirrorOptions, keyof Receiver>, Receiver {
   readonly service: Service;
@@ -41,6 +43,7 @@ export interface PartialFeedOptions extends Omit<MirrorOptions, keyof Receiver>,
   readonly loads: SlicedLoads;
   readonly subscriptions: Subscriptions;
   readonly isCandidate?: () => boolean;
+  readonly isStoreFull?: () => boolean;
   readonly isPrepared: Promise<unknown>;
   /** The coverage has changed, or a name has been looked for. */
   readonly onRead: () => void;
@@ -56,6 +59,8 @@ export class PartialFeed {
   /** Undefined until `auto` has counted. */
   #isSmall: boolean | undefined;
   #countedAtMs = 0;
+  /** The size of the latest mirror of the whole that `auto` has opened. */
+  #bytes: RegistryBytes | undefined;
   #phase: 'starting' | 'running' | 'closed' = 'starting';
   #isLost = false;
   #timer: Timer | undefined;
@@ -253,7 +258,8 @@ export class PartialFeed {
     if (mode === 'auto' && coverage.isWhole) {
       let instances = 0;
       for (const { size } of catalog.services()) instances += size;
-      if (this.#mirrors.current?.state === 'live') this.#isSmall = isSmall(instances, this.#isSmall);
+      const fits = this.#bytes?.isLarge === false;
+      if (this.#mirrors.current?.state === 'live') this.#isSmall = fits && isSmall(instances, this.#isSmall);
     } else if (mode === 'auto' && clock.monotonicMs() > this.#countedAtMs + recountMs) {
       void this.#count();
     }
@@ -263,18 +269,59 @@ export class PartialFeed {
   /** Prepares the other kind of mirror if the current one is not the right one. */
   #choose(): void {
     if (this.#phase !== 'running') return;
-    const { log, service, subscriptions } = this.#options;
+    const { log, subscriptions } = this.#options;
     const used = subscriptions.serviceCount;
-    const wantsWhole = this.#isSmall === true || subscriptions.has(wholeKey) || used > servicesMax;
+    const wantsWhole = this.#isSmall === true || this.#needsWhole;
     const { current, next } = this.#mirrors;
     const isRight = (mirror: Mirror | undefined): boolean =>
       mirror !== undefined && mirror instanceof PartialMirror !== wantsWhole;
     if (isRight(current)) this.#mirrors.cancel();
     if (isRight(current) || isRight(next)) return;
     log.info(wantsWhole ? 'following the whole registry' : 'following the services in use', { used });
-    this.#mirrors.prepare((receiver) =>
-      wantsWhole ? createMirror(service, { ...this.#options, ...receiver }) : this.#openPartial(receiver),
-    );
+    this.#mirrors.prepare((receiver) => (wantsWhole ? this.#openWhole(receiver) : this.#openPartial(receiver)));
+  }
+
+  get #needsWhole(): boolean {
+    const { subscriptions } = this.#options;
+    return subscriptions.has(wholeKey) || subscriptions.serviceCount > servicesMax;
+  }
+
+  #openWhole(receiver: Receiver): Mirror {
+    const { log, mode, onPage, service } = this.#options;
+    if (mode !== 'auto') return createMirror(service, { ...this.#options, ...receiver });
+    const bytes = new RegistryBytes();
+    this.#bytes = bytes;
+    let hasDelivered = false;
+    /** Returns whether the mirror is still in use. */
+    const judge = (): boolean => {
+      if (!bytes.isLarge || this.#isSmall !== true) return true;
+      log.info('the registry has too many bytes to follow all of it');
+      this.#isSmall = false;
+      // Without an answer to keep up, there is no reason to read the rest.
+      if (mirror === this.#mirrors.current && !hasDelivered && !this.#needsWhole) this.#mirrors.close();
+      this.#choose();
+      return mirror === this.#mirrors.current || mirror === this.#mirrors.next;
+    };
+    const mirror: Mirror = createMirror(service, {
+      ...this.#options,
+      ...receiver,
+      ...(this.#isSmall === true && { pageKeys: measuredPageKeys }),
+      onPage: (kvs) => {
+        bytes.page(kvs);
+        if (judge()) onPage?.(kvs);
+      },
+      onSnapshot: (kvs, revision) => {
+        bytes.snapshot(kvs);
+        if (!judge()) return;
+        hasDelivered = true;
+        receiver.onSnapshot(kvs, revision);
+      },
+      onChange: (events, revision) => {
+        bytes.change(events);
+        if (judge()) receiver.onChange(events, revision);
+      },
+    });
+    return mirror;
   }
 
   #openPartial(receiver: Receiver): PartialMirror {

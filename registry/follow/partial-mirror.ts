@@ -45,6 +45,7 @@ export interface PartialMirrorOptions extends MirrorOptions, Pick<NameFinderOpti
   readonly prefix: string;
   readonly holdsExpired: boolean;
   readonly isCandidate?: () => boolean;
+  readonly isStoreFull?: () => boolean;
   /** The directory has been read: the receiver now says what belongs to the snapshot. */
   readonly onDirectory: () => void;
   /** The names of a label have been read, or have changed. */
@@ -185,6 +186,7 @@ export class PartialMirror implements Mirror {
   #keeperState(): KeeperState {
     const { keeper } = this.directory;
     if (keeper === 'current') return keeper;
+    if (keeper !== 'catching up' && this.#options.isStoreFull?.() === true) return 'no room';
     return keeper === 'catching up' || this.#options.isCandidate?.() === true ? 'expected' : 'none';
   }
 

@@ -8,7 +8,7 @@ import type { Random } from '../../common/runtime/random.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { type KeeperState, spentAfter, type Wait } from '../catalog/keeper-patience.ts';
+import { type InstanceCounts, type KeeperState, spentAfter, type Wait } from '../catalog/keeper-patience.ts';
 import type { LabelRecord } from '../model/service-labels.ts';
 import { keyOf, type ShownSlots, type Slot } from './shown-slots.ts';
 import { readSlots, type SlotQuestion, type SlotState, type SlotStates, slotsPerCall } from './slot-reads.ts';
@@ -187,6 +187,11 @@ export class SlotDoubts {
     this.#retry?.cancel();
   }
 
+  #counts(): InstanceCounts {
+    const waiting = [...this.#doubts.values(), ...this.#awaited.values()].filter(({ deletion }) => deletion);
+    return { all: this.#shown.records.size, waiting: waiting.length };
+  }
+
   #hasExpired(slot: Slot): boolean {
     const deletion = this.deletionOf(slot);
     return deletion !== undefined && deletion.record === undefined;
@@ -255,7 +260,7 @@ export class SlotDoubts {
     const isDecided = store.decided >= (deletion?.revision ?? 0);
     if (kv === undefined && deletion !== undefined && mayHaveExpired && !isDecided) {
       const atMs = clock.monotonicMs();
-      deletion.spent = spentAfter(deletion, atMs - (deletion.askedAtMs ?? atMs), keeperState());
+      deletion.spent = spentAfter(deletion, atMs - (deletion.askedAtMs ?? atMs), keeperState(), () => this.#counts());
       deletion.askedAtMs = atMs;
       deletion.record = undefined;
       if (deletion.spent < 1) return;

@@ -82,7 +82,10 @@ export class RightsOnDemand {
     } catch (error) {
       if (!isApiError(error, 'permissionDenied')) throw error;
       const hopeful = (): string[] => services.filter((service) => this.#answers.get(service) !== 'refused');
-      await Promise.all(hopeful().map((service) => this.#ask(service)));
+      // After a denial, writes that share a transaction are sent alone. So only those without a right get this failure.
+      await Promise.all(hopeful().map((service) => this.#ask(service))).catch((failure: unknown) =>
+        Promise.reject(new Set(services).size > 1 ? error : failure),
+      );
       if (hopeful().length === 0) throw error;
       return write();
     }

@@ -102,6 +102,11 @@ export class ChangeStream {
     this.#saveTimer?.cancel();
   }
 
+  /** Whether readers wait for its word about a lease that has expired. */
+  get owesDecision(): boolean {
+    return this.#expired > this.#saved;
+  }
+
   get #closed(): boolean {
     return this.#working.isStopped;
   }

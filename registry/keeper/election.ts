@@ -115,6 +115,7 @@ export class Election {
   #term: ElectedTerm | undefined;
   #isStarted = false;
   #isDenied = false;
+  #isStoreFull = false;
   /** The key has been there for longer than its lease lasts without its holder. */
   #hasSeenKeeper = false;
   /** Whether the key exists, as a watch shows; undefined without one. */
@@ -139,6 +140,11 @@ export class Election {
   /** It tries to become the keeper whenever there is none, and has not been denied that. */
   get isCandidate(): boolean {
     return this.#isStarted && !this.#closed && !this.#isDenied;
+  }
+
+  /** The office is vacant, and nobody can take it, because the cluster has no room for a lease. */
+  get isStoreFull(): boolean {
+    return this.#isStoreFull;
   }
 
   start(): void {
@@ -247,7 +253,11 @@ export class Election {
       log: silentLogger,
       ttlSeconds: this.#office.leaseTtlSeconds,
       resumes: doubtMs > 0,
+      onTrouble: (error) => {
+        this.#isStoreFull ||= isApiError(error, 'noSpace');
+      },
       onGranted: (leaseId) => {
+        this.#isStoreFull = false;
         if (granted === undefined) void this.#write(leaseId);
         else if (leaseId === granted) this.#stopLooking();
         else this.#giveUp();
@@ -316,6 +326,7 @@ export class Election {
 
   #end(): void {
     this.#lease = undefined;
+    this.#isStoreFull = false;
     if (this.#term === undefined) return;
     this.#term.isOver = true;
     this.#term = undefined;

@@ -3,6 +3,7 @@
 // and no write that comes late can bring them back.
 
 import { runBounded } from '../../common/runtime/run-bounded.ts';
+import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { get, isAbsent, onlyIf, put } from '../../common/wire/api/txn.ts';
@@ -119,7 +120,7 @@ export class FailedHosts implements Duty {
       await duringTerm(this.#context, 'write the records of a failed host', async () => {
         if (this.#isOvertaken(failure, batch)) return;
         const grant = m.LeaseGrantRequest.create({ ttl: failedTtlSeconds });
-        host.leaseId ??= (await service.leaseGrant(grant, keeperCall())).id;
+        host.leaseId ??= (await grantDiscoveryLease(service, grant, keeperCall())).id;
         const puts = part.map(([key, value]) => put(key, value, host.leaseId));
         await unlessRevoked(() => term.write([onlyIf([isAbsent(nodeKey(node, prefix))], ...puts)]));
       });

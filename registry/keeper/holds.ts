@@ -3,6 +3,7 @@
 // a record tells one hold of an instance from the next.
 
 import { grouped } from '../../common/runtime/grouped.ts';
+import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { hasLease, isAbsent, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
@@ -119,7 +120,7 @@ export class Holds {
       for (const part of callsOf(group, (loss) => Buffer.byteLength(formatHeldRecord(recordOf(loss, 0))))) {
         await duringTerm(this.#options, 'hold instances', async () => {
           if (!part.some(isWanted)) return;
-          leaseId ??= (await service.leaseGrant(m.LeaseGrantRequest.create({ ttl }), keeperCall())).id;
+          leaseId ??= (await grantDiscoveryLease(service, m.LeaseGrantRequest.create({ ttl }), keeperCall())).id;
           try {
             held.push(...(await this.#write(part.filter(isWanted), leaseId)));
           } catch (error) {

@@ -9,6 +9,7 @@ import { backoffMs } from '../../common/runtime/backoff.ts';
 import type { TaskEnvironment, TaskOptions } from '../../common/runtime/task.ts';
 import { Task, untilDone } from '../../common/runtime/task.ts';
 import { sleep } from '../../common/runtime/wait.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Term } from './election.ts';
@@ -22,6 +23,8 @@ export interface TermContext extends TaskEnvironment {
   readonly service: Service;
   readonly prefix: string;
   readonly term: Term;
+  /** A step has failed because the store is full. */
+  readonly onNoSpace?: () => void;
 }
 
 /** The task for one kind of work. Single failures are usual while the cluster elects a leader. */
@@ -31,7 +34,12 @@ export function keeperTask(context: TaskEnvironment, name: string, run: TaskOpti
 
 /** Resolves with undefined if the term ends first. `name` is that of the task: `save the progress`. */
 export function duringTerm<T>(context: TermContext, name: string, step: () => Promise<T>): Promise<T | undefined> {
-  return untilDone(context, { name, retry: retryPauses, isPatient: true, isOver: () => context.term.isOver }, step);
+  return untilDone(context, { name, retry: retryPauses, isPatient: true, isOver: () => context.term.isOver }, () =>
+    step().catch((error: unknown) => {
+      if (isApiError(error, 'noSpace')) context.onNoSpace?.();
+      throw error;
+    }),
+  );
 }
 
 /** `failures`: the number of failures before the last one. */

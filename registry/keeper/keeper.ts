@@ -27,7 +27,13 @@ export class Keeper {
     this.#election = new Election({
       ...options,
       onElected: (term) => {
-        const context = { ...options, prefix, term };
+        // Readers wait for as long as there is a keeper, and decide by themselves without one.
+        const onNoSpace = (): void => {
+          if (term.isOver || stream?.owesDecision !== true) return;
+          options.log.warn('the keeper cannot decide about expired instances, because the store is full');
+          this.#election.stepDown();
+        };
+        const context = { ...options, prefix, term, onNoSpace };
         stream = new ChangeStream({ ...context, duties: options.duties(context) });
         void stream.start();
       },
@@ -44,6 +50,10 @@ export class Keeper {
 
   get isCandidate(): boolean {
     return this.#election.isCandidate;
+  }
+
+  get isStoreFull(): boolean {
+    return this.#election.isStoreFull;
   }
 
   /** Becomes a candidate. */

@@ -17,7 +17,10 @@ interface Findings {
 }
 
 export type Judgement = Readonly<Findings> &
-  ({ readonly refusal: LoginRefusal } | { readonly method: AuthMethod; readonly links: BoundLinks });
+  (
+    | { readonly refusal: LoginRefusal }
+    | { readonly method: AuthMethod; readonly links: BoundLinks; readonly subject: string }
+  );
 
 export interface LoginJudgeOptions {
   /** The ACLs of this moment. */
@@ -46,7 +49,8 @@ export class LoginJudge {
       if (this.#verifierOf(method) !== verifier) throw new LoginRefusal('method', 'the method has just changed');
       findings.claims = mapClaims(claims, verifier.settings);
       findings.outcomes = applyRules(table(), method, findings.claims, verifier.settings);
-      return { ...findings, method, links: linksOf(findings.outcomes, datacenter) };
+      const subject = typeof claims.sub === 'string' ? claims.sub : '';
+      return { ...findings, method, links: linksOf(findings.outcomes, datacenter), subject };
     } catch (error) {
       if (error instanceof LoginRefusal) return { ...findings, refusal: error };
       throw error;

@@ -190,3 +190,9 @@ function matches(pattern: string, name: string): boolean {
   }
   return name.length - at >= last.length && name.endsWith(last);
 }
+
+/**
+ * For how many service names a joined host can have the right. Each grant rewrites its whole role on every
+ * member. The agent shares the reserve between its applications.
+ */
+export const serviceNamesLimit = { max: 1_000, reserve: 200 } as const;

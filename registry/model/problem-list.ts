@@ -11,8 +11,8 @@ export type ProblemSubject =
   | 'containers'
   | 'disk'
   | 'files'
+  | 'limits'
   | 'login file'
-  | 'logins'
   | 'registrations'
   | 'rights'
   | 'tasks';

@@ -12,6 +12,7 @@ import type { Timer } from '../../common/runtime/clock.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
 import { inBackground } from '../../common/wire/api/background-call.ts';
+import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
 import { DeleteRangeRequest, LeaseGrantRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { ReaderRecord, ReaderState } from '../model/reader-record.ts';
@@ -173,7 +174,11 @@ export class ReaderPresence {
     const before = this.#key;
     if (this.#borrowed === undefined || before === undefined) return;
     const request = LeaseGrantRequest.create({ ttl: leaseTtlSeconds });
-    const { id } = await this.#options.service.leaseGrant(request, outgoingCall({ timeoutMs: callTimeoutMs }));
+    const { id } = await grantDiscoveryLease(
+      this.#options.service,
+      request,
+      outgoingCall({ timeoutMs: callTimeoutMs }),
+    );
     await this.#write(id);
     await this.#deleteKey(before);
   }

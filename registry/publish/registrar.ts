@@ -20,6 +20,7 @@ import { OwnLease } from './own-lease.ts';
 import { PublishedKeys } from './published-keys.ts';
 import { reconcile } from './reconcile.ts';
 import type { RegistrarCounters, RegistrarOptions } from './registrar-options.ts';
+import { UnfittingRecords } from './unfitting-records.ts';
 import { WantedRecords, within } from './wanted-records.ts';
 import { WrittenChanges } from './written-changes.ts';
 
@@ -50,6 +51,7 @@ export class Registrar {
   readonly #leaseRecord: LeaseRecordWriter;
   readonly #pace: Pace;
   readonly #audits: Audits;
+  readonly #unfitting: UnfittingRecords;
   readonly #wantedRecords = new WantedRecords();
   /** The records are about to be put for the first time, or again after their lease expired. */
   #awaitsRoom = false;
@@ -65,6 +67,7 @@ export class Registrar {
     this.#pace = options.pace ?? new Pace(options);
     this.#delayed = new Task({ clock, log, random }, { name: 'put delayed records', run: async () => this.#wantAll() });
     this.#lease = new OwnLease(options);
+    this.#unfitting = new UnfittingRecords(options);
     this.#published = new PublishedKeys({
       ...options,
       known: options.inherited?.publications,
@@ -289,6 +292,7 @@ export class Registrar {
     const puts = new Map(plan.puts.map((key) => [key, desired.get(key)!]));
     await atMost(clock, journalPatienceMs, this.#lease.retired.recorded);
     this.#published.forget(plan.forgotten);
+    this.#unfitting.retain(desired);
     if (plan.nextDueMs !== undefined) this.#delayed.want(plan.nextDueMs);
     const leaseKey = this.#wantedRecords.leaseKey;
     let failure = auditFailure;
@@ -305,7 +309,8 @@ export class Registrar {
       ...plan,
       puts: mayPut ? puts : new Map(),
       latest: (key) => this.#wantedRecords.all?.get(key),
-      put: (key, record) => this.#published.put({ key, record, leaseId }).catch(note),
+      put: (key, record) =>
+        this.#unfitting.send(key, record, () => this.#published.put({ key, record, leaseId })).catch(note),
       delete: (key) => this.#published.delete(key, this.#published.all.get(key)?.leaseId ?? leaseId).catch(note),
     }).finally(() => this.#options.onDenied?.(this.#published.denied(desired)));
     // A denied record must not keep the obsolete ones of an earlier lease.

@@ -6,6 +6,7 @@ import { copyOfKeyValue } from '../../common/client/event-copy.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isOlder, isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
@@ -61,5 +62,5 @@ export async function putSuccessor(
 async function leaseLike(service: Service, id: bigint): Promise<bigint> {
   if (id === 0n) return id;
   const { ttl } = await service.leaseTimeToLive(m.LeaseTimeToLiveRequest.create({ id }), call());
-  return (await service.leaseGrant(m.LeaseGrantRequest.create({ ttl: Math.max(1, ttl) }), call())).id;
+  return (await grantDiscoveryLease(service, m.LeaseGrantRequest.create({ ttl: Math.max(1, ttl) }), call())).id;
 }

@@ -7,6 +7,8 @@ import { addressOctets } from '../../common/host/address-octets.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
+import type { LimitList } from '../../common/runtime/limit-list.ts';
 import type { HostNameSet } from '../catalog/host-names.ts';
 import type { Versioned } from '../catalog/selection.ts';
 
@@ -16,7 +18,7 @@ import type { Versioned } from '../catalog/selection.ts';
  */
 export type HostLookup = (host: string) => Promise<readonly string[]>;
 
-/** Further names are not resolved. */
+/** Beyond this, only the names of small holders are resolved. */
 const hostsMax = 10_000;
 
 /** getaddrinfo blocks one of the four threads of Node's pool. */
@@ -56,6 +58,7 @@ export interface HostAddressesOptions {
   readonly lookup: HostLookup;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly limitList?: LimitList | undefined;
 }
 
 export class HostAddresses implements Versioned {
@@ -63,6 +66,8 @@ export class HostAddresses implements Versioned {
   /** Ordered by lookup time, the longest ago first. */
   readonly #hosts = new Map<string, Host>();
   readonly #new = new Set<string>();
+  readonly #share = new FairShare({ name: 'host names', max: hostsMax, reserve: hostsMax / 10 });
+  readonly #unlist: (() => void) | undefined;
   readonly #timer: Timer;
   #version = 0;
   /** The version of the names being followed. */
@@ -73,6 +78,7 @@ export class HostAddresses implements Versioned {
 
   constructor(options: HostAddressesOptions) {
     this.#options = options;
+    this.#unlist = options.limitList?.add(this.#share);
     this.#timer = options.clock.every(tickMs, () => {
       this.#refreshesLeft = refreshesPerTickMax;
       this.#proceed();
@@ -104,13 +110,14 @@ export class HostAddresses implements Versioned {
     for (const name of this.#hosts.keys()) {
       if (names.has(name)) continue;
       this.#hosts.delete(name);
+      this.#share.remove(holderOf(name));
       this.#new.delete(name);
     }
     for (const name of names) {
       if (this.#hosts.has(name) || this.#options.isOwn(name)) continue;
-      if (this.#hosts.size >= hostsMax) {
+      if (this.#share.take(holderOf(name)) === undefined) {
         this.#warnFull(names.size);
-        break;
+        continue;
       }
       this.#hosts.set(name, { found: undefined, askedAtMs: undefined, isAsking: false, problem: '' });
       this.#new.add(name);
@@ -120,6 +127,7 @@ export class HostAddresses implements Versioned {
 
   close(): void {
     this.#timer.cancel();
+    this.#unlist?.();
     this.#hosts.clear();
     this.#new.clear();
   }
@@ -197,4 +205,10 @@ export class HostAddresses implements Versioned {
     }
     host.problem = problem;
   }
+}
+
+/** `job-17.batch.example.com` counts for its domain, and there for the names that start with `job`. */
+function holderOf(host: string): Holder {
+  const [first = '', ...domain] = host.split('.');
+  return [`domain ${domain.join('.') || '.'}`, `names ${/^[a-z]*/.exec(first)![0]}*`];
 }

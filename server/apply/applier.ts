@@ -204,7 +204,10 @@ export class Applier {
     if (alarms.corrupt && command.alarm === undefined) throw apiError('corrupt');
     this.#permissions.command(command);
     const { leaseGrant, put, txn } = command;
-    if (alarms.noSpace && (put !== undefined || leaseGrant !== undefined || (txn !== undefined && txnCost(txn) > 0)))
+    if (
+      alarms.stopsAllWrites &&
+      (put !== undefined || leaseGrant !== undefined || (txn !== undefined && txnCost(txn) > 0))
+    )
       throw apiError('noSpace');
   }
 
@@ -278,7 +281,7 @@ export class Applier {
     return LeaseGrantResponse.create({ header: this.#header() });
   }
 
-  #alarm({ action, memberId, alarm, byQuota }: AlarmCommand): AlarmResponse {
+  #alarm({ action, memberId, alarm, byQuota, fullAtBytes }: AlarmCommand): AlarmResponse {
     const { alarms, membership } = this.#parts;
     // A member that was removed meanwhile could no longer clear the alarm.
     if (byQuota && membership.get(memberId) === undefined) return AlarmResponse.create({ header: this.#header() });
@@ -286,6 +289,7 @@ export class Applier {
       action === AlarmRequestAlarmAction.ACTIVATE
         ? alarms.activate(memberId, alarm, byQuota)
         : alarms.deactivate(memberId, alarm);
+    if (fullAtBytes > 0) alarms.setFull(memberId, fullAtBytes);
     return AlarmResponse.create({ header: this.#header(), alarms: changed });
   }
 

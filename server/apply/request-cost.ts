@@ -18,6 +18,13 @@ export function txnCost({ success, failure }: TxnRequest): number {
   return Math.max(opsCost(success), opsCost(failure));
 }
 
+/** The puts of both branches. */
+export function putsOf({ success, failure }: TxnRequest): PutRequest[] {
+  return [...success, ...failure].flatMap(
+    ({ requestPut, requestTxn }) => requestPut ?? (requestTxn ? putsOf(requestTxn) : []),
+  );
+}
+
 function opsCost(ops: readonly RequestOp[]): number {
   let bytes = 0;
   for (const { requestPut, requestTxn } of ops) {

@@ -3,18 +3,9 @@
 //     10.0.0.7, anna              a client
 //     10.0.0.9, 10.1.0.1, root    a client of the proxy 10.0.0.9 tries many passwords
 //     10.0.0.9, 10.1.0.2, bert    waits for one of them; anna waits for one job of the proxy
-//
-// At a limit, the branch with the most waiting jobs loses its newest one. So a client that fills
-// the queue is refused itself, and the others are not.
 
 import { FairQueue } from '../../common/runtime/fair-queue.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
-
-export interface PasswordQueueLimits {
-  /** Waiting jobs of all clients, and of each. */
-  readonly jobsMax: number;
-  readonly jobsOfClientMax: number;
-}
 
 /** The caller for whom a job is done. */
 export interface Waiter {
@@ -31,29 +22,16 @@ interface Job {
 }
 
 export class PasswordQueue {
-  readonly #limits: PasswordQueueLimits;
   readonly #jobs = new FairQueue<Job>();
   #isRunning = false;
 
-  constructor(limits: PasswordQueueLimits) {
-    this.#limits = limits;
-  }
-
-  /** Rejects like `work`, and with `tooManyRequests` at a limit. */
+  /** Rejects like `work`, and with `tooManyRequests` if the waiter has gone. */
   run<T>(waiter: Waiter, work: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const refuse = (): void => reject(apiError('tooManyRequests'));
-      this.#add({ waiter, run: () => work().then(resolve, reject), refuse });
+      this.#jobs.push(waiter.path, { waiter, run: () => work().then(resolve, reject), refuse });
       if (!this.#isRunning) void this.#runAll();
     });
-  }
-
-  #add(job: Job): void {
-    const { path } = job.waiter;
-    const client = path.slice(0, -1);
-    this.#jobs.push(path, job);
-    if (this.#jobs.lengthOf(client) > this.#limits.jobsOfClientMax) this.#jobs.popLongest(client).refuse();
-    else if (this.#jobs.length > this.#limits.jobsMax) this.#jobs.popLongest().refuse();
   }
 
   async #runAll(): Promise<void> {

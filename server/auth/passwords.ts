@@ -6,6 +6,10 @@
 // for ever costs no work.
 
 import { hash, randomBytes } from 'node:crypto';
+import { FairShare } from '../../common/runtime/fair-share.ts';
+import type { Limit } from '../../common/runtime/limit-list.ts';
+import { withOuterHolder } from '../../common/runtime/outer-holder.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { PasswordQueue, type Waiter } from './password-queue.ts';
 
@@ -16,8 +20,8 @@ export interface Hasher {
   close(): Promise<void>;
 }
 
-/** At the default cost, what one client may have waiting is about ten seconds of work. */
-const waitingMax = { jobsMax: 1_024, jobsOfClientMax: 128 } as const;
+/** Callers that wait for the hasher. */
+export const passwordChecksMax = 10_000;
 /** Right passwords, and as many wrong ones, so that guessing does not displace the right ones. */
 const rememberedMax = 1_000;
 /**
@@ -47,7 +51,11 @@ export class Passwords {
   readonly #secret = randomBytes(32).toString('latin1');
   readonly #right = new Set<string>();
   readonly #wrong = new Set<string>();
-  readonly #queue = new PasswordQueue(waitingMax);
+  readonly #queue = new PasswordQueue();
+  readonly #waiting = new FairShare({ name: 'password checks', max: passwordChecksMax });
+  readonly limit: Limit = withOuterHolder(this.#waiting);
+  /** The comparisons that wait or run, by digest and waiter. They never reject. */
+  readonly #pending = new Map<string, Promise<unknown>>();
   /** Compared if there is no other hash to compare with. */
   #decoy: Promise<string> | undefined;
 
@@ -61,7 +69,7 @@ export class Passwords {
       const text = `rollcall: a password has at most ${passwordBytesMax} bytes`;
       throw new ApiError(Status.INVALID_ARGUMENT, text);
     }
-    return this.#queue.run(waiter, () => this.#hasher.hash(password, this.#cost));
+    return this.#counted(waiter, () => this.#queue.run(waiter, () => this.#hasher.hash(password, this.#cost)));
   }
 
   async matches({ user, password, hashed, decoy, waiter }: Attempt): Promise<boolean> {
@@ -69,15 +77,38 @@ export class Passwords {
     const compared = hashed ?? decoy ?? (await this.#ownDecoy(waiter));
     // With the name, or a repeated password would show for which names the decoy is used.
     const digest = hash('sha256', JSON.stringify([this.#secret, user, compared, password]), 'base64');
-    if (this.#wrong.has(digest)) return false;
-    if (this.#right.has(digest)) return hashed !== undefined;
-    const isRight = await this.#queue.run(waiter, async () => {
-      // The same password may have been checked for somebody else meanwhile.
-      if (this.#right.has(digest) || this.#wrong.has(digest)) return this.#right.has(digest);
-      return this.#hasher.matches(password, compared);
-    });
-    remember(isRight ? this.#right : this.#wrong, digest);
+    const compare = (): Promise<boolean> => this.#hasher.matches(password, compared);
+    const isRight = this.#known(digest) ?? (await this.#counted(waiter, () => this.#inTurn(digest, waiter, compare)));
     return isRight && hashed !== undefined;
+  }
+
+  #known(digest: string): boolean | undefined {
+    return this.#right.has(digest) || (this.#wrong.has(digest) ? false : undefined);
+  }
+
+  async #counted<T>(waiter: Waiter, work: () => Promise<T>): Promise<T> {
+    const release = this.#waiting.take(waiter.path);
+    if (release === undefined) throw apiError('tooManyRequests');
+    return work().finally(release);
+  }
+
+  /** The copies of a program need one turn, or each of them would wait for a turn of all other clients. */
+  async #inTurn(digest: string, waiter: Waiter, compare: () => Promise<boolean>): Promise<boolean> {
+    const key = JSON.stringify([digest, waiter.path]);
+    const pending = this.#pending.get(key);
+    // Its waiter may go away, and this one then needs a turn after all.
+    if (pending !== undefined) await pending;
+    const known = this.#known(digest);
+    if (known !== undefined) return known;
+    const result = this.#queue.run(waiter, async () => {
+      // The same password may have been checked for somebody else meanwhile.
+      const isRight = this.#known(digest) ?? (await compare());
+      remember(isRight ? this.#right : this.#wrong, digest);
+      return isRight;
+    });
+    const forget = (): boolean => this.#pending.delete(key);
+    this.#pending.set(key, result.then(forget, forget));
+    return result;
   }
 
   #ownDecoy(waiter: Waiter): Promise<string> {

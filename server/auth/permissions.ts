@@ -21,6 +21,8 @@ type Access = 'read' | 'write';
 
 const noEnd = Buffer.alloc(0);
 const everyPossibleKey: KeyRange = { start: '\0', end: null, single: false };
+/** Kubernetes' API server writes this key before each of its compactions. */
+const compactionKey: KeyRange = { start: 'compact_rev_key', end: null, single: true };
 
 /** Every method returns if the requester has the permission, and throws the refusal if not. */
 export class Permissions {
@@ -60,6 +62,11 @@ export class Permissions {
     const ranges = this.store.rangesOf(user);
     if (ranges === undefined) throw apiError('userNotFound');
     if (!ranges.isRoot) throw apiError('permissionDenied');
+  }
+
+  /** etcd 3.7 lets only root compact. Here, the user of a Kubernetes API server may too. */
+  compact(requester: Requester | undefined): void {
+    if (this.store.enabled) this.#check(requester, 'write', compactionKey);
   }
 
   read(requester: Requester | undefined, key: Buffer, rangeEnd: Buffer): void {

@@ -5,22 +5,24 @@
 
 import { hash } from 'node:crypto';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Limit } from '../../common/runtime/limit-list.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import type { AuthenticateCommand, Requester } from '../commands/generated/commands.ts';
 import type { AuthStore } from './auth-store.ts';
 import type { IssuedToken, Tokens } from './tokens.ts';
 
-/** Limit for the valid tokens; the oldest makes room. Each takes some 300 bytes. */
-export const tokensMax = 100_000;
+/** Limit for the valid tokens; the user with the most loses its oldest. Each takes some 300 bytes. */
+const tokensMax = 100_000;
 /** How often expired tokens are removed from the store. */
 const sweepEveryMs = 60_000;
 /** Longer texts are no tokens of ours. */
 const tokenCharsMax = 64;
 
-/** What this member knows about a token besides its user. */
+/** What this member knows about a token. */
 interface Use {
   readonly digest: string;
+  readonly user: string;
   /** Known once it was used on this member, so that not every call has to compute a digest. */
   text: string | undefined;
   /** On the monotonic clock. */
@@ -34,19 +36,41 @@ export interface SimpleTokensOptions {
   readonly random: Random;
   /** Completes once this member has applied everything that any member had acknowledged. */
   readonly linearize: () => MaybePromise<void>;
+  /** Fewer for tests. */
+  readonly max?: number;
 }
 
-export class SimpleTokens implements Tokens {
+export class SimpleTokens implements Tokens, Limit {
+  readonly name = 'tokens';
+  readonly max: number;
   readonly #options: SimpleTokensOptions;
   readonly #byDigest = new Map<string, Use>();
   readonly #byText = new Map<string, Use>();
+  /** The digests of each user, the oldest first. */
+  readonly #byUser = new Map<string, Set<string>>();
   #sweepMs: number;
 
   constructor(options: SimpleTokensOptions) {
     this.#options = options;
+    this.max = options.max ?? tokensMax;
     this.#sweepMs = options.clock.monotonicMs() + sweepEveryMs;
     options.store.onChange(() => this.#agree());
     this.#agree();
+  }
+
+  get used(): number {
+    return this.#byDigest.size;
+  }
+
+  largestHolder(): string | undefined {
+    const user = this.#largestUser();
+    return user === undefined ? undefined : `user ${user}`;
+  }
+
+  #largestUser(): string | undefined {
+    let [largest, most]: [string | undefined, number] = [undefined, 0];
+    for (const [user, { size }] of this.#byUser) if (size > most) [largest, most] = [user, size];
+    return largest;
   }
 
   find(text: string): Requester | undefined {
@@ -83,11 +107,11 @@ export class SimpleTokens implements Tokens {
   /** Called by apply, on every member. */
   accept({ user, tokenDigest }: AuthenticateCommand): void {
     const { store } = this.#options;
-    const [oldest] = store.tokens.keys();
-    if (store.tokens.size >= tokensMax && oldest !== undefined) this.#end(oldest);
+    // The login is in the log already, so it cannot be refused.
+    if (this.used >= this.max) this.#end(this.#byUser.get(this.#largestUser()!)!.values().next().value!);
     const digest = tokenDigest.toString('latin1');
     store.addToken(digest, user);
-    this.#begin(digest);
+    this.#begin(digest, user);
   }
 
   /** Removes expired tokens from the store; call this periodically. */
@@ -102,12 +126,13 @@ export class SimpleTokens implements Tokens {
   #agree(): void {
     const { tokens } = this.#options.store;
     for (const digest of this.#byDigest.keys()) if (!tokens.has(digest)) this.#forget(digest);
-    for (const digest of tokens.keys()) if (!this.#byDigest.has(digest)) this.#begin(digest);
+    for (const [digest, user] of tokens) if (!this.#byDigest.has(digest)) this.#begin(digest, user);
   }
 
-  #begin(digest: string): void {
+  #begin(digest: string, user: string): void {
     const { clock, ttlMs } = this.#options;
-    this.#byDigest.set(digest, { digest, text: undefined, expiresMs: clock.monotonicMs() + ttlMs });
+    this.#byDigest.set(digest, { digest, user, text: undefined, expiresMs: clock.monotonicMs() + ttlMs });
+    this.#byUser.set(user, (this.#byUser.get(user) ?? new Set<string>()).add(digest));
   }
 
   #end(digest: string): void {
@@ -116,7 +141,9 @@ export class SimpleTokens implements Tokens {
   }
 
   #forget(digest: string): void {
-    const text = this.#byDigest.get(digest)?.text;
+    const { text, user } = this.#byDigest.get(digest)!;
+    const own = this.#byUser.get(user)!;
+    if (own.delete(digest) && own.size === 0) this.#byUser.delete(user);
     this.#byDigest.delete(digest);
     if (text !== undefined) this.#byText.delete(text);
   }

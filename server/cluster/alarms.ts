@@ -1,15 +1,20 @@
 // Raised alarms, replicated: NOSPACE and CORRUPT for each member (etcdserver api/v3alarm). While an
-// alarm is raised, apply rejects what it protects against, on all members alike. Also records which
-// alarms a member raised by itself because it ran out of space (quota.ts): only those are cleared
-// without an operator.
+// alarm is raised, apply rejects what it protects against, on all members alike.
+//
+// A member that has reached its quota is only noted as full (quota.ts). Clients see that as its
+// NOSPACE alarm, but apply ignores it: the member that takes a write decides whether it may use the
+// reserve. Releases up to 0.4 raise the alarm itself, and mark it as one that may end by itself.
 
 import { type AlarmMember, AlarmType } from '../../common/wire/api/generated/messages.ts';
-import { encodeAlarmKey } from '../storage/keys.ts';
+import { encodeAlarmKey, encodeMetaKey } from '../storage/keys.ts';
 import type { RowStore } from '../storage/row-store.ts';
 
 /** Values of the rows. */
 const byCall = Buffer.of(1);
 const byQuota = Buffer.of(2);
+
+/** Not among the rows of the alarms, where an older release would take it for one that binds apply. */
+export const fullMembersName = 'fullMembers';
 
 interface Raised extends AlarmMember {
   readonly byQuota: boolean;
@@ -20,8 +25,11 @@ const keyOf = (memberId: bigint, alarm: number): string => `${memberId}/${alarm}
 export class Alarms {
   readonly #rows: RowStore;
   #raised = new Map<string, Raised>();
-  /** Checked for each command. */
+  #full = new Map<bigint, number>();
+  /** Whether a NOSPACE alarm is listed. */
   noSpace = false;
+  /** These two are checked for each command. */
+  stopsAllWrites = false;
   corrupt = false;
 
   constructor(rows: RowStore) {
@@ -30,20 +38,30 @@ export class Alarms {
 
   /** Lists raised alarms, all of them or those of one type. */
   list(type: number = AlarmType.NONE): AlarmMember[] {
-    return [...this.#raised.values()]
+    const full = [...this.#full.keys()]
+      .filter((memberId) => this.reason(memberId, AlarmType.NOSPACE) === 'full')
+      .map((memberId) => ({ memberId, alarm: AlarmType.NOSPACE }));
+    return [...this.#raised.values(), ...full]
       .filter((member) => type === AlarmType.NONE || member.alarm === type)
       .map(({ memberId, alarm }) => ({ memberId, alarm }));
   }
 
-  /** Why the member's alarm is raised; undefined if it is not. */
-  reason(memberId: bigint, alarm: number): 'call' | 'quota' | undefined {
+  /** The members that are full, each with its quota at that time. */
+  get fullMembers(): ReadonlyMap<bigint, number> {
+    return this.#full;
+  }
+
+  /** Why the member's alarm is listed; undefined if it is not. `quota`: an older release has raised it. */
+  reason(memberId: bigint, alarm: number): 'call' | 'quota' | 'full' | undefined {
     const raised = this.#raised.get(keyOf(memberId, alarm));
-    return raised === undefined ? undefined : raised.byQuota ? 'quota' : 'call';
+    if (raised !== undefined) return raised.byQuota ? 'quota' : 'call';
+    return alarm === AlarmType.NOSPACE && this.#full.has(memberId) ? 'full' : undefined;
   }
 
   /** Takes over the content of `other`. */
   adopt(other: Alarms): void {
     this.#raised = other.#raised;
+    this.#full = other.#full;
     this.#changed();
   }
 
@@ -51,6 +69,18 @@ export class Alarms {
   restore(memberId: bigint, alarm: number, value: Buffer): void {
     this.#raised.set(keyOf(memberId, alarm), { memberId, alarm, byQuota: value.equals(byQuota) });
     this.#changed();
+  }
+
+  /** Loads the row of the full members. */
+  restoreFull(value: Buffer | undefined): void {
+    const rows = JSON.parse(value?.toString() ?? '[]') as readonly (readonly [string, number])[];
+    this.#full = new Map(rows.map(([memberId, quotaBytes]) => [BigInt(memberId), quotaBytes]));
+    this.#changed();
+  }
+
+  setFull(memberId: bigint, quotaBytes: number): void {
+    this.#full.set(memberId, quotaBytes);
+    this.#saveFull();
   }
 
   /** Returns the alarm, even if it was raised before (as etcd does). */
@@ -65,8 +95,9 @@ export class Alarms {
 
   /** Returns the alarm if it was raised. */
   deactivate(memberId: bigint, alarm: number): AlarmMember[] {
-    if (!this.#raised.delete(keyOf(memberId, alarm))) return [];
-    this.#rows.delete(encodeAlarmKey(memberId, alarm));
+    if (this.reason(memberId, alarm) === undefined) return [];
+    if (this.#raised.delete(keyOf(memberId, alarm))) this.#rows.delete(encodeAlarmKey(memberId, alarm));
+    if (alarm === AlarmType.NOSPACE && this.#full.delete(memberId)) this.#saveFull();
     this.#changed();
     return [{ memberId, alarm }];
   }
@@ -76,7 +107,14 @@ export class Alarms {
     for (const { alarm } of this.list().filter((each) => each.memberId === memberId)) this.deactivate(memberId, alarm);
   }
 
+  #saveFull(): void {
+    const rows = [...this.#full].map(([memberId, quotaBytes]) => [String(memberId), quotaBytes]);
+    this.#rows.put(encodeMetaKey(fullMembersName), Buffer.from(JSON.stringify(rows)));
+    this.#changed();
+  }
+
   #changed(): void {
+    this.stopsAllWrites = [...this.#raised.values()].some(({ alarm }) => alarm === AlarmType.NOSPACE);
     this.noSpace = this.list(AlarmType.NOSPACE).length > 0;
     this.corrupt = this.list(AlarmType.CORRUPT).length > 0;
   }

@@ -1,8 +1,8 @@
 // The space quota (etcd --quota-backend-bytes). It limits the logical size: what keys, their
 // history and leases take after the last compaction, which all members count alike. A member that
-// would exceed its quota rejects the write and raises its NOSPACE alarm through the log. While any
-// member's alarm is raised, apply rejects commands that need space, on all members. Deletes,
-// revocations and compactions are never rejected.
+// would exceed its quota refuses the write and raises its NOSPACE alarm through the log. While any
+// member's alarm is raised, all members refuse writes that need space, except those that fit into
+// the reserve of discovery (reserve.ts). DESIGN.md has the rules.
 //
 // A member may lag behind the others: an alarm may have been disarmed, or a compaction applied,
 // through another member before this one has applied it. So before it rejects a write, it catches
@@ -17,7 +17,9 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { AlarmRequestAlarmAction, AlarmType } from '../../common/wire/api/generated/messages.ts';
+import type { AlarmCommand } from '../commands/generated/commands.ts';
 import type { Alarms } from './alarms.ts';
+import type { Claim, Reserve } from './reserve.ts';
 
 /**
  * How often the size is checked without a write on this member, because other members' writes count
@@ -36,18 +38,18 @@ export interface QuotaOptions {
   readonly pendingBytes: () => number;
   readonly memberId: bigint;
   readonly alarms: Alarms;
+  readonly reserve: Pick<Reserve, 'take'>;
   readonly clock: Clock;
   readonly log: Logger;
   /** Completes once everything is applied here that any member had acknowledged before the call. */
   readonly linearize: () => MaybePromise<void>;
-  /** Proposes to raise or clear this member's alarm. */
-  readonly propose: (action: number) => Promise<unknown>;
+  readonly propose: (command: AlarmCommand) => Promise<unknown>;
 }
 
 export class Quota {
   readonly #options: QuotaOptions;
   readonly #timer: Timer;
-  /** The current proposal to raise or clear the alarm; never rejects. */
+  /** The current proposal to raise or clear an alarm; never rejects. */
   #proposing: Promise<void> | undefined;
 
   constructor(options: QuotaOptions) {
@@ -59,18 +61,24 @@ export class Quota {
     return this.#options.usedBytes();
   }
 
-  /**
-   * Runs `write`, which needs `cost` bytes, if there is room. Otherwise it fails with `noSpace`
-   * after the alarm has been raised, as in etcd: the rejected client then finds it in the list of
-   * alarms.
-   */
-  admit<T>(cost: number, write: () => Promise<T>): Promise<T> {
-    return this.#refuses(cost) ? this.#admitCaughtUp(cost, write) : write();
+  /** Whether any client may write `cost` bytes. */
+  hasRoom(cost: number): boolean {
+    const { alarms, bytesMax, usedBytes, pendingBytes } = this.#options;
+    return !alarms.noSpace && (bytesMax === undefined || usedBytes() + pendingBytes() + cost <= bytesMax);
   }
 
-  async #admitCaughtUp<T>(cost: number, write: () => Promise<T>): Promise<T> {
+  /**
+   * Runs `write`, which needs `cost` bytes, if there is room, or if the reserve has room for its
+   * claim. Otherwise it fails with `noSpace` after the alarm has been raised, as in etcd: the
+   * rejected client then finds it in the list of alarms.
+   */
+  admit<T>(cost: number, write: () => Promise<T>, claim?: Claim): Promise<T> {
+    return this.#admits(cost, claim) ? write() : this.#admitCaughtUp(cost, write, claim);
+  }
+
+  async #admitCaughtUp<T>(cost: number, write: () => Promise<T>, claim: Claim | undefined): Promise<T> {
     await this.#options.linearize();
-    if (!this.#refuses(cost)) return write();
+    if (this.#admits(cost, claim)) return write();
     if (!this.#options.alarms.noSpace) {
       this.#raise();
       await this.#proposing;
@@ -78,46 +86,57 @@ export class Quota {
     throw apiError('noSpace');
   }
 
-  #refuses(cost: number): boolean {
-    const { alarms, bytesMax, usedBytes, pendingBytes } = this.#options;
-    return alarms.noSpace || (bytesMax !== undefined && usedBytes() + pendingBytes() + cost > bytesMax);
+  #admits(cost: number, claim: Claim | undefined): boolean {
+    const { alarms, reserve } = this.#options;
+    return this.hasRoom(cost) || (claim !== undefined && !alarms.stopsAllWrites && reserve.take(claim, cost));
   }
 
   stop(): void {
     this.#timer.cancel();
   }
 
-  /** Raises or clears this member's alarm, depending on its size. */
+  /** Raises or clears alarms, depending on the size. */
   #tend(): void {
-    const { bytesMax, usedBytes, memberId, alarms, log } = this.#options;
+    const { bytesMax = Number.POSITIVE_INFINITY, usedBytes, memberId, alarms } = this.#options;
     const used = usedBytes();
-    if (bytesMax !== undefined && used > bytesMax) {
-      this.#raise();
-      return;
-    }
     const reason = alarms.reason(memberId, AlarmType.NOSPACE);
-    if (reason !== 'quota' || (bytesMax !== undefined && used >= bytesMax * lowWaterShare)) return;
-    log.info('space is available again: clearing the NOSPACE alarm', {
-      usedBytes: used,
-      quotaBytes: bytesMax ?? 'none',
-    });
-    this.#propose(AlarmRequestAlarmAction.DEACTIVATE);
+    if (used < bytesMax * lowWaterShare && (reason === 'quota' || reason === 'full')) this.#clear(memberId);
+    else if (used > bytesMax || reason === 'quota') this.#raise();
+    // The member that has raised an alarm may be down.
+    for (const [member, quotaBytes] of alarms.fullMembers) {
+      const isOver = used < quotaBytes * lowWaterShare && alarms.reason(member, AlarmType.NOSPACE) === 'full';
+      if (isOver && member !== memberId) this.#clear(member);
+    }
   }
 
+  /** Also replaces an alarm that this member has raised as an older release, which has no reserve. */
   #raise(): void {
     const { bytesMax, usedBytes, memberId, alarms, log } = this.#options;
-    if (this.#proposing !== undefined || alarms.reason(memberId, AlarmType.NOSPACE) !== undefined) return;
-    log.warn('the space quota is exceeded: raising the NOSPACE alarm', {
+    const reason = alarms.reason(memberId, AlarmType.NOSPACE);
+    if (this.#proposing !== undefined || reason === 'call' || reason === 'full') return;
+    log.warn('the space quota is exceeded: raising the NOSPACE alarm; only service discovery can still write', {
       usedBytes: usedBytes(),
       quotaBytes: bytesMax!,
+      advice: '"rollcall doctor" names the keys that take the room',
     });
-    this.#propose(AlarmRequestAlarmAction.ACTIVATE);
+    this.#propose(memberId, bytesMax!);
   }
 
-  #propose(action: number): void {
+  #clear(memberId: bigint): void {
+    const { bytesMax, log, usedBytes } = this.#options;
     if (this.#proposing !== undefined) return;
+    log.info('space is available again: clearing the NOSPACE alarm', {
+      usedBytes: usedBytes(),
+      quotaBytes: bytesMax ?? 'none',
+    });
+    this.#propose(memberId, 0);
+  }
+
+  /** See `AlarmCommand.fullAtBytes`. */
+  #propose(memberId: bigint, fullAtBytes: number): void {
+    const { DEACTIVATE: action } = AlarmRequestAlarmAction;
     this.#proposing = this.#options
-      .propose(action)
+      .propose({ action, memberId, alarm: AlarmType.NOSPACE, byQuota: true, fullAtBytes })
       .catch((error: Error) => {
         this.#options.log.warn('could not raise or clear the NOSPACE alarm yet', { error: error.message });
       })

@@ -9,6 +9,7 @@ import { GatewayCall } from '../../common/port/gateway/gateway-call.ts';
 import type { Guard, Guards } from '../../common/port/routes/routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Call } from '../../common/wire/api/call.ts';
+import { addressOf } from '../../common/wire/api/caller-path.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -60,11 +61,13 @@ export function dashboardGuards(node: CoreNode, sessions: Sessions, credentials:
   const callerOf = (request: IncomingMessage): PageCaller => {
     const session = found.get(request);
     const isOfLink = session !== undefined && session.user === undefined;
+    const who = session?.name ?? node.userOf(callOf(request)) ?? 'somebody';
     return {
       service: isOfLink ? withoutJoinRecords(node.service) : node.service,
       mayWrite: mayWrite(request),
       person: session?.name,
-      name: `${session?.name ?? node.userOf(callOf(request)) ?? 'somebody'} at ${request.socket.remoteAddress}`,
+      name: `${who} at ${request.socket.remoteAddress}`,
+      holder: [addressOf(new GatewayCall(request).peer), who],
       call: () => callOf(request),
       check: () => check(request),
       rights: () => rightsOf(callOf(request), node.service),

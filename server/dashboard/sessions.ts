@@ -5,20 +5,26 @@ import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import { parseHostPort } from '../../common/config/host-port.ts';
 import { GatewayCall } from '../../common/port/gateway/gateway-call.ts';
 import { type BodyProblem, BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
+import { FairShare } from '../../common/runtime/fair-share.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import { addressOf } from '../../common/wire/api/caller-path.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import { AuthenticateRequest } from '../../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { sessionHeader } from '../../dashboard/messages.ts';
 import { type NewSignIn, type SignIn, SignIns } from '../../dashboard/sign-ins.ts';
+import { signInsPrefix } from '../../registry/model/key-kinds.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
 import { rootName } from '../auth/user-ranges.ts';
 import type { Requester } from '../commands/generated/commands.ts';
+import { keyRange } from '../mvcc/key-range.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { callAs } from './lent-credentials.ts';
 
@@ -32,8 +38,8 @@ const deadLink = new ApiError(
   'this link was used, has expired or was revoked: "rollcall dashboard link" prints a new one',
 );
 
-export interface SessionsOptions extends Pick<RoleEnvironment, 'clock' | 'log' | 'random'> {
-  readonly node: Pick<CoreNode, 'alarms' | 'requireUser' | 'service' | 'users'>;
+export interface SessionsOptions extends Pick<RoleEnvironment, 'clock' | 'limitList' | 'log' | 'random'> {
+  readonly node: Pick<CoreNode, 'alarms' | 'requireUser' | 'service' | 'store' | 'users'>;
   readonly lanes: LoginLanes;
   readonly ttlMs: number;
 }
@@ -51,25 +57,29 @@ export class Sessions {
   readonly #options: SessionsOptions;
   readonly #signIns: SignIns;
   readonly #bodies: BodyReader;
-  #lookups = 0;
+  readonly #lookups = new FairShare({ name: 'session lookups', max: lookupsMax });
+  readonly #listed: readonly ((() => void) | undefined)[];
 
   constructor(options: SessionsOptions) {
     this.#options = options;
     this.#signIns = new SignIns({ ...options, service: options.node.service, call: () => callAs(rootName, 'local') });
     this.#bodies = new BodyReader(options.clock, bodyBytesMax);
+    const { key, rangeEnd } = prefixRange(signInsPrefix);
+    const stored = this.#signIns.limit(() => options.node.store.keys.count(keyRange(key, rangeEnd)));
+    this.#listed = [this.#lookups, stored].map((limit) => options.limitList?.add(limit));
   }
 
   /**
    * Undefined if the request names no session; rejects if that has ended. Only a change asks the majority, so an
    * open page outlives it.
    */
-  async of({ headers }: IncomingMessage, { isChange = false } = {}): Promise<Person | undefined> {
-    const secret = String(headers[sessionHeader] ?? '');
+  async of(request: IncomingMessage, { isChange = false } = {}): Promise<Person | undefined> {
+    const secret = String(request.headers[sessionHeader] ?? '');
     if (secret === '') return undefined;
     if (secret.startsWith(withoutSpace)) return this.#ofToken(secret.slice(withoutSpace.length));
     const known = isChange ? undefined : await this.#signIns.find(secret, { serializable: true });
     // Another member may have made it a moment ago.
-    const session = known ?? (await this.#lookUp(secret));
+    const session = known ?? (await this.#lookUp(secret, new GatewayCall(request).peer));
     if (session?.kind !== 'session') throw ended;
     const { mayWrite, name, user } = session;
     if (user === undefined) return { name, mayWrite, user };
@@ -83,13 +93,14 @@ export class Sessions {
       context.body = await this.#signIn(context);
     });
     router.delete('/ui/session', 'public', async (context) => {
-      const session = await this.#lookUp(context.get(sessionHeader));
+      const session = await this.#lookUp(context.get(sessionHeader), new GatewayCall(context.req).peer);
       if (session !== undefined) await this.#signIns.end(session);
       context.body = {};
     });
   }
 
   close(): void {
+    for (const unlist of this.#listed) unlist?.();
     this.#bodies.close();
   }
 
@@ -116,13 +127,13 @@ export class Sessions {
   }
 
   /** Asks the majority. */
-  async #lookUp(secret: string): Promise<SignIn | undefined> {
-    if (this.#lookups >= lookupsMax) throw apiError('tooManyRequests');
-    this.#lookups++;
-    return this.#signIns.find(secret).finally(() => this.#lookups--);
+  async #lookUp(secret: string, peer: string): Promise<SignIn | undefined> {
+    const release = this.#lookups.take([addressOf(peer), `connection ${peer}`]);
+    if (release === undefined) throw apiError('tooManyRequests');
+    return this.#signIns.find(secret).finally(release);
   }
 
-  async #signIn({ req }: Context): Promise<Admission> {
+  async #signIn({ req, res }: Context): Promise<Admission> {
     const body = await new Promise<Buffer | BodyProblem>((resolve) => this.#bodies.read(req, resolve));
     const { link, name, password } = ((typeof body === 'string' ? {} : objectIn(body)) ?? {}) as Record<
       string,
@@ -130,28 +141,32 @@ export class Sessions {
     >;
     const { peer } = new GatewayCall(req);
     if (typeof link === 'string') return this.#withLink(link, peer);
-    if (typeof name === 'string' && typeof password === 'string') return this.#withPassword({ name, password }, peer);
+    if (typeof name === 'string' && typeof password === 'string') {
+      const call = outgoingCall({ peer });
+      // A login that nobody waits for must not hold up its lane.
+      res.once('close', () => call.cancel());
+      return this.#withPassword({ name, password }, call);
+    }
     throw new ApiError(Status.INVALID_ARGUMENT, 'expected JSON with "link", or with "name" and "password"');
   }
 
   async #withLink(secret: string, peer: string): Promise<Admission> {
-    const link = await this.#lookUp(secret);
+    const link = await this.#lookUp(secret, peer);
     if (link?.kind !== 'link') throw deadLink;
     return this.#begin({ name: link.name, mayWrite: link.mayWrite }, peer, link);
   }
 
-  async #withPassword(login: Pick<AuthenticateRequest, 'name' | 'password'>, peer: string): Promise<Admission> {
+  async #withPassword(login: Pick<AuthenticateRequest, 'name' | 'password'>, call: Call): Promise<Admission> {
     const { lanes, node } = this.#options;
     const { name } = login;
-    const call = outgoingCall({ peer });
-    const { token } = await lanes.run(name, call, () =>
+    const { token } = await lanes.run(login, call, () =>
       node.service.authenticate(AuthenticateRequest.create(login), call),
     );
     const user = { name, passwordMark: this.#passwordMark(name) };
     // A new password ends the token, so the mark is that of the password that was shown.
     await this.#userWith(token);
     const { mayWrite } = this.#personOf(name);
-    return this.#begin({ name, mayWrite, user }, peer).catch((error: unknown) =>
+    return this.#begin({ name, mayWrite, user }, call.peer).catch((error: unknown) =>
       isApiError(error, 'noSpace') ? { session: withoutSpace + token } : Promise.reject(error),
     );
   }

@@ -2,10 +2,13 @@
 // (common/join/join-routes.ts) to its admission, limits how many are in progress, and turns refusals into replies.
 
 import type { KeyObject } from 'node:crypto';
+import { peerNetwork } from '../../common/host/peer-network.ts';
 import { keyDigest } from '../../common/join/authority.ts';
 import type { Reply } from '../../common/join/join-exchange.ts';
 import type { AuthoritiesAnswer, RefusalBody } from '../../common/join/join-routes.ts';
 import { JoinDelayed, JoinRefused, joinPaths, UnknownSecret } from '../../common/join/join-routes.ts';
+import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
+import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import { ApiError } from '../../common/wire/api/status.ts';
@@ -26,6 +29,7 @@ const withoutLeader = 'it has no leader; if that lasts, see "When the majority i
 
 export interface EntranceParts extends HostParts, Omit<CoreParts, 'node'> {
   readonly node: HostParts['node'] & CoreParts['node'];
+  readonly limitList?: LimitList | undefined;
   /** Whether this node and its cluster agree about the CA. */
   readonly isSettled: () => boolean;
 }
@@ -52,9 +56,12 @@ export class Entrance {
   readonly #refusals: ThrottledLog;
   /** A key has one request for each route at a time, so no machine takes the turns of the others. */
   readonly #inProgress = new Set<string>();
+  /** Anybody can make new keys, so the requests count by address. */
+  readonly #requests = new FairShare({ name: 'joins', max: requestsMax, reserve: requestsMax / 4 });
 
   constructor(parts: EntranceParts) {
     this.#parts = parts;
+    parts.limitList?.add(this.#requests);
     this.#cores = new CoreAdmission(parts);
     this.#refusals = new ThrottledLog(parts.log, parts.clock, { burst: 20, perSecond: 0.2 });
   }
@@ -74,7 +81,7 @@ export class Entrance {
       if (publicKey === undefined) throw new JoinRefused('this route needs a client certificate');
       if (fields === undefined) throw new JoinRefused('the request must be a JSON object of at most 64 KiB');
       const caller = { key: keyDigest(publicKey), from };
-      const body = await this.#inTurn(`${path} ${caller.key}`, () =>
+      const body = await this.#inTurn(`${path} ${caller.key}`, [`address ${peerNetwork(from) ?? from}`], () =>
         this.#answer(path, fields as Fields, caller, publicKey),
       );
       return { status: 200, body };
@@ -89,11 +96,15 @@ export class Entrance {
     }
   }
 
-  async #inTurn(turn: string, work: () => Promise<object>): Promise<object> {
+  async #inTurn(turn: string, holder: Holder, work: () => Promise<object>): Promise<object> {
     if (this.#inProgress.has(turn)) throw new JoinDelayed('it is still working on the last request of this machine');
-    if (this.#inProgress.size >= requestsMax) throw new JoinDelayed('many machines are joining');
+    const release = this.#requests.take(holder);
+    if (release === undefined) throw new JoinDelayed('many machines are joining');
     this.#inProgress.add(turn);
-    return work().finally(() => this.#inProgress.delete(turn));
+    return work().finally(() => {
+      release();
+      this.#inProgress.delete(turn);
+    });
   }
 
   async #answer(path: MachinePath, fields: Fields, caller: Received<object>, publicKey: KeyObject): Promise<object> {

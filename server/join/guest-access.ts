@@ -28,7 +28,7 @@ export class GuestAccess implements Guests {
     this.service = decorated(node.service, {
       unary: (handler, name) => async (request, call) => {
         if (name === 'authenticate' && this.isOpen)
-          return lanes.run((request as AuthenticateRequest).name, call, () => handler(request, call));
+          return lanes.run(request as AuthenticateRequest, call, () => handler(request, call));
         await this.requireLogin(call);
         return handler(request, call);
       },

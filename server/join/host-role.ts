@@ -16,12 +16,11 @@ import type { JoinStore } from '../../registry/join/join-store.ts';
 import { drainedKey } from '../../registry/model/drained-instances.ts';
 import { instancePrefix } from '../../registry/model/instance-slot.ts';
 import type { HostRecord } from '../../registry/model/join-records.ts';
-import { allowsService, hostRecordKey, removalKey } from '../../registry/model/join-records.ts';
+import { allowsService, hostRecordKey, removalKey, serviceNamesLimit } from '../../registry/model/join-records.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';
 import { syncServicesMax } from '../../registry/model/sync-records.ts';
 
-/** Each grant rewrites the whole role on every member. */
-const hostServicesMax = 1_000;
+const hostServicesMax = serviceNamesLimit.max + serviceNamesLimit.reserve;
 
 export interface RoleParts {
   readonly store: JoinStore;

@@ -55,6 +55,11 @@ export class KeyRecord {
     return this.version > 0;
   }
 
+  /** How many changes before the newest one are still indexed. */
+  get olderChanges(): number {
+    return (this.#history?.length ?? 0) >> 1;
+  }
+
   /** The newest value if it is cached, else null: read the row. The returned view never changes. */
   get value(): Buffer | null {
     return this.slab === null ? null : this.slab.view(this.valueOffset, this.valueBytes);

@@ -26,11 +26,34 @@ export const rowKeyBytes = 13;
 
 export class LogicalSize {
   #held = 0;
+  #doomed = 0;
   #compacted = 0;
   #chunks: Chunk[] = [];
 
   get bytes(): number {
     return this.#held;
+  }
+
+  /** The part of `bytes` that compactions can free. */
+  get historyBytes(): number {
+    return this.#doomed;
+  }
+
+  /**
+   * The first revision whose compaction frees `bytes`, or as much as one up to `revisionMax` can.
+   * Undefined if none frees anything.
+   */
+  revisionFreeing(bytes: number, revisionMax: number): number | undefined {
+    let [freed, found] = [0, undefined as number | undefined];
+    for (const chunk of this.#chunks) {
+      const isPassed = chunk.revisions[chunk.used - 1]! <= revisionMax && freed + chunk.sum < bytes;
+      if (isPassed) [freed, found] = [freed + chunk.sum, chunk.revisions[chunk.used - 1]];
+      for (let i = 0; !isPassed && i < chunk.used; i++) {
+        if (freed >= bytes || chunk.revisions[i]! > revisionMax) return freed > 0 ? found : undefined;
+        [freed, found] = [freed + chunk.bytes[i]!, chunk.revisions[i]];
+      }
+    }
+    return freed > 0 ? found : undefined;
   }
 
   /** Counts a row that was written. */
@@ -47,6 +70,7 @@ export class LogicalSize {
       this.#held -= bytes;
       return;
     }
+    this.#doomed += bytes;
     const last = this.#chunks.at(-1);
     if (last !== undefined && last.revisions[last.used - 1]! >= revision) this.#insert(last, revision, bytes);
     else this.#append(revision, bytes);
@@ -62,6 +86,7 @@ export class LogicalSize {
     for (const chunk of this.#chunks) {
       if (chunk.revisions[chunk.used - 1]! > revision) break;
       this.#held -= chunk.sum;
+      this.#doomed -= chunk.sum;
       passed++;
     }
     this.#chunks.splice(0, passed);
@@ -69,6 +94,7 @@ export class LogicalSize {
     if (first === undefined) return;
     for (let i = 0; i < first.used && first.revisions[i]! <= revision; i++) {
       this.#held -= first.bytes[i]!;
+      this.#doomed -= first.bytes[i]!;
       first.sum -= first.bytes[i]!;
       first.bytes[i] = 0;
     }

@@ -40,6 +40,8 @@ export interface NodeBudgets {
   readonly manyKeys: number;
   /** How much of each turn it takes. */
   readonly sliceMs: number;
+  /** The reserve of discovery is an eighth of the quota, or this if it is more. */
+  readonly reserveBytesMin: number;
 }
 
 export const defaultBudgets: NodeBudgets = {
@@ -54,6 +56,7 @@ export const defaultBudgets: NodeBudgets = {
   recentEventsMax: 4_096,
   manyKeys: 2_000,
   sliceMs: 10,
+  reserveBytesMin: 16 * mebibyte,
 };
 
 /** Settings that `serverConfig` derives from the server's options. */
@@ -70,6 +73,8 @@ export interface NodeSettings {
   /** Size of the data at which the node refuses writes; undefined for no limit. */
   readonly quotaBytes: number | undefined;
   readonly autoCompaction: AutoCompactionPolicy;
+  /** Whether history is compacted before its retention ends, when the store needs the room. */
+  readonly compactsEarly?: boolean;
   /** How often the leader compares the members' data; 0 for never. */
   readonly corruptCheckMs: number;
   readonly strictReconfigCheck: boolean;

@@ -24,7 +24,7 @@ import type { SnapshotHeader } from '../peer/snapshot-codec.ts';
 import type { SnapshotSink } from '../peer/snapshot-stream.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { Clients } from '../service/client-limits.ts';
+import { type Clients, memberWatches } from '../service/client-limits.ts';
 import type { ClientShares } from '../service/client-shares.ts';
 import type { KeyValueStore } from '../storage/key-value-store.ts';
 import type { Identity } from '../storage/log-identity.ts';
@@ -42,7 +42,7 @@ const houseworkEveryMs = 200;
 /** Size limit for the changes kept for watchers that are slightly behind. */
 const recentBytesMax = 4 * 1024 * 1024;
 /** Each takes about two KiB. */
-const watchersMax = 1_000_000;
+const watchersMax = memberWatches.max + memberWatches.reserve;
 const removedMessage =
   'this member has been permanently removed from the cluster: its data directory is no longer needed';
 
@@ -180,6 +180,7 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
   const { signingKeys } = options;
   const tokens = signingKeys === undefined ? simpleTokens : new SignedTokens(signingKeys, clock);
   const calls = nodeService({ identity, options, state, raft, replica, compactor, watches, tokens });
+  const unlistTokens = options.limitList?.add(simpleTokens);
   const timer = clock.every(houseworkEveryMs, () => {
     duties.work();
     publisher.work();
@@ -189,6 +190,7 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
   const shutDown = async (): Promise<void> => {
     failure.ignoreFurther();
     timer.cancel();
+    unlistTokens?.();
     duties.stop();
     compactor.stop();
     watches.stop(apiError('stopped'));

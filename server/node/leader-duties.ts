@@ -61,7 +61,7 @@ export class LeaderDuties {
       ask: (member, question) => replica().askMember(member, hashQuestionName, question),
       raiseAlarm: (memberId) => {
         const { ACTIVATE: action } = AlarmRequestAlarmAction;
-        return propose({ alarm: { action, memberId, alarm: AlarmType.CORRUPT, byQuota: false } });
+        return propose({ alarm: { action, memberId, alarm: AlarmType.CORRUPT, byQuota: false, fullAtBytes: 0 } });
       },
     });
   }

@@ -4,17 +4,14 @@
 import { Admission, admissionDefaults } from '../../common/port/serve/admission.ts';
 import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import { callerPath } from '../../common/wire/api/caller-path.ts';
-import { AlarmType } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { leaseCost } from '../apply/request-cost.ts';
 import { auditedService } from '../audit/audited-service.ts';
 import { membersKnowAuth } from '../auth/members-know-auth.ts';
 import { Permissions } from '../auth/permissions.ts';
 import type { Tokens } from '../auth/tokens.ts';
-import { Quota } from '../cluster/quota.ts';
+import type { Quota } from '../cluster/quota.ts';
 import { ReconfigurationGuard } from '../cluster/reconfiguration-guard.ts';
 import { StoreSizes } from '../cluster/store-sizes.ts';
-import { emptyCommand } from '../commands/empty-command.ts';
 import type { Command } from '../commands/generated/commands.ts';
 import type { Compactor } from '../mvcc/compactor.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -38,6 +35,7 @@ import { WatchCalls } from '../service/watch-calls.ts';
 import type { Identity } from '../storage/log-identity.ts';
 import type { WatchHub } from '../watch/watch-hub.ts';
 import type { CoreNodeOptions } from './core-node-options.ts';
+import { nodeSpace } from './node-space.ts';
 import type { State } from './state.ts';
 
 export interface NodeServiceParts {
@@ -83,7 +81,8 @@ export function nodeService(parts: NodeServiceParts): NodeService {
   });
   const userOf = (call: Call): string | undefined => callers.userOf(call);
   const clients = new Clients({ limits: options.clientLimits, userOf, clock, log });
-  const quota = nodeQuota(parts);
+  const space = nodeSpace({ memberId: identity.memberId, options, state, replica });
+  const { quota, usage } = space;
   const sizes = new StoreSizes(rows, quota, clock);
   const snapshotFiles = new SnapshotService({
     rows,
@@ -138,6 +137,8 @@ export function nodeService(parts: NodeServiceParts): NodeService {
       membership,
       alarms,
       sizes,
+      usage,
+      callers,
       quotaBytes,
       headers,
     }),
@@ -165,6 +166,8 @@ export function nodeService(parts: NodeServiceParts): NodeService {
     callers,
     isLearner: () => membership.learners.includes(identity.memberId),
   });
+  const limits = [...clients.limits(), passwords.limit, snapshotFiles.limit, admission.limit];
+  const listed = limits.map((limit) => options.limitList?.add(limit));
   const { audit } = options;
   const admitted = admittedService(service, { admission, shares, store, lessor, tick, clock, log });
   const served = clients.over(leaderRequirement.over(admitted));
@@ -178,26 +181,10 @@ export function nodeService(parts: NodeServiceParts): NodeService {
     quota,
     sizes,
     stop: () => {
+      for (const unlist of listed) unlist?.();
       leaderRequirement.stop();
-      quota.stop();
+      space.stop();
       return snapshotFiles.stop();
     },
   };
-}
-
-function nodeQuota({ identity, options, state, replica }: NodeServiceParts): Quota {
-  const { store, lessor, alarms } = state;
-  const { memberId } = identity;
-  return new Quota({
-    bytesMax: options.quotaBytes,
-    usedBytes: () => store.size.bytes + lessor.size * leaseCost,
-    pendingBytes: () => replica.proposals.pendingBytes,
-    memberId,
-    alarms,
-    clock: options.clock,
-    log: options.log,
-    linearize: () => replica.linearize(),
-    propose: (action) =>
-      replica.propose({ ...emptyCommand, alarm: { action, memberId, alarm: AlarmType.NOSPACE, byQuota: true } }),
-  });
 }

@@ -6,7 +6,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { AlarmType } from '../../common/wire/api/generated/messages.ts';
 import { decode } from '../../common/wire/protobuf/codec.ts';
 import { AuthStore } from '../auth/auth-store.ts';
-import { Alarms } from '../cluster/alarms.ts';
+import { Alarms, fullMembersName } from '../cluster/alarms.ts';
 import { Membership } from '../cluster/membership.ts';
 import { LeaseRow, MemberRow } from '../commands/generated/commands.ts';
 import { Lessor } from '../lease/lessor.ts';
@@ -97,6 +97,7 @@ export class State {
         this.alarms.restore(memberId, alarm ?? AlarmType.NONE, row.value);
       }
     }
+    this.alarms.restoreFull(facts.get(fullMembersName));
     for await (const rows of backing.scan({ ...leaseRange })) {
       for (const row of rows) {
         this.lessor.restore(decode(LeaseRow, row.value));

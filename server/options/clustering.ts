@@ -90,10 +90,10 @@ export const clusteringOptions = defineOptions({
   'auto-compaction-retention': {
     kind: 'string',
     default: undefined,
-    defaultText: '1h',
+    defaultText: 'auto',
     placeholder: 'SPAN',
     section,
-    help: 'how much history to keep: a duration (a bare number is hours) or a number of revisions; 0 keeps all, and is the default in revision mode',
+    help: 'how much history to keep: a duration (a bare number is hours) or a number of revisions; 0 keeps all; auto keeps an hour, or less when the store needs the room, and all in revision mode',
   },
   'pre-vote': {
     kind: 'boolean',

@@ -62,7 +62,7 @@ export const memberOptions = defineOptions({
     default: '0',
     min: Number.MIN_SAFE_INTEGER,
     section,
-    help: 'size of the store above which writes are refused; 0 means 2GiB, a negative number no limit',
+    help: 'size of the store above which only service discovery can write; 0 means 2GiB, a negative number no limit',
   },
   'max-txn-ops': { kind: 'integer', default: 128, min: 1, section, help: 'limit of operations in one transaction' },
   'max-request-bytes': {

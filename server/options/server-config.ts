@@ -115,6 +115,7 @@ export function serverConfig(values: ServerValues): ServerConfig {
       leaseCheckpointMs: leaseCheckpointEveryMs,
       quotaBytes: values.quotaBackendBytes < 0 ? undefined : values.quotaBackendBytes || quotaBytesDefault,
       autoCompaction: autoCompaction(values.autoCompactionMode, values.autoCompactionRetention),
+      compactsEarly: values.autoCompactionMode === 'periodic' && isAuto(values.autoCompactionRetention),
       corruptCheckMs: values.corruptCheckTime,
       strictReconfigCheck: values.strictReconfigCheck,
       learnersMax: values.maxLearners,
@@ -274,12 +275,16 @@ function normalUrl(url: string): string {
   return `${url.slice(0, url.indexOf(':')).toLowerCase()}://${formatHostPort(authorityOf(url))}`;
 }
 
+function isAuto(retention: string | undefined): retention is 'auto' | undefined {
+  return retention === undefined || retention === 'auto';
+}
+
 /**
  * As in etcd, `periodic` takes a duration or a number of hours, and `revision` a number. 0 disables
  * compaction.
  */
 function autoCompaction(mode: 'periodic' | 'revision', given: string | undefined): AutoCompactionPolicy {
-  const text = given ?? retentionDefaults[mode];
+  const text = isAuto(given) ? retentionDefaults[mode] : given;
   if (mode === 'revision') {
     const revisions = Number(text);
     if (!/^\d+$/.test(text) || !Number.isSafeInteger(revisions)) {

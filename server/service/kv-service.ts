@@ -21,7 +21,7 @@ import { largeAnswersBytesMax } from '../../common/wire/api/large-answers.ts';
 import { KvApply } from '../apply/kv-apply.ts';
 import { type FetchedValues, NeededValues } from '../apply/needed-values.ts';
 import { rangeBytes } from '../apply/ranges-fit.ts';
-import { putCost, txnCost } from '../apply/request-cost.ts';
+import { putCost, putsOf, txnCost } from '../apply/request-cost.ts';
 import type { Alarms } from '../cluster/alarms.ts';
 import type { Quota } from '../cluster/quota.ts';
 import { emptyCommand } from '../commands/empty-command.ts';
@@ -107,7 +107,11 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
 
   put(request: PutRequest, call: Call): Promise<PutResponse> {
     checkPut(request);
-    return this.#parts.quota.admit(putCost(request), () => this.#propose({ ...emptyCommand, put: request }, call));
+    const { quota } = this.#parts;
+    const command = { ...emptyCommand, put: request };
+    const cost = putCost(request);
+    if (quota.hasRoom(cost)) return this.#propose(command, call);
+    return quota.admit(cost, () => this.#propose(command, call), { puts: [request] });
   }
 
   deleteRange(request: DeleteRangeRequest, call: Call): Promise<DeleteRangeResponse> {
@@ -122,7 +126,8 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
     if (onlyReads) return this.#readTxn(request, call);
     const cost = txnCost(request);
     const write = (): Promise<TxnResponse> => this.#writeTxn(request, call);
-    return cost > 0 ? this.#parts.quota.admit(cost, write) : write();
+    const { quota } = this.#parts;
+    return cost === 0 || quota.hasRoom(cost) ? write() : quota.admit(cost, write, { puts: putsOf(request) });
   }
 
   /**
@@ -180,7 +185,7 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
   async compact(request: CompactionRequest, call: Call): Promise<CompactionResponse> {
     const { headers, compactor, callers } = this.#parts;
     const command = { ...emptyCommand, compact: { revision: request.revision } };
-    await callers.propose(command, call, (permissions, requester) => permissions.someone(requester));
+    await callers.propose(command, call, (permissions, requester) => permissions.compact(requester));
     if (request.physical) await compactor.finish();
     return CompactionResponse.create({ header: headers.now() });
   }

@@ -3,6 +3,7 @@
 
 import type { Random } from '../../common/runtime/random.ts';
 import type { Call, Inbound, MaybePromise, Outbound } from '../../common/wire/api/call.ts';
+import { discoveryLeaseName } from '../../common/wire/api/discovery-lease.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import {
   type LeaseGrantRequest,
@@ -65,11 +66,12 @@ export class LeaseService implements Pick<Service, LeaseCalls> {
     const command = { ...emptyCommand, leaseGrant: { id, ttl } };
     const grant = (): Promise<object> =>
       callers.propose(command, call, (permissions, requester) => permissions.someone(requester));
-    const client = clients.nameOf(call);
+    const client = clients.holderOf(call);
     if (!clients.take(client, 'leases')) throw apiError('tooManyRequests');
     const release = (): void => clients.release(client, 'leases');
     try {
-      const response = headers.complete((await quota.admit(leaseCost, grant)) as LeaseGrantResponse);
+      const claim = call.metadata.has(discoveryLeaseName) ? { leaseOf: clients.nameOf(call) } : undefined;
+      const response = headers.complete((await quota.admit(leaseCost, grant, claim)) as LeaseGrantResponse);
       lessor.onEnd(id, release);
       return response;
     } catch (error) {

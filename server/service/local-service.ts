@@ -92,7 +92,7 @@ export function localService(parts: ServiceParts): Service {
     moveLeader: admitted(root, (request) => cluster.moveLeader(request)),
     // For everyone, as in etcd up to 3.5: load balancers, proxies and clients that choose an
     // endpoint ask for it before they have credentials.
-    status: () => maintenance.status(),
+    status: (request, call) => maintenance.status(request, call),
     // A learner's snapshot is as good as any other (etcd allows it too).
     snapshot: (call, out) => snapshotFiles.snapshot(call, out, () => callers.admit(call, root)),
     alarm: guarded(async (request, call) => {

@@ -17,20 +17,24 @@ import {
   type HashKVRequest,
   type HashKVResponse,
   type HashResponse,
+  type StatusRequest,
   StatusResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { stalledDiskError } from '../../common/wire/api/lag-report.ts';
+import { spaceReportLine, spaceReportName } from '../../common/wire/api/space-report.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { Alarms } from '../cluster/alarms.ts';
 import type { Membership } from '../cluster/membership.ts';
 import type { StoreSizes } from '../cluster/store-sizes.ts';
+import type { StoreUsage } from '../cluster/store-usage.ts';
 import { emptyCommand } from '../commands/empty-command.ts';
 import { hashKv, type KvHash } from '../mvcc/hash-kv.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { RowStore } from '../storage/row-store.ts';
+import type { Callers } from './callers.ts';
 import type { Headers } from './headers.ts';
 
 export interface MaintenanceParts {
@@ -41,6 +45,8 @@ export interface MaintenanceParts {
   readonly membership: Membership;
   readonly alarms: Alarms;
   readonly sizes: StoreSizes;
+  readonly usage: StoreUsage;
+  readonly callers: Callers;
   readonly quotaBytes: number | undefined;
   readonly headers: Headers;
 }
@@ -63,8 +69,9 @@ export class MaintenanceService implements Pick<Service, MaintenanceCalls> {
     this.#parts = parts;
   }
 
-  async status(): Promise<StatusResponse> {
+  async status(_: StatusRequest, call: Call): Promise<StatusResponse> {
     const { raft, headers, sizes, membership, quotaBytes } = this.#parts;
+    const report = call.metadata.has(spaceReportName) ? [await this.#spaceReport(call)] : [];
     const dbSize = await sizes.allocated();
     return StatusResponse.create({
       header: headers.now(),
@@ -78,9 +85,16 @@ export class MaintenanceService implements Pick<Service, MaintenanceCalls> {
       raftTerm: raft.currentTerm,
       raftAppliedIndex: raft.log.appliedIndex,
       isLearner: membership.learners.includes(raft.id),
-      errors: this.#troubles(),
+      errors: [...this.#troubles(), ...report],
       downgradeInfo: DowngradeInfo.create(),
     });
+  }
+
+  /** It has the names of keys. */
+  async #spaceReport(call: Call): Promise<string> {
+    const { callers, usage } = this.#parts;
+    await callers.admit(call, (permissions, requester) => permissions.root(requester));
+    return spaceReportLine(await usage.report());
   }
 
   /** Uses the text form of etcd's messages, which omits zeros. */
@@ -106,7 +120,7 @@ export class MaintenanceService implements Pick<Service, MaintenanceCalls> {
         // Without an alarm type nothing changes (etcd 3.4 crashes when asked to raise none).
         if (alarm === AlarmType.NONE) return { header: headers.now(), alarms: [] };
         if (alarm !== AlarmType.NOSPACE && alarm !== AlarmType.CORRUPT) throw unknown('alarm', alarm);
-        const command = { ...emptyCommand, alarm: { action, memberId, alarm, byQuota: false } };
+        const command = { ...emptyCommand, alarm: { action, memberId, alarm, byQuota: false, fullAtBytes: 0 } };
         return headers.complete((await replica.propose(command)) as AlarmResponse);
       }
       default:

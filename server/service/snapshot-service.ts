@@ -5,8 +5,10 @@
 
 import { createHash } from 'node:crypto';
 import type { Logger } from '../../common/log.ts';
+import { FairShare } from '../../common/runtime/fair-share.ts';
 import { apiVersion } from '../../common/version.ts';
 import type { Call, Inbound, MaybePromise, Outbound } from '../../common/wire/api/call.ts';
+import { addressOf } from '../../common/wire/api/caller-path.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { type SnapshotRequest, SnapshotResponse } from '../../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
@@ -31,6 +33,7 @@ export interface SnapshotServiceOptions {
 }
 
 export class SnapshotService {
+  readonly limit: FairShare = new FairShare({ name: 'snapshots', max: snapshotsMax, reserve: 1 });
   readonly #options: SnapshotServiceOptions;
   readonly #running = new Map<SnapshotCall, Promise<void>>();
   #stopped = false;
@@ -46,22 +49,26 @@ export class SnapshotService {
     return {
       message: () => {
         const admission = admit();
-        if (!(admission instanceof Promise)) this.#begin(snapshot, out);
-        else admission.then(() => this.#begin(snapshot, out)).catch((error: Error) => out.fail(error));
+        if (!(admission instanceof Promise)) this.#begin(snapshot, call, out);
+        else admission.then(() => this.#begin(snapshot, call, out)).catch((error: Error) => out.fail(error));
       },
       end: () => {},
       cancel: () => snapshot.cancel(apiError('requestCancelled')),
     };
   }
 
-  #begin(snapshot: SnapshotCall, out: Outbound<SnapshotResponse>): void {
-    if (this.#stopped || this.#running.size >= snapshotsMax) {
+  #begin(snapshot: SnapshotCall, { peer }: Call, out: Outbound<SnapshotResponse>): void {
+    const release = this.#stopped ? undefined : this.limit.take([addressOf(peer)]);
+    if (release === undefined) {
       out.fail(apiError(this.#stopped ? 'stopped' : 'tooManyRequests'));
       return;
     }
     this.#running.set(
       snapshot,
-      snapshot.run().finally(() => this.#running.delete(snapshot)),
+      snapshot.run().finally(() => {
+        release();
+        this.#running.delete(snapshot);
+      }),
     );
   }
 

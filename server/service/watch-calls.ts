@@ -13,7 +13,7 @@ import type { KeyRange } from '../mvcc/key-range.ts';
 import type { WatchHub } from '../watch/watch-hub.ts';
 import type { WatchOwner } from '../watch/watch-stream.ts';
 import type { Callers } from './callers.ts';
-import type { ClientName, Clients } from './client-limits.ts';
+import type { ClientHolder, Clients } from './client-limits.ts';
 import type { Headers } from './headers.ts';
 
 /** How many requests of a stream may wait until its client is known. */
@@ -51,7 +51,7 @@ class CallingOwner implements WatchOwner {
   readonly #call: Call;
   #requester: Requester | undefined;
   /** Known from the first watch on. */
-  #client: ClientName | undefined;
+  #client: ClientHolder | undefined;
   #password: Buffer | undefined;
   /** Why the client could not be identified. */
   #unknown: Error | undefined;
@@ -103,7 +103,7 @@ class CallingOwner implements WatchOwner {
 
   takeWatch(): boolean {
     const { clients } = this.#options;
-    this.#client ??= clients.nameOf(this.#call);
+    this.#client ??= clients.holderOf(this.#call);
     return clients.take(this.#client, 'watches');
   }
 

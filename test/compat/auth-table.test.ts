@@ -161,6 +161,6 @@ compare('every call permits and refuses the same clients as etcd 3.4, or fewer',
     moveLeader: allButRoot,
     alarm: ['nobody', 'no permission', 'right user'],
     // Compaction destroys history.
-    compact: ['nobody'],
+    compact: ['nobody', 'no permission', 'right user'],
   });
 });

@@ -2,6 +2,7 @@
 
 import test from 'ava';
 import { silentLogger } from '../../common/log.ts';
+import { LimitList } from '../../common/runtime/limit-list.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { DashboardViews, viewIdleMs, viewsMax } from '../../dashboard/dashboard-views.ts';
 import { Rights } from '../../registry/acl/rights.ts';
@@ -10,7 +11,8 @@ import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 import { rule } from '../registry/acl/records.ts';
 
-const of = (service: string) => ({
+const of = (service: string, token = 'token a') => ({
+  holder: ['address 127.0.0.1', token] as const,
   datacenter: '',
   rights: new Rights([{ ...rule(`read service ${service}`), from: '' }]),
 });
@@ -18,7 +20,9 @@ const of = (service: string) => ({
 test('tokens with equal rules share a view, and a view that nobody asks for makes room', async (t) => {
   const clock = new SimulatedClock();
   const parts = { clock, log: silentLogger, random: seededRandom(1), service: new ModelEtcd().service };
+  const limitList = new LimitList();
   const views = new DashboardViews({
+    limitList,
     ...parts,
     hello: { version: '0.0.0', role: 'agent', name: 'host-a', showsAllKeys: false },
     registry: new OnDemandRegistry(parts),
@@ -30,11 +34,13 @@ test('tokens with equal rules share a view, and a view that nobody asks for make
   const first = await views.of(of('s0'));
   for (let at = 1; at < viewsMax; at++) t.not(await views.of(of(`s${at}`)), first);
   await t.throwsAsync(views.of(of('more')), { message: /already shows 16 views/ });
-  t.is(await views.of({ datacenter: '', rights: undefined }), views.home);
+  await t.notThrowsAsync(views.of(of('other', 'token b')));
+  t.like(limitList.near(), [{ name: 'dashboard views', holder: 'address 127.0.0.1, token a' }]);
+  t.is(await views.of({ ...of('all'), rights: undefined }), views.home);
   await clock.runFor(viewIdleMs - 1);
   t.is(await views.of(of('s0')), first);
   await clock.runFor(1);
   await t.notThrowsAsync(views.of(of('more')));
   t.is(await views.of(of('s0')), first);
-  await t.throwsAsync(views.of({ datacenter: 'dc9', rights: undefined }), { message: /knows no datacenter "dc9"/ });
+  await t.throwsAsync(views.of({ ...of('all'), datacenter: 'dc9' }), { message: /knows no datacenter "dc9"/ });
 });

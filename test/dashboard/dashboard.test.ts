@@ -101,7 +101,7 @@ function start() {
   });
   const open = (check = async (): Promise<void> => {}): Page => {
     const page = new Page();
-    dashboard.open(page as unknown as ServerResponse, { check, mayWrite: false });
+    dashboard.open(page as unknown as ServerResponse, { check, holder: ['anna'], mayWrite: false });
     return page;
   };
   return { clock, registry, dashboard, open, store };
@@ -269,9 +269,9 @@ test('a page that may no longer read is ended, and there is a limit of pages', a
   isAllowed = false;
   await clock.runFor(6_000);
   t.true(page.hasEnded);
-  t.true(dashboard.hasRoom);
+  t.true(dashboard.hasRoomFor(['anna']));
   for (let count = 1; count < pagesMax; count++) open();
-  t.false(dashboard.hasRoom);
+  t.deepEqual([dashboard.hasRoomFor(['anna']), dashboard.hasRoomFor(['ben'])], [false, true]);
 });
 
 test('a row has the errors that proxies see at its available instances, while a page is open', async (t) => {

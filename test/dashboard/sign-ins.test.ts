@@ -54,7 +54,7 @@ test('a user who signs in again and again ends only his own oldest sessions', as
   t.deepEqual(found.map(Boolean), [true, false, true]);
 });
 
-test('a full table refuses another sign-in, but a link can still be used', async (t) => {
+test('leaked links are refused, but a link can still be used, and a user can sign in', async (t) => {
   const { clock, etcd, store } = open();
   const found = await store.find(await store.add(link));
   const value = JSON.stringify({ ...link, expiresMs: clock.wallMs() + 1_000 });
@@ -62,4 +62,6 @@ test('a full table refuses another sign-in, but a link can still be used', async
   etcd.put(`${signInsPrefix}broken`, '{');
   await t.throwsAsync(store.add(link), { message: /rollcall dashboard revoke/ });
   t.truthy(await store.add({ ...link, kind: 'session' }, found));
+  t.truthy(await store.add(sessionOf('ben')));
+  t.is(store.limit(() => signInsMax).largestHolder(), `links, for ${link.name}`);
 });

@@ -5,6 +5,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { registerAgentMetrics, registerProbeMetrics } from '../../agent/agent-metrics.ts';
+import { registerLimitMetric } from '../../common/metrics/limit-metrics.ts';
 import { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import { registerTaskMetrics } from '../../common/metrics/task-metrics.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
@@ -48,6 +49,7 @@ function metricNames(): ReadonlySet<string> {
   registerVacancyMetric(dns, () => []);
   registerSyncMetrics(dns, 'prod', () => undefined);
   registerTaskMetrics(dns, { clock: realClock } as never);
+  registerLimitMetric(dns, {});
   const agent = new MetricsRegistry();
   registerAgentMetrics(agent, { services: () => [], registrar: () => undefined });
   registerProbeMetrics(agent, { gate: { running: 0, queued: 0 }, late: { count: 0 } } as unknown as Parameters<

@@ -6,7 +6,8 @@ import type { Freshness, Source } from '../../registry/catalog/source.ts';
 import { Resolver } from '../../registry/resolve/resolver.ts';
 import { SimulatedClock } from './simulated-clock.ts';
 
-export function fixedResolver(catalog: Catalog, freshness: () => Freshness): Resolver {
+/** `wait`: what a question waits for while the catalog cannot answer. */
+export function fixedResolver(catalog: Catalog, freshness: () => Freshness, wait?: () => Promise<boolean>): Resolver {
   const causes = { loading: 'unread', expired: 'expired', live: undefined, stale: undefined } as const;
   const home: Source = {
     name: 'dc1',
@@ -20,7 +21,7 @@ export function fixedResolver(catalog: Catalog, freshness: () => Freshness): Res
     problem: undefined,
     obstacleTo() {
       const cause = causes[freshness()];
-      return cause && { cause, datacenter: undefined };
+      return cause && { cause, datacenter: undefined, ...(wait && { wait }) };
     },
     doubtAbout: () => undefined,
     subscribe: () => () => {},

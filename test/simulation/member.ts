@@ -202,6 +202,7 @@ export class SimMember implements Station {
       quotaBytes: world.quotaBytes,
       autoCompaction:
         world.autoCompactionMs === 0 ? { mode: 'off' } : { mode: 'periodic', retentionMs: world.autoCompactionMs },
+      compactsEarly: world.compactsEarly === true,
       corruptCheckMs: world.corruptCheckMs,
       strictReconfigCheck: world.strictReconfigCheck,
       learnersMax: 2,

@@ -89,6 +89,7 @@ export interface WorldOptions {
   readonly quotaBytes: number | undefined;
   /** The history that automatic compaction keeps; 0 turns it off. */
   readonly autoCompactionMs: number;
+  readonly compactsEarly?: boolean;
   readonly strictReconfigCheck: boolean;
 }
 

@@ -69,6 +69,8 @@ export class Truth {
   readonly peerUrls = new Map<bigint, string>();
   /** Members whose NOSPACE alarm is raised. */
   readonly full = new Set<bigint>();
+  /** Those among them whose alarm makes apply refuse writes. */
+  private readonly stopping = new Set<bigint>();
   alarms = 0;
   memberChanges = 0;
   expiries = 0;
@@ -181,7 +183,7 @@ export class Truth {
     const needsSpace =
       <T>(work: () => T) =>
       () => {
-        if (this.full.size > 0) throw new Refusal('noSpace');
+        if (this.stopping.size > 0) throw new Refusal('noSpace');
         return work();
       };
     if (put !== undefined) {
@@ -232,13 +234,13 @@ export class Truth {
     return { kind: 'other', request: command, outcome: { response: undefined } };
   }
 
-  private setAlarm({ action, memberId }: AlarmCommand): void {
-    const isMember = this.voters.has(memberId) || this.learners.has(memberId);
-    if (action === AlarmRequestAlarmAction.DEACTIVATE) this.full.delete(memberId);
-    else if (isMember && !this.full.has(memberId)) {
-      this.full.add(memberId);
-      this.alarms++;
-    }
+  private setAlarm({ action, fullAtBytes, memberId }: AlarmCommand): void {
+    if (!this.voters.has(memberId) && !this.learners.has(memberId)) return;
+    const stops = action === AlarmRequestAlarmAction.ACTIVATE;
+    const isFull = stops || fullAtBytes > 0;
+    if (isFull && !this.full.has(memberId)) this.alarms++;
+    this.full[isFull ? 'add' : 'delete'](memberId);
+    this.stopping[stops ? 'add' : 'delete'](memberId);
   }
 
   private changeMembers(data: Buffer): void {
@@ -257,6 +259,7 @@ export class Truth {
       this.peerUrls.delete(id);
       this.removed.add(id);
       this.full.delete(id);
+      this.stopping.delete(id);
     } else if (kind === MembershipCommandKind.PROMOTE && this.learners.delete(id)) this.voters.add(id);
     else return;
     this.memberChanges++;

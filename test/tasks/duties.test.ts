@@ -70,7 +70,10 @@ for (const kind of kinds) {
         it.fault = (written) => (written.includes(kind) ? error() : undefined);
       });
       // Most hosts may not be the keeper, and only a denial fails an election. `doctor` finds the vacancy.
+      // A keeper also leaves its office if it has no room for what follows from an expiry.
+      const stepsDown = code === 'RESOURCE_EXHAUSTED' && /\/(held|failed|progress)/.test(kind.prefix);
       const isVacancy =
+        stepsDown ||
         kind.prefix === '/rollcall/registry/keeper' ||
         (kind.prefix === '/rollcall/registry/syncs/' && code !== 'PERMISSION_DENIED');
       if (!isVacancy)
@@ -81,10 +84,11 @@ for (const kind of kinds) {
       site.fault = () => undefined;
       await site.clock.runFor(2 * minute);
       t.deepEqual(site.failing, []);
-      // Only a keeper that has seen the expiry holds its instances.
+      // Only a keeper that has seen the expiry holds its instances. A successor sees it only after saved progress.
+      const missesExpiry =
+        kind.prefix === '/rollcall/registry/keeper' || (stepsDown && kind.prefix.includes('progress'));
       const expected = (await calmSite()).keys.filter(
-        (key) =>
-          kind.prefix !== '/rollcall/registry/keeper' || !/held|failed|vacant|\/db|label-hashes|0a000003/.test(key),
+        (key) => !missesExpiry || !/held|failed|vacant|\/db|label-hashes|0a000003/.test(key),
       );
       t.deepEqual(
         expected.filter((key) => !site.keys.includes(key)),

@@ -108,14 +108,25 @@ test.serial('a full cluster lets a user in to delete keys, until it has space ag
   // Below 90 % of the quota, the alarm would end by itself.
   await core.run('put', 'big', 'x'.repeat(970_000));
   await t.throwsAsync(core.run('put', 'more', 'x'.repeat(700_000)), { message: /space exceeded/ });
+  const { session: ofLink } = await signIn({ link: secretOf(await core.run('dashboard', 'link', '--for=Anna')) });
+  t.is(await status(ofLink), 200);
+
+  // The alarm of an operator closes the reserve too.
+  const [ca, cert, key] = ['ca', 'root-cert', 'root-key'].map((name) => core.file(`tls/${name}.pem`));
+  await fetchText({
+    url: new URL(`https://${core.endpoint}/v3/maintenance/alarm`),
+    ...{ method: 'POST', body: '{"action":"ACTIVATE","alarm":"NOSPACE"}', tls: pemTls({ ca, cert, key }) },
+    ...{ timeoutMs: 60_000, bytesMax: 1 << 22 },
+  });
   const { session } = await signIn({ name: 'cleo', password: 'secret' });
   const headers = { [sessionHeader]: session, origin: 'http://proxy.test', 'x-rollcall-page': '1' };
   const { revision } = JSON.parse((await send('GET', keyPath('big'), headers)).text).current;
   const deletion = `${keyPath('big').replace('?', '/delete?')}&revision=${revision}`;
   t.is((await send('POST', deletion, { ...headers, 'sec-fetch-site': 'cross-site' })).status, 403);
   t.is((await send('POST', deletion, headers)).text, '"unrecorded"');
-  await core.run('compaction', String(JSON.parse(await core.run('get', 'big', '-w', 'json')).header.revision));
+  await core.run('alarm', 'disarm');
   await eventually('it ends', async () => (await status(session)) === 401);
+  t.is(await status(ofLink), 200);
 });
 
 /** Like nginx with its defaults: it serves the core node below a path, and replaces `Host`. */

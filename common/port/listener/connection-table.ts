@@ -12,6 +12,7 @@ import type { Socket } from 'node:net';
 import { peerNetwork } from '../../host/peer-network.ts';
 import type { Logger } from '../../log.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import type { Limit } from '../../runtime/limit-list.ts';
 import type { Rate } from '../../runtime/token-bucket.ts';
 import { ThrottledLog } from '../../throttled-log.ts';
 import type { Activity, Occupant } from '../../wire/occupant.ts';
@@ -55,6 +56,35 @@ export class ConnectionTable {
 
   get size(): number {
     return this.#entries.size;
+  }
+
+  /** The limit of the port, and that of the address with the most connections. */
+  limits(): readonly Limit[] {
+    const largest = (): Queue | undefined =>
+      [...this.#byNetwork.values()].reduce<Queue | undefined>(
+        (most, each) => (each.size > (most?.size ?? 0) ? each : most),
+        undefined,
+      );
+    const largestHolder = (): string | undefined => largest()?.holder;
+    const all = this.#all;
+    return [
+      {
+        name: 'client connections',
+        max: this.#connectionsMax,
+        get used() {
+          return all.size;
+        },
+        largestHolder,
+      },
+      {
+        name: 'client connections of one address',
+        max: this.#networkMax,
+        get used() {
+          return largest()?.size ?? 0;
+        },
+        largestHolder,
+      },
+    ];
   }
 
   /**
@@ -128,6 +158,12 @@ class Queue {
 
   get size(): number {
     return this.#waiting.size + this.#established.size;
+  }
+
+  /** For the queue of one network. */
+  get holder(): string {
+    const [entry] = this.#waiting.size > 0 ? this.#waiting : this.#established;
+    return `address ${entry?.network}`;
   }
 
   add(entry: Entry): void {

@@ -3,6 +3,7 @@
 // wait here, where their callers take turns. A caller is refused only when very much of it waits.
 
 import { FairQueue } from '../../runtime/fair-queue.ts';
+import type { Limit } from '../../runtime/limit-list.ts';
 import type { Call, MaybePromise } from '../../wire/api/call.ts';
 import { apiError } from '../../wire/api/errors.ts';
 
@@ -44,6 +45,19 @@ export class Admission {
   /** How many calls wait now. */
   get waiting(): number {
     return this.#queue.length;
+  }
+
+  /** The cost of the calls that wait. The holder is the client with the most calls. */
+  get limit(): Limit {
+    const cost = (): number => this.#waitingCost;
+    return {
+      name: 'queued writes',
+      max: this.#options.limits.waitingMax,
+      get used() {
+        return cost();
+      },
+      largestHolder: () => this.#queue.longestOwner(),
+    };
   }
 
   /** Does the work now or when its turn comes. Throws `tooManyRequests` at the limit. */

@@ -10,6 +10,7 @@ import { formatHostPort, type HostPort } from '../../config/host-port.ts';
 import { formatUnixUrl } from '../../config/unix-url.ts';
 import type { Logger } from '../../log.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import type { Limit } from '../../runtime/limit-list.ts';
 import { StartError } from '../../runtime/role.ts';
 import type { ServerTls } from '../../tls/server-tls.ts';
 import { startsTls, TlsAcceptor } from '../../tls/tls-acceptor.ts';
@@ -69,6 +70,7 @@ export interface ClientPortOptions extends ListenAddress, BindOptions, Sides {
 export interface ClientPort {
   readonly address: ListenAddress;
   readonly connections: number;
+  readonly limits: readonly Limit[];
   /**
    * Stops accepting connections. With `farewell`, clients then have a moment for a last request.
    * Drops connections that have not sent anything yet; the owner of the HTTP/1.1 and HTTP/2 sides
@@ -118,6 +120,7 @@ export async function listen(options: ClientPortOptions): Promise<ClientPort> {
     get connections() {
       return sniffer.connections;
     },
+    limits: sniffer.limits,
     async close({ farewell: hasFarewell } = { farewell: false }) {
       // Does not wait for Node's callback, which runs after the last connection closes: the two
       // sides close those.
@@ -152,6 +155,10 @@ export class Sniffer {
 
   get connections(): number {
     return this.#table.size;
+  }
+
+  get limits(): readonly Limit[] {
+    return this.#table.limits();
   }
 
   admit(socket: Socket): void {

@@ -2,6 +2,7 @@
 // ports. The core node and the proxy both use it.
 
 import type { Logger } from '../../log.ts';
+import type { LimitList } from '../../runtime/limit-list.ts';
 import type { Declaration } from '../../runtime/route-declaration.ts';
 import { apiError } from '../../wire/api/errors.ts';
 import type { Service } from '../../wire/api/generated/service.ts';
@@ -58,6 +59,7 @@ export interface ServeServiceOptions extends OperationsOptions, BrowserRules, Pi
   readonly listenMetrics?: readonly ListenAddress[];
   /** Limit of open connections on each port. Default 10,000. */
   readonly connectionsMax?: number;
+  readonly limitList?: LimitList | undefined;
 }
 
 export interface ServedService {
@@ -117,8 +119,10 @@ export async function serveService(options: ServeServiceOptions): Promise<Served
   const unverified =
     entrance && ((hasShown: boolean): Sides => (hasShown || guest === undefined ? entrance : guest.sidesFor(entrance)));
   const ports: ClientPort[] = [];
+  let listed: readonly ((() => void) | undefined)[] = [];
   let operationsPort: OperationsPort | undefined;
   const close = async (graceMs: number, options = { farewell: false }): Promise<void> => {
+    for (const unlist of listed) unlist?.();
     for (const { http } of sides) http.dismiss();
     const stopped = Promise.all(ports.map((port) => port.close(options)));
     if (!options.farewell) await stopped;
@@ -134,6 +138,7 @@ export async function serveService(options: ServeServiceOptions): Promise<Served
   try {
     for (const address of options.listen)
       ports.push(await listen({ ...options, ...address, ...main, entrance: unverified }));
+    listed = ports.flatMap(({ limits }) => limits.map((limit) => options.limitList?.add(limit)));
     const listenMetrics = options.listenMetrics ?? [];
     operationsPort = await openOperationsPort({
       ...options,

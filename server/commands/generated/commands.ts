@@ -785,6 +785,7 @@ export interface AlarmCommand {
   memberId: bigint;
   alarm: number;
   byQuota: boolean;
+  fullAtBytes: number;
 }
 
 export const AlarmCommand: MessageType<AlarmCommand> = {
@@ -794,6 +795,7 @@ export const AlarmCommand: MessageType<AlarmCommand> = {
     { name: 'member_id', jsonName: 'memberId', key: 'memberId', kind: 'uint64', repeated: false, asNumber: false, oneof: undefined, enumNames: undefined, messageType: undefined },
     { name: 'alarm', jsonName: 'alarm', key: 'alarm', kind: 'int32', repeated: false, asNumber: false, oneof: undefined, enumNames: undefined, messageType: undefined },
     { name: 'by_quota', jsonName: 'byQuota', key: 'byQuota', kind: 'bool', repeated: false, asNumber: false, oneof: undefined, enumNames: undefined, messageType: undefined },
+    { name: 'full_at_bytes', jsonName: 'fullAtBytes', key: 'fullAtBytes', kind: 'uint64', repeated: false, asNumber: true, oneof: undefined, enumNames: undefined, messageType: undefined },
   ],
   create(init?: Partial<AlarmCommand>): AlarmCommand {
     return {
@@ -801,6 +803,7 @@ export const AlarmCommand: MessageType<AlarmCommand> = {
       memberId: init?.memberId ?? 0n,
       alarm: init?.alarm ?? 0,
       byQuota: init?.byQuota ?? false,
+      fullAtBytes: init?.fullAtBytes ?? 0,
     };
   },
   size(m: AlarmCommand): number {
@@ -809,6 +812,7 @@ export const AlarmCommand: MessageType<AlarmCommand> = {
     if (m.memberId !== 0n) n += 1 + w.varintSize64(m.memberId);
     if (m.alarm !== 0) n += 1 + w.varintSize(m.alarm);
     if (m.byQuota) n += 1 + 1;
+    if (m.fullAtBytes !== 0) n += 1 + w.varintSize(m.fullAtBytes);
     return n;
   },
   write(m: AlarmCommand, b: Buffer, offset: number): number {
@@ -829,6 +833,10 @@ export const AlarmCommand: MessageType<AlarmCommand> = {
       b[p++] = 32;
       b[p++] = 1;
     }
+    if (m.fullAtBytes !== 0) {
+      b[p++] = 40;
+      p = w.writeVarint(b, p, m.fullAtBytes);
+    }
     return p;
   },
   read(b: Buffer, start: number, end: number): AlarmCommand {
@@ -838,6 +846,7 @@ export const AlarmCommand: MessageType<AlarmCommand> = {
     let f2: bigint = 0n;
     let f3: number = 0;
     let f4: boolean = false;
+    let f5: number = 0;
     while (p < end) {
       const tag = w.readLength(b, p, end, 'commandpb.AlarmCommand');
       p = w.position;
@@ -862,12 +871,17 @@ export const AlarmCommand: MessageType<AlarmCommand> = {
           p = w.position;
           break;
         }
+        case 40: {
+          f5 = w.readUint64(b, p, end, 'commandpb.AlarmCommand.full_at_bytes');
+          p = w.position;
+          break;
+        }
         default:
           p = w.skip(b, p, end, tag, 'commandpb.AlarmCommand');
       }
     }
     w.leave();
-    return { action: f1, memberId: f2, alarm: f3, byQuota: f4 };
+    return { action: f1, memberId: f2, alarm: f3, byQuota: f4, fullAtBytes: f5 };
   },
 };
 

@@ -145,7 +145,7 @@ test('a host has at most 10,000 tokens, fetches the keys once for them, and warn
     [10_000, 50],
   );
   t.is(issuer.fetches, 1);
-  await comesTo(async () => /logins: has over 8000 tokens/.test(await core.run('doctor').catch(String)), true);
+  await comesTo(async () => /limit of logins.*service web/.test(await core.run('doctor').catch(String)), true);
   await ask(host, last, 'POST acl/logout');
   t.is((await tryLogin(jwt)).status, 200);
 });

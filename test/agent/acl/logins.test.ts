@@ -43,14 +43,14 @@ test('a full disk refuses a login, and is a problem of the host until a login is
   const shown = () => [...problems.bySubject.values()].flat();
   const problem = '--data-dir: cannot save logins (ENOSPC), so it refuses them';
 
-  const refusal = await t.throwsAsync(logins.logIn(body, 'a client'));
+  const refusal = await t.throwsAsync(logins.logIn(body, 'a client', ['a']));
 
   t.like(refusal, { status: 500, message: 'nothing was changed, because this host cannot save it: ENOSPC' });
   t.deepEqual([shown(), acls.logins.size], [[problem], 0]);
 
   isFull = false;
-  await t.throwsAsync(logins.logIn({ ...body, BearerToken: 'forged' }, 'a client'));
+  await t.throwsAsync(logins.logIn({ ...body, BearerToken: 'forged' }, 'a client', ['a']));
   t.deepEqual(shown(), [problem]);
-  await logins.logIn(body, 'a client');
+  await logins.logIn(body, 'a client', ['a']);
   t.deepEqual([shown(), acls.logins.size], [[], 1]);
 });

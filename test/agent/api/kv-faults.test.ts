@@ -24,7 +24,8 @@ function serving(t: ExecutionContext) {
   const get = async (key: string, query: Record<string, string> = {}) => {
     const res = { once: (_: string, listener: () => void) => closeListeners.push(listener) };
     // A caller whose rights never change.
-    const context = { query, res, state: { caller: { indexOf: ({ index }: { index: number }) => index } } };
+    const state = { caller: { indexOf: ({ index }: { index: number }) => index } };
+    const context = { path: `/v1/kv/${key}`, query, req: { headers: {}, socket: {} }, res, state };
     const isTree = key.endsWith('/');
     const read = (reading: Reading): Promise<KvEntries> =>
       isTree ? kv.store.tree(key, reading) : kv.store.key(key, reading);

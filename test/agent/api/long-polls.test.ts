@@ -3,10 +3,12 @@ import { LongPolls } from '../../../agent/requests/long-polls.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
+const holder = () => ['a client'] as const;
+
 test('polls are limited in number, and end with their client', async (t) => {
   const clock = new SimulatedClock();
   const polls = new LongPolls(clock, seededRandom(1));
-  const poll = { key: 'web', waitMs: 60_000, isKnown: () => true };
+  const poll = { key: 'web', holder, waitMs: 60_000, isKnown: () => true };
   const clients = Array.from({ length: 5001 }, () => new AbortController());
   const waiting = clients.slice(1).map(({ signal }) => polls.wait({ ...poll, signal }));
   const late = { ...poll, signal: clients[0]!.signal };
@@ -21,7 +23,7 @@ test('polls are limited in number, and end with their client', async (t) => {
 test('when an agent with a successor stops, polls end as if their time were over', async (t) => {
   const clock = new SimulatedClock();
   const polls = new LongPolls(clock, seededRandom(1));
-  const poll = { waitMs: 60_000, isKnown: () => true, signal: new AbortController().signal };
+  const poll = { holder, waitMs: 60_000, isKnown: () => true, signal: new AbortController().signal };
   const waiting = ['web', 'db'].map((key) => polls.wait({ ...poll, key }));
   polls.close({ hasSuccessor: true });
   await Promise.all(waiting);
@@ -33,7 +35,7 @@ test('when an agent without a successor stops, only polls with a new answer get 
   const clock = new SimulatedClock();
   const polls = new LongPolls(clock, seededRandom(1));
   let isKnown = true;
-  const poll = { waitMs: 60_000, signal: new AbortController().signal };
+  const poll = { holder, waitMs: 60_000, signal: new AbortController().signal };
   const changed = polls.wait({ ...poll, key: 'web', isKnown: () => isKnown });
   const unchanged = polls.wait({ ...poll, key: 'db', isKnown: () => true });
   isKnown = false;

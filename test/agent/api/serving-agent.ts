@@ -8,6 +8,7 @@ import { agentRequestListener } from '../../../agent/agent-routes.ts';
 import { type ProbeResult, probeResult } from '../../../agent/checks/probe.ts';
 import { ProbeGate } from '../../../agent/checks/probe-gate.ts';
 import { IgnoredFields } from '../../../agent/definitions/ignored-fields.ts';
+import { CatalogRoom } from '../../../agent/external/catalog-room.ts';
 import { ExternalNodes } from '../../../agent/external/external-nodes.ts';
 import { Transactions } from '../../../agent/external/transactions.ts';
 import { ConsulUpstream } from '../../../agent/forward/consul-upstream.ts';
@@ -16,6 +17,7 @@ import { RegistryReader } from '../../../agent/registry-reader.ts';
 import { ApiAccess, type ApiAccessOptions } from '../../../agent/requests/api-access.ts';
 import { requestBytesMax } from '../../../agent/requests/json-body.ts';
 import { ownChecks, sessionChecks } from '../../../agent/session-checks.ts';
+import type { RoomOptions } from '../../../agent/state/registered-bytes.ts';
 import { noRegistrationStore, type RegistrationStore } from '../../../agent/store/registration-store.ts';
 import { chosenAddress } from '../../../common/client/host-address.ts';
 import { silentLogger } from '../../../common/log.ts';
@@ -46,7 +48,9 @@ export async function serving(
     isOpenPort = false,
     datacenter = 'dc1',
     forwardTo,
-  }: Partial<ApiAccessOptions> & { readonly datacenter?: string; readonly forwardTo?: string } = {},
+    limitList,
+    registeredBytesMax,
+  }: Partial<ApiAccessOptions> & RoomOptions & { readonly datacenter?: string; readonly forwardTo?: string } = {},
 ) {
   const clock = new SimulatedClock();
   const cluster = new DistantCluster(clock);
@@ -56,6 +60,7 @@ export async function serving(
   const log = new RecordingLogger();
   const agent = new Agent({
     ...{ clock, random, log, gate: new ProbeGate({ clock }), node: 'host-a' },
+    ...{ limitList, registeredBytesMax },
     hostAddress: chosenAddress('10.0.0.9'),
     store: { ...noRegistrationStore(), ...store },
     metrics: new MetricsRegistry(),
@@ -92,6 +97,7 @@ export async function serving(
     clock,
     registry,
     ignored: new IgnoredFields(log),
+    room: new CatalogRoom({ limitList, registeredBytesMax }),
     onChanged: (name: string) => kv.remoteSessions.nodeChanged(name),
   };
   const bodies = new BodyReader(clock, requestBytesMax);

@@ -26,7 +26,17 @@ withOpenssl("over https, a host verifies Consul's certificate and shows its own"
     const { signal } = new AbortController();
     const body = Buffer.from('b');
     return text(
-      (await upstream.send({ method: 'PUT', target: '/v1/kv/a', headers: {}, body, kind: 'other', signal })).body,
+      (
+        await upstream.send({
+          method: 'PUT',
+          target: '/v1/kv/a',
+          headers: {},
+          body,
+          kind: 'other',
+          holder: ['a'],
+          signal,
+        })
+      ).body,
     );
   };
   t.is(await put({ ...files, ca: authority.cert }), 'true');

@@ -207,7 +207,7 @@ test('requests beyond the limit get 429, and do not take the places of blocking 
   const { arrival, received, send } = await forwarding(t);
   const slow = Array.from({ length: forwardedMax.other }, () => send('GET', '/v1/kv/hang'));
   await arrival(forwardedMax.other - 1);
-  t.is((await send('GET', '/v1/kv/a')).status, 429);
+  t.is((await send('GET', '/v1/kv/hang')).status, 429);
   const blocking = send('GET', '/v1/kv/a?index=1');
   await arrival(forwardedMax.other);
   for (const { response } of received) response.end();

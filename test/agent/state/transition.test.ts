@@ -6,7 +6,7 @@ import { chosenService, isEmpty, type Row } from '../../../agent/state/row.ts';
 import { type Outcome, type RowEvent, transition } from '../../../agent/state/transition.ts';
 import fc from '../../harness/fast-check.ts';
 
-const now = { node: 'host-a', wallMs: 1, isFull: false, isUnsaved: () => false };
+const now = { node: 'host-a', wallMs: 1, refusalOf: () => undefined, isUnsaved: () => false };
 
 function registered(port: number, more = {}) {
   const fields = { service: 'web', id: 'web-1', port };

@@ -6,6 +6,7 @@ import { endpointFindings, memberFindings, unlistedFindings } from '../../../cli
 import { etcdVersionFindings } from '../../../cli/doctor/etcd-findings.ts';
 import type { Finding } from '../../../cli/doctor/finding.ts';
 import { agentFindings, keeperFinding, resolverFindings } from '../../../cli/doctor/registry-findings.ts';
+import { shareFindings } from '../../../cli/doctor/space-findings.ts';
 import { serverFacts } from '../../../common/client/server-facts.ts';
 import { defaultClientTls } from '../../../common/tls/client-tls.ts';
 import { serverProblem } from '../../../common/tls/tls-problem.ts';
@@ -92,8 +93,8 @@ test('quorum: silent members, no leader, no spare member, space', (t) => {
     'warning: 2 of 3 members answer, but the cluster cannot lose another member',
   );
   t.is(asked(status(7n, { leader: 0n }), down, down).at(-1), 'problem: no leader: 1 of 3 answer');
-  const full = status(7n, { dbSizeInUse: 90, dbSizeQuota: 100 });
-  t.deepEqual(asked(full, fine, fine), ['warning: member core-1 uses 90% of its quota']);
+  const full = { member: Member.create({ name: 'core-1' }), status: status(7n, { dbSizeInUse: 90, dbSizeQuota: 100 }) };
+  t.like(shareFindings([full], []), [{ state: 'warning', text: 'member core-1 uses 90% of its quota' }]);
 });
 
 test('a learner, and a member that may not be asked, are not down', (t) => {

@@ -106,11 +106,11 @@ test('a guesser gets one answer a second, and holds up nobody at another address
       () => answers.push(peer),
       (error) => answers.push(error.message),
     );
-  for (let port = 0; port < 40; port++) void login(`10.0.0.9:${port}`, 'wrong');
+  for (let port = 0; port < 40; port++) void login(`10.0.0.9:${port}`, `guess ${port}`);
   void login('10.0.0.7:1', 'right');
   await clock.runFor(3_500);
   const count = (pattern: RegExp) => answers.filter((answer) => pattern.test(answer)).length;
-  t.deepEqual([/too many requests/, /10.0.0.7/, /authentication failed/].map(count), [8, 1, 3]);
+  t.deepEqual([/too many requests/, /10.0.0.7/, /authentication failed/].map(count), [0, 1, 3]);
 });
 
 test.serial('a link only reads, survives rotations, and ends with its token', async (t) => {

@@ -23,7 +23,7 @@ test('the operations of a turn share calls, within the limits of a transaction',
   t.like(await send(keys.slice(0, 4), undefined, 100_000), { calls: [2, 2] });
 });
 
-for (const refusal of ['permissionDenied', 'tooManyOps', 'requestTooLarge'] as const) {
+for (const refusal of ['permissionDenied', 'tooManyOps', 'requestTooLarge', 'noSpace'] as const) {
   test(`after ${refusal}, one operation fails only itself`, async (t) => {
     t.deepEqual(await send(['a', 'bad', 'c'], apiError(refusal)), {
       results: ['A', 'failed', 'C'],
@@ -32,7 +32,7 @@ for (const refusal of ['permissionDenied', 'tooManyOps', 'requestTooLarge'] as c
   });
 }
 
-test('a cluster that is away, full or overloaded gets no further calls', async (t) => {
-  for (const error of [new TransportError('lost', false), apiError('noSpace'), apiError('tooManyRequests')])
+test('a cluster that is away or overloaded gets no further calls', async (t) => {
+  for (const error of [new TransportError('lost', false), apiError('tooManyRequests')])
     t.deepEqual(await send(['a', 'bad'], error), { results: ['failed', 'failed'], calls: [2] });
 });

@@ -31,9 +31,9 @@ test('a small item of an owner that had none goes first, but small ones do not s
   t.is(first.filter((name) => name.startsWith('large')).length, 2);
 });
 
-test('the owner with the most items loses its newest', (t) => {
+test('the owner with the most items is known', (t) => {
   const queue = new FairQueue<string>();
-  for (const item of ['a1', 'b1', 'a2']) queue.push([item[0]!], item);
-  t.deepEqual([queue.popLongest(), queue.popLongest(['b']), queue.lengthOf(['b'])], ['a2', 'b1', 0]);
-  t.is(take(queue), 'a1');
+  t.is(queue.longestOwner(), undefined);
+  for (const item of ['b1', 'a1', 'a2']) queue.push([item[0]!, item], item);
+  t.is(queue.longestOwner(), 'a');
 });

@@ -49,6 +49,8 @@ export interface TestZoneOptions {
   readonly clock?: Clock;
   readonly host?: string;
   readonly forwarder?: Forwarder;
+  /** See `fixedResolver`. */
+  readonly wait?: () => Promise<boolean>;
   readonly cacheBounds?: { readonly entriesMax: number; readonly octetsMax: number };
 }
 
@@ -80,7 +82,7 @@ export class TestZone {
     this.hosts = { version: 0, octets: (host) => known[host]?.map((address) => addressOctets(address)!) };
     this.layout = options.layout ?? rollcallLayout();
     this.catalog = new Catalog([this.layout]);
-    this.resolver = fixedResolver(this.catalog, () => this.freshness);
+    this.resolver = fixedResolver(this.catalog, () => this.freshness, options.wait);
     this.bootstrap = new BootstrapNames(options.members ?? []);
     if (options.registry !== undefined) this.load(options.registry, options.revision);
     this.responder = new Responder({

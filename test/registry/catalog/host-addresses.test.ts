@@ -87,3 +87,16 @@ test('many names are looked up two at a time, new ones first, and refreshed at a
   await clock.runFor(10);
   t.is(clock.pendingTimers, 0);
 });
+
+test('a service with too many host names leaves room for another name of its domain', async (t) => {
+  const leaked = Array.from({ length: 10_001 }, (_, at) => `job-${at}.example.com`);
+  const { asked, clock, hosts, known } = following(...leaked, 'db.example.com');
+  t.teardown(() => hosts.close());
+  hosts.follow(known);
+  for (const name of leaked.slice(0, -1)) known.count(name, -1);
+  await clock.runFor(6_000);
+  t.deepEqual([asked.includes('db.example.com'), asked.includes(leaked.at(-1)!)], [true, false]);
+  hosts.follow(known);
+  await clock.runFor(100);
+  t.true(asked.includes(leaked.at(-1)!));
+});

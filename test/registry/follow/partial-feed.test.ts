@@ -245,6 +245,38 @@ test('auto follows all of a small registry, and does not flap at the border', as
   t.deepEqual([isSmall(23_000, true), isSmall(17_000, false)], [false, true]);
 });
 
+function putLarge({ etcd }: World, from: number, count: number): void {
+  const value = JSON.stringify({ address: '10.0.0.1', port: 1, padding: 'x'.repeat(48 * 1024) });
+  for (let at = from; at < from + count; at++) etcd.put(`/rollcall/services/report/i${at}`, value);
+}
+
+test('auto stops reading a registry of few but large records, and follows all again when they are gone', async (t) => {
+  const { world, clock, etcd } = await started({ hasKeeper: false });
+  putLarge(world, 0, 1_100);
+  const reader = world.reader('auto');
+  await clock.runFor(100);
+  t.deepEqual([await reader.ask('web'), reader.catalog.service('report')], [[1], undefined]);
+  await clock.runFor(62 * minuteMs);
+  t.deepEqual([reader.serving('web'), reader.catalog.service('db')], [[1], undefined]);
+  for (let at = 0; at < 1_100; at++) etcd.delete(`/rollcall/services/report/i${at}`);
+  await clock.runFor(62 * minuteMs);
+  t.deepEqual(reader.serving('db'), [2]);
+});
+
+test('auto follows only what is used as soon as the registry has too many bytes', async (t) => {
+  const { world, clock } = await started({ hasKeeper: false });
+  const reader = world.reader('auto');
+  await clock.runFor(100);
+  await reader.ask('web');
+  // Records that are replaced count once.
+  for (let round = 0; round < 2; round++) putLarge(world, 0, 400);
+  await clock.runFor(2_000);
+  t.deepEqual(reader.serving('db'), [2]);
+  putLarge(world, 400, 400);
+  await clock.runFor(2_000);
+  t.deepEqual([reader.serving('web'), reader.catalog.service('report')], [[1], undefined]);
+});
+
 test('after a wipe of the cluster, answers and revisions are those of the new one', async (t) => {
   const { world, reader, clock, etcd } = await started({ hasKeeper: false });
   for (let port = 10; port < 30; port++) world.put('web', port);

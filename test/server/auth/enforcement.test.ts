@@ -9,6 +9,7 @@ import {
   AuthRoleRevokePermissionRequest,
   AuthUserChangePasswordRequest,
   AuthUserDeleteRequest,
+  CompactionRequest,
   Compare,
   DeleteRangeRequest,
   LeaseGrantRequest,
@@ -18,12 +19,14 @@ import {
   PutRequest,
   RangeRequest,
   RequestOp,
+  StatusRequest,
   TxnRequest,
   WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
 } from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
+import { spaceReportName } from '../../../common/wire/api/space-report.ts';
 import { Passwords } from '../../../server/auth/passwords.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 import { TestStream } from '../../harness/test-stream.ts';
@@ -295,4 +298,26 @@ test('a write succeeds although a change of roles overtakes each of its proposal
   };
   await node.answer(() => node.service.put(PutRequest.create({ key: Buffer.from('a') }), anna));
   t.is(proposals, 2);
+});
+
+test('only root and the user of a Kubernetes API server may compact', async (t) => {
+  const { alice, node, root } = await withAlice();
+  await addUser(node, 'reader', [['READ', '\0', '\0']], root);
+  await addUser(node, 'kubernetes', [['READWRITE', 'compact_rev_key']], root);
+  const outcomes = [];
+  for (const call of [alice, await callAs(node, 'reader'), await callAs(node, 'kubernetes'), root]) {
+    await node.answer(() => node.service.put(put('a'), root));
+    const request = CompactionRequest.create({ revision: node.revision });
+    outcomes.push(await outcome(node, (service) => service.compact(request, call)));
+  }
+  t.deepEqual(outcomes, ['permission denied', 'permission denied', 'ok', 'ok']);
+});
+
+test('only root learns from the status which keys take the room', async (t) => {
+  const { alice, node, root } = await withAlice();
+  const ask = (call) => (service) =>
+    service.status(StatusRequest.create(), { ...call, metadata: new Map([...call.metadata, [spaceReportName, '1']]) });
+  t.is(await outcome(node, ask(testCall)), 'user name is empty');
+  t.is(await outcome(node, ask(alice)), 'permission denied');
+  t.is(await outcome(node, ask(root)), 'ok');
 });

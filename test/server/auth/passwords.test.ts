@@ -1,6 +1,6 @@
 import test from 'ava';
 import { PasswordQueue, type Waiter } from '../../../server/auth/password-queue.ts';
-import { type Hasher, Passwords } from '../../../server/auth/passwords.ts';
+import { type Hasher, Passwords, passwordChecksMax } from '../../../server/auth/passwords.ts';
 import { testPasswords } from '../../harness/test-passwords.ts';
 
 const waiter = (...path: [string, ...string[], string]): Waiter => ({ path, cancelled: false });
@@ -54,7 +54,7 @@ function queueing(): { hasher: Hasher; compared: string[]; step: () => Promise<v
 test('a client that tries many passwords delays another one by a single comparison', async (t) => {
   const { hasher, compared, step } = queueing();
   const passwords = new Passwords(hasher, 4);
-  const tries = Array.from({ length: 200 }, (_, i) =>
+  const tries = Array.from({ length: passwordChecksMax + 1 }, (_, i) =>
     passwords.matches({ ...attempt, password: `guess ${i}`, hashed: 'h' }).catch((error: Error) => error.message),
   );
   void passwords.matches({ ...attempt, password: 'right', hashed: 'h', waiter: waiter('b', 'anna') });
@@ -76,6 +76,19 @@ test('a password that many clients send at the same time is compared once', asyn
   t.deepEqual(compared, ['x']);
 });
 
+test('the copies of a program need one turn, also while another client guesses', async (t) => {
+  const { hasher, compared, step } = queueing();
+  const passwords = new Passwords(hasher, 4);
+  for (let i = 0; i < 100; i++)
+    void passwords.matches({ ...attempt, password: `guess ${i}`, hashed: 'h', waiter: waiter('b', 'anna') });
+  const copies = Array.from({ length: 1_000 }, () => passwords.matches({ ...attempt, password: 'x', hashed: 'h' }));
+  t.is(passwords.limit.largestHolder(), 'a');
+  while (!compared.includes('x with h')) await step();
+  await step();
+  t.is((await Promise.all(copies)).length, 1_000);
+  t.true(compared.length < 5);
+});
+
 test('an unknown user costs the same comparison as another user', async (t) => {
   const { hasher, compared, step } = queueing();
   const passwords = new Passwords(hasher, 4);
@@ -93,7 +106,9 @@ test('clients of one proxy take turns, and a guesser behind it is refused before
     passwords
       .matches({ user: 'anna', decoy: undefined, hashed: 'h', password, waiter: waiter(...path) })
       .catch((error: Error) => error.message);
-  const guesses = Array.from({ length: 200 }, (_, i) => login(`guess ${i}`, 'proxy', 'guesser', 'anna'));
+  const guesses = Array.from({ length: passwordChecksMax + 1 }, (_, i) =>
+    login(`guess ${i}`, 'proxy', 'guesser', 'anna'),
+  );
   const others = Array.from({ length: 3 }, (_, i) => login(`client ${i}`, 'proxy', `client ${i}`, 'anna'));
   void login('direct', 'direct', 'anna');
   for (let i = 0; i < 7; i++) await step();
@@ -109,40 +124,8 @@ test('clients of one proxy take turns, and a guesser behind it is refused before
   t.is(await guesses.at(-1), 'etcdserver: too many requests');
 });
 
-test('when the queue is full, the client with the most waiting jobs makes room', async (t) => {
-  const queue = new PasswordQueue({ jobsMax: 8, jobsOfClientMax: 6 });
-  let finish = (): void => {};
-  const first = queue.run(waiter('first', 'anna'), () => new Promise<void>((resolve) => (finish = resolve)));
-  const results: string[] = [];
-  const add = (client: string, count: number): void => {
-    for (let i = 0; i < count; i++) {
-      const name = `${client} ${i}`;
-      void queue
-        .run(waiter('proxy', client, 'anna'), async () => results.push(name))
-        .catch(() => results.push(`${name} refused`));
-    }
-  };
-  add('greedy', 6);
-  add('modest', 3);
-  await new Promise(setImmediate);
-  t.deepEqual(results, ['greedy 5 refused']);
-  finish();
-  await first;
-  await new Promise(setImmediate);
-  t.deepEqual(results.slice(1), [
-    'greedy 0',
-    'modest 0',
-    'greedy 1',
-    'modest 1',
-    'greedy 2',
-    'modest 2',
-    'greedy 3',
-    'greedy 4',
-  ]);
-});
-
 test('the jobs of callers that have gone are left out', async (t) => {
-  const queue = new PasswordQueue({ jobsMax: 8, jobsOfClientMax: 8 });
+  const queue = new PasswordQueue();
   let isGone = false;
   const done: number[] = [];
   const gone = {

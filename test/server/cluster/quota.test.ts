@@ -1,5 +1,5 @@
 import test from 'ava';
-import { AlarmRequestAlarmAction, AlarmType } from '../../../common/wire/api/generated/messages.ts';
+import { AlarmType } from '../../../common/wire/api/generated/messages.ts';
 import { Alarms } from '../../../server/cluster/alarms.ts';
 import { Quota } from '../../../server/cluster/quota.ts';
 import type { RowStore } from '../../../server/storage/row-store.ts';
@@ -25,14 +25,14 @@ function quotaOf(bytesMax: number | undefined) {
     clock,
     log,
     linearize: async () => state.catchUp(),
-    propose: async (action) => {
-      const raise = action === AlarmRequestAlarmAction.ACTIVATE;
-      state.asked.push(raise ? 'raise' : 'clear');
+    reserve: { take: () => true },
+    propose: async ({ fullAtBytes, memberId }) => {
+      state.asked.push(fullAtBytes > 0 ? 'raise' : 'clear');
       // The log takes some time.
       await Promise.resolve();
       if (state.fails) throw new Error('no leader');
-      if (raise) alarms.activate(own, AlarmType.NOSPACE, true);
-      else alarms.deactivate(own, AlarmType.NOSPACE);
+      alarms.deactivate(memberId, AlarmType.NOSPACE);
+      if (fullAtBytes > 0) alarms.setFull(memberId, fullAtBytes);
     },
   });
   const admit = (cost: number) => quota.admit(cost, async () => 'written');
@@ -156,4 +156,28 @@ test('a member that lags behind catches up before it refuses a write', async (t)
   };
   t.is(await admit(100), 'written', 'a compaction went through another member');
   t.deepEqual(state.asked, []);
+});
+
+test('the reserve is closed while an alarm binds apply, and a member replaces its own from an older release', async (t) => {
+  const { alarms, clock, quota, state } = quotaOf(1_000);
+  const claim = () => quota.admit(1, async () => 'written', { leaseOf: 'a host' });
+  state.used = 950;
+  alarms.activate(own, AlarmType.NOSPACE, true);
+  await t.throwsAsync(claim, noSpace);
+  await clock.runFor(1_100);
+  t.true(alarms.noSpace);
+  t.is(await claim(), 'written');
+  alarms.activate(other, AlarmType.NOSPACE);
+  await t.throwsAsync(claim, noSpace);
+});
+
+test('the alarm of a member that is down ends below the low-water mark of its own quota', async (t) => {
+  const { alarms, clock, state } = quotaOf(1_000);
+  alarms.setFull(other, 500);
+  state.used = 450;
+  await clock.runFor(1_100);
+  t.true(alarms.noSpace);
+  state.used = 449;
+  await clock.runFor(1_100);
+  t.false(alarms.noSpace);
 });

@@ -107,6 +107,7 @@ test('the defaults are etcd’s, except for the directory’s name and an hour o
       leaseCheckpointMs: 300_000,
       quotaBytes: 2 * 1024 ** 3,
       autoCompaction: { mode: 'periodic', retentionMs: 3_600_000 },
+      compactsEarly: true,
       corruptCheckMs: 3_600_000,
       strictReconfigCheck: true,
       learnersMax: 1,
@@ -146,6 +147,12 @@ test('URLs are kept sorted and without trailing slashes, because ids are hashes 
 
 test('auto-compaction is read by its mode', (t) => {
   const read = (...argv: string[]) => configure(argv).node.autoCompaction;
+  t.deepEqual(
+    ['--auto-compaction-retention=auto', '--auto-compaction-retention=1h', '--auto-compaction-mode=revision'].map(
+      (flag) => configure([flag]).node.compactsEarly,
+    ),
+    [true, false, false],
+  );
   t.deepEqual(read('--auto-compaction-retention=2'), { mode: 'periodic', retentionMs: 7_200_000 });
   t.deepEqual(read('--auto-compaction-retention=5m'), { mode: 'periodic', retentionMs: 300_000 });
   t.deepEqual(read('--auto-compaction-mode=revision', '--auto-compaction-retention=1000'), {

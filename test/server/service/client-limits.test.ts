@@ -127,10 +127,10 @@ test('clients that use nothing any more take no memory for good', (t) => {
     clock: new SimulatedClock(),
     log: new RecordingLogger(),
   });
-  clients.take('address busy', 'streams');
+  clients.take(['address busy', '', ''], 'streams');
   for (let i = 0; i < 100_000; i++) {
-    clients.take(`address ${i}`, 'requests');
-    clients.release(`address ${i}`, 'requests');
+    clients.take([`address ${i}`, '', ''], 'leases');
+    clients.release([`address ${i}`, '', ''], 'leases');
   }
   t.true(clients.size < 2_000);
   t.is(clients.largest('streams'), 1);

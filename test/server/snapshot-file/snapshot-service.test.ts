@@ -164,6 +164,17 @@ test('a full disk is reported to the client, and the spool is closed', async (t)
   await node.put('still', 'served');
 });
 
+test('an address whose snapshots hang leaves room for one from another address', async (t) => {
+  const { node } = await openNode();
+  for (let count = 0; count < 5; count++) ask(node, 1);
+  const other = new TestStream<SnapshotRequest, SnapshotResponse>((call, out) =>
+    node.service.snapshot({ ...call, peer: '10.0.0.2:1' }, out),
+  );
+  other.request(SnapshotRequest.create());
+  await t.notThrowsAsync(ended(node, other));
+  await node.stop();
+});
+
 test('more than four at a time are refused, and a stopping node cancels those in progress', async (t) => {
   const { node, spools } = await openNode();
   const streams = [1, 2, 3, 4].map(() => ask(node, 1));

@@ -37,6 +37,8 @@ export interface CoreParts {
   readonly fail: (error: Error) => void;
   /** Members whose turns take time, as one seed in six has them, cost several times as many events. */
   readonly hasInstantTurns?: boolean;
+  /** With a quota, the members also compact early. */
+  readonly quotaBytes?: number | undefined;
   /** Gets the service of each member that has started. */
   readonly onOpened?: (service: Service) => void;
 }
@@ -65,7 +67,8 @@ export class EdgeCore {
       faults: noFaults,
       network: { delayMsMin: 0.2, delayMsMax: 2, lossRate: 0, duplicateRate: 0, straggleRate: 0 },
       budgets: { segmentBytes: 8_192, indexPageBytes: 65_536, unwrittenBytesMax: 1_000_000, releaseBytes: 30_000 },
-      quotaBytes: undefined,
+      quotaBytes: parts.quotaBytes,
+      compactsEarly: parts.quotaBytes !== undefined,
       autoCompactionMs: 0,
       corruptCheckMs: 0,
       leaseCheckpointMs: 300_000,

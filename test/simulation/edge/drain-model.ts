@@ -15,6 +15,8 @@ export class DrainModel {
   readonly #ended = new Map<Subject | SimHost, number>();
   /** A mark before this revision must be deleted. */
   readonly #deregistered = new Map<Subject, number>();
+  /** When the operator last began a drain. */
+  readonly #begunMs = new Map<Subject | SimHost, number>();
   #restoredRevision = 0;
 
   constructor(store: StoreView, timeline: Timeline) {
@@ -31,7 +33,15 @@ export class DrainModel {
   isOrdered(subject: Subject): boolean {
     const { keys } = this.#store;
     const markRevision = keys.get(subject.keys.mark)?.modRevision ?? 0;
-    return markRevision > (this.#deregistered.get(subject) ?? 0) || keys.has(subject.keys.nodeMark);
+    // The member of a reader may have the mark before the one that the store's view follows.
+    const isNew = [subject, subject.host].some(
+      (it) => this.#timeline.nowMs < (this.#begunMs.get(it) ?? -readMs) + readMs,
+    );
+    return isNew || markRevision > (this.#deregistered.get(subject) ?? 0) || keys.has(subject.keys.nodeMark);
+  }
+
+  begun(subjects: readonly Subject[], node?: SimHost): void {
+    for (const each of node === undefined ? subjects : [node]) this.#begunMs.set(each, this.#timeline.nowMs);
   }
 
   /** The readers have confirmed the marks of this revision. */

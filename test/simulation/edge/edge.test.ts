@@ -16,6 +16,7 @@ test.serial('agents and readers keep their promises under faults', async (t) => 
   for (let seed = 1; seed <= 5; seed++) outcomes.push(await simulateEdge(seed));
   t.true(outcomes.some(({ acknowledged }) => acknowledged > 5));
   t.true(outcomes.some(({ faults }) => faults > 5));
+  t.true(outcomes.some(({ refusals }) => refusals > 0));
 });
 
 test.serial('a host fails over between two sites, and back, under faults', async (t) => {
@@ -36,7 +37,9 @@ for (const mutation of edgeMutations) {
     t.teardown(plant(mutation));
     t.teardown(keepRejections());
     const search = seedBySeed(t, async (seed) => {
-      const failure = await failureOf(simulateEdge(seed, mutation.faults, 1, { hasSyncs: false, ...mutation.world }));
+      const failure = await failureOf(
+        simulateEdge(seed, mutation.faults, 1, { hasSyncs: false, isCareless: false, ...mutation.world }),
+      );
       return failure?.includes(mutation.breaks) ? failure : undefined;
     });
     await findPlanted(t, `edge: ${mutation.title}`, { first: 1, count: seedsMax }, search);

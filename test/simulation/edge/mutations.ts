@@ -28,6 +28,8 @@ import { drainedPrefix } from '../../../registry/model/drained-instances.ts';
 import { type Instance, isServing } from '../../../registry/model/instance.ts';
 import { PublishedKeys, type Put } from '../../../registry/publish/published-keys.ts';
 import { Registrar } from '../../../registry/publish/registrar.ts';
+import { Reserve } from '../../../server/cluster/reserve.ts';
+import { LogicalSize } from '../../../server/mvcc/logical-size.ts';
 import { Exporter } from '../../../sync/consul/exporter.ts';
 import { OwnIdentity } from '../../../sync/consul/own-identity.ts';
 import type { Inside, Method, Mutation } from '../../harness/mutation.ts';
@@ -49,6 +51,24 @@ const withSyncs: EdgeWorld = { hasSyncs: true, hosts: 1 };
 const nothing = (): Method => () => {};
 
 export const edgeMutations: readonly EdgeMutation[] = [
+  {
+    title: 'a full store has no reserve for discovery',
+    breaks: rules.dead,
+    faults: [],
+    world: { isCareless: true, changes: ['crash'], changeEveryMs: 3_000 },
+    target: Reserve,
+    member: 'take',
+    mutate: () => () => false,
+  },
+  {
+    title: 'history is never compacted early',
+    breaks: rules.heals,
+    faults: [],
+    world: { isCareless: true, hosts: 1 },
+    target: LogicalSize,
+    member: 'revisionFreeing',
+    mutate: nothing,
+  },
   {
     title: 'the disk acknowledges writes that it drops',
     breaks: rules.kept,

@@ -18,6 +18,7 @@ export const rules = {
   failed: 'a dead host is listed as failed until it returns',
   keeper: 'there is a keeper',
   agree: 'readers agree after healing',
+  heals: 'deleting keys heals a full store',
   idle: 'an idle fleet writes nothing',
 } as const;
 

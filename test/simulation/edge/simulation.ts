@@ -12,6 +12,7 @@ import { demand, Journal } from '../journal.ts';
 import { SimulationFailure } from '../simulation.ts';
 import { AclInvariants } from './acl-invariants.ts';
 import { BorderHost, siteRules } from './border-host.ts';
+import { CarelessApplication, smallQuotaBytes } from './careless-application.ts';
 import { EdgeCore } from './core.ts';
 import { EdgeFaults } from './faults.ts';
 import { SimHost } from './host.ts';
@@ -51,6 +52,8 @@ export interface EdgeOutcome {
   readonly acknowledged: number;
   readonly faults: number;
   readonly failovers: number;
+  /** Writes of the careless application that have got NOSPACE. */
+  readonly refusals: number;
 }
 
 /** Fixes what the seed would choose, so that most runs contain a situation that is otherwise rare. */
@@ -60,6 +63,8 @@ export interface EdgeWorld {
   readonly changeEveryMs?: number;
   readonly faultEveryMs?: number;
   readonly hasSyncs?: boolean;
+  /** An application fills the store. Default: in every third seed. */
+  readonly isCareless?: boolean;
 }
 
 /** Throws `SimulationFailure` at the first broken rule. */
@@ -108,7 +113,7 @@ class EdgeRun {
 
   constructor(seed: number, sites: 1 | 2, world: EdgeWorld) {
     this.#seed = seed;
-    this.#world = world;
+    this.#world = { isCareless: seed % 3 === 0, ...world };
     this.#plan = seededRandom(seed);
     const timeline = new QuickTimeline();
     const shared = { timeline, journal: new Journal(() => timeline.nowMs, linesMax), random: this.#stream() };
@@ -158,6 +163,9 @@ class EdgeRun {
         }),
       };
     });
+    const careless = this.#world.isCareless
+      ? new CarelessApplication(this.site, seededRandom(-this.#seed >>> 0))
+      : undefined;
     await this.#runFor(quietMs);
     const faults = running.map(
       (each) =>
@@ -175,10 +183,12 @@ class EdgeRun {
     await this.#runFor(faultsMs);
     for (const { acls, workload } of running) for (const each of [acls, workload]) each.stop();
     for (const each of faults) each.stop();
+    careless?.stop();
     await this.#runFor(healMs);
     for (const { workload } of running) await this.#outcomeOf(workload.undoDrains());
     for (const { acls } of running) await this.#outcomeOf(acls.checkRestored());
     await this.#checkIdle();
+    careless?.checkHealed();
     for (const { invariants } of running) await this.#outcomeOf(invariants.checkAgreement());
     if (border !== undefined) await this.#checkBorder(border);
     return {
@@ -188,13 +198,19 @@ class EdgeRun {
       acknowledged: fleets.flatMap(({ hosts }) => hosts).reduce((sum, { acknowledged }) => sum + acknowledged, 0),
       faults: faults.reduce((sum, { count }) => sum + count, 0),
       failovers: border?.failovers ?? 0,
+      refusals: careless?.refusals ?? 0,
     };
   }
 
   /** Its machines have the numbers after `base`. */
   #fleet(shared: Omit<Site, 'core' | 'isListening'>, base: number): Fleet {
     const random = this.#plan;
-    const core = new EdgeCore({ ...shared, size: random.below(5) === 0 ? 3 : 1, fail: (error) => this.fail(error) });
+    const core = new EdgeCore({
+      ...shared,
+      quotaBytes: this.#world.isCareless && base === 0 ? smallQuotaBytes : undefined,
+      size: random.below(5) === 0 ? 3 : 1,
+      fail: (error) => this.fail(error),
+    });
     const isListening = (address: string, port: number): boolean =>
       hosts.some((host) => host.address === address && host.isListening(port));
     const site = { ...shared, core, isListening };
@@ -286,7 +302,12 @@ class EdgeRun {
   }
 
   #watch(invariants: EdgeInvariants, { readers, site }: Fleet): void {
+    let compacted = 0;
     const look = (): void => {
+      const { compactRevision = compacted } = site.core.leader?.node?.store ?? {};
+      if (compactRevision > Math.max(compacted, site.core.store.progress) && this.#world.isCareless)
+        invariants.compacted();
+      compacted = compactRevision;
       invariants.look();
       if (site === this.site) this.#border?.checkWatchers();
       site.timeline.after(lookMs, look);

@@ -129,6 +129,7 @@ export class Workload {
   async #drain(instances: readonly Subject[], node?: SimHost): Promise<void> {
     const { invariants, site } = this.#parts;
     site.journal.note(`CHANGE drain ${node?.name ?? instances}`);
+    invariants.drains.begun(instances, node);
     const revision = await this.#operator.drain(instances, node);
     if (revision === undefined) return;
     site.journal.note(`the drain of ${node?.name ?? instances} is confirmed`);

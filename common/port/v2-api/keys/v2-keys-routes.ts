@@ -6,8 +6,13 @@ import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
 import type { Logger } from '../../../log.ts';
 import type { Clock } from '../../../runtime/clock.ts';
+import { FairShare } from '../../../runtime/fair-share.ts';
+import type { LimitList } from '../../../runtime/limit-list.ts';
+import { withOuterHolder } from '../../../runtime/outer-holder.ts';
+import { addressOf } from '../../../wire/api/caller-path.ts';
 import type { ResponseHeader } from '../../../wire/api/generated/messages.ts';
 import type { Service } from '../../../wire/api/generated/service.ts';
+import { GatewayCall } from '../../gateway/gateway-call.ts';
 import type { Routes } from '../../routes/routes.ts';
 import { BodyRefused, readBoundedBody } from '../bounded-body.ts';
 import type { V2Caller } from '../v2-caller.ts';
@@ -23,6 +28,7 @@ export interface V2KeysOptions {
   readonly service: Service;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly limitList?: LimitList | undefined;
   /** Prefix of the v3 keys; default `/rollcall/v2`. */
   readonly prefix?: string;
 }
@@ -44,11 +50,12 @@ export function addV2KeysRoutes(router: Routes, options: V2KeysOptions): void {
 class V2KeysApi {
   readonly #options: V2KeysOptions;
   readonly #credentials: V2Credentials;
-  #waits = 0;
+  readonly #waits = new FairShare({ name: 'v2 waits', max: waitsMax });
 
   constructor(options: V2KeysOptions) {
     this.#options = options;
     this.#credentials = new V2Credentials(options.service);
+    options.limitList?.add(withOuterHolder(this.#waits));
   }
 
   async serve(context: Context): Promise<void> {
@@ -108,8 +115,8 @@ class V2KeysApi {
 
   /** Resolves when the wait is over. Rejects with the error if nothing has been sent yet. */
   #wait(caller: V2Caller, context: Context, path: string, { recursive, waitIndex }: V2Parameters): Promise<void> {
-    if (this.#waits >= waitsMax) throw new V2Error('raftInternal', `more than ${waitsMax} requests are waiting`);
-    this.#waits++;
+    const release = this.#waits.take([addressOf(new GatewayCall(context.req).peer), path]);
+    if (release === undefined) throw new V2Error('raftInternal', `more than ${waitsMax} requests are waiting`);
     const { res } = context;
     return new Promise((resolve, reject) => {
       const wait = startWait(
@@ -132,7 +139,7 @@ class V2KeysApi {
         },
       );
       res.on('close', () => {
-        this.#waits--;
+        release();
         wait.cancel();
         resolve();
       });

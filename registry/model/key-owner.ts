@@ -1,0 +1,35 @@
+// Which keys belong to service discovery, and to whom. When the store is full, only these keys are
+// still written, and their owners share the room (server/cluster/reserve.ts). Pure.
+
+import { defaultPrefix, joinPrefix, kindOf } from './key-kinds.ts';
+
+/** Every key of discovery is below one of these. */
+export const discoveryAreas: readonly string[] = [defaultPrefix, joinPrefix];
+
+export interface KeyOwner {
+  /** `host web-1`. For keys without a node, it is `writers of` and the prefix of their kind. */
+  readonly writer: string;
+  readonly service: string | undefined;
+}
+
+/** `cluster`: the keeper or the core nodes. Undefined for the keys of applications. */
+export function ownerOfKey(key: string): KeyOwner | 'cluster' | undefined {
+  const kind = discoveryAreas.some((area) => key.startsWith(area)) ? kindOf(key) : undefined;
+  if (kind === undefined || kind.writers.includes('kv')) return undefined;
+  if (kind.writers.every((writer) => writer === 'keeper' || writer === 'core')) return 'cluster';
+  const { prefix, rest } = kind;
+  const own = key.slice(prefix.length);
+  const service = rest.startsWith('SERVICE/') ? own.slice(0, Math.max(0, own.indexOf('/'))) : undefined;
+  const node = nodeIn(own, rest);
+  return { writer: node === undefined ? `writers of ${prefix}` : `host ${node}`, service };
+}
+
+/** `own` is the end of a key, and `pattern` says what its parts are: `SERVICE/NODE~ID~MARK`. */
+function nodeIn(own: string, pattern: string): string | undefined {
+  const [, before, after] = /^(|SERVICE\/|ROLE-on-)NODE(.?)/.exec(pattern) ?? [];
+  if (before === undefined) return undefined;
+  const separator = before.replace(/^[A-Z]+/, '');
+  const start = own.indexOf(separator) + separator.length;
+  const end = after === '' ? own.length : own.indexOf(after!, start);
+  return end === -1 ? undefined : own.slice(start, end);
+}
