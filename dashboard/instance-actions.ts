@@ -5,19 +5,17 @@
 import { prefixRange } from '../common/client/prefix-range.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import { grantDiscoveryLease } from '../common/wire/api/discovery-lease.ts';
-import { isApiError } from '../common/wire/api/errors.ts';
 import {
   type KeyValue,
   LeaseGrantRequest,
   RangeRequest,
   type RequestOp,
   TxnRequest,
-  type TxnResponse,
 } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { createdAt, isUnchanged, put, remove } from '../common/wire/api/txn.ts';
-import { noteOperation } from '../registry/model/change-note.ts';
+import { noteOperation, withOptionalNote } from '../registry/model/change-note.ts';
 import {
   covers,
   drainedKey,
@@ -122,13 +120,9 @@ async function replace(
   const { key, createRevision, modRevision } = stored;
   const unchanged = action.verb === 'drain' ? createdAt(key, createRevision) : isUnchanged(key, modRevision);
   const note = noteOperation(action.writer, { by: action.by, why: `${pastOf[action.verb]} on the dashboard` });
-  const change = (success: RequestOp[]): Promise<TxnResponse> =>
-    (async () => service.txn(TxnRequest.create({ compare: [unchanged], success }), call()))();
-  // A client that may change services, but not write notes, is not refused for that.
-  const { succeeded } = await change([operation, note]).catch((error: unknown) => {
-    if (isApiError(error, 'permissionDenied')) return change([operation]);
-    throw error;
-  });
+  const { succeeded } = await withOptionalNote(note, (notes) =>
+    service.txn(TxnRequest.create({ compare: [unchanged], success: [operation, ...notes] }), call()),
+  );
   if (!succeeded) throw new ApiError(Status.ABORTED, 'the instance has changed in the meantime: look at it again');
 }
 

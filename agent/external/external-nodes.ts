@@ -6,13 +6,12 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
-import { isApiError } from '../../common/wire/api/errors.ts';
 import { type RequestOp, TxnRequest, type TxnResponse } from '../../common/wire/api/generated/messages.ts';
 import type { TxnParts } from '../../common/wire/api/txn.ts';
 import { toWrite } from '../../registry/acl/rights.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
-import { type ChangeNote, noteOperation } from '../../registry/model/change-note.ts';
+import { type ChangeNote, noteOperation, withOptionalNote } from '../../registry/model/change-note.ts';
 import { requestSource } from '../definitions/consul-registration.ts';
 import { FieldReader, formatProblem, noEffect, type Problem } from '../definitions/field-reader.ts';
 import type { IgnoredFields } from '../definitions/ignored-fields.ts';
@@ -143,17 +142,13 @@ export class ExternalNodes {
     return { succeeded: true, revision };
   }
 
-  /** An agent whose permissions are older than notes makes the change without one. */
-  async #call({ compare, success }: TxnParts, note: RequestOp): Promise<TxnResponse> {
-    const txn = async (all: RequestOp[]): Promise<TxnResponse> =>
+  #call({ compare, success }: TxnParts, note: RequestOp): Promise<TxnResponse> {
+    return withOptionalNote(note, (notes) =>
       this.#options.service.txn(
-        TxnRequest.create({ compare: [...compare], success: all }),
+        TxnRequest.create({ compare: [...compare], success: [...success, ...notes] }),
         outgoingCall({ timeoutMs: callTimeoutMs }),
-      );
-    return txn([...success, note]).catch((error: unknown) => {
-      if (!isApiError(error, 'permissionDenied')) throw error;
-      return txn([...success]);
-    });
+      ),
+    );
   }
 
   /** `sides`: the node before and after the change, whose services the right has to cover. */

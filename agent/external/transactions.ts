@@ -2,10 +2,9 @@
 // checks are read first, and are written in one transaction with the keys, which fails if either
 // has changed since.
 
-import { isApiError } from '../../common/wire/api/errors.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
-import { noteOperation } from '../../registry/model/change-note.ts';
+import { noteOperation, withOptionalNote } from '../../registry/model/change-note.ts';
 import type { KvStore } from '../kv/kv-store.ts';
 import type { KvOperation, KvOutcome, KvResult } from '../kv/run-operations.ts';
 import { Refusal } from '../refusal.ts';
@@ -106,13 +105,10 @@ export class Transactions {
     const isRemoval = operations.every((each) => !('kind' in each) || /^delete/.test(String(each.fields.get('Verb'))));
     const note = noteOperation(node, noteBy(by, node, isRemoval));
     const hasRoom = parts.success.length > 0 && parts.success.length + keys.length < notedMax;
-    const noted = hasRoom ? { ...parts, success: [...parts.success, note] } : parts;
     const write = async (): Promise<KvOutcome | undefined> => {
-      // An agent whose permissions are older than notes makes the change without one.
-      const outcome = await store.attempt(keys, noted, { isStale }).catch((error: unknown) => {
-        if (noted === parts || !isApiError(error, 'permissionDenied')) throw error;
-        return store.attempt(keys, parts);
-      });
+      const outcome = await withOptionalNote(hasRoom ? note : undefined, (notes) =>
+        store.attempt(keys, { ...parts, success: [...parts.success, ...notes] }, { isStale }),
+      );
       if (outcome !== undefined) await registry.reached(outcome.revision ?? 0, shownWithinMs);
       return outcome;
     };

@@ -8,7 +8,7 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { hasLease, isAbsent, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import { callsOf } from '../model/call-limits.ts';
-import { noteOperation } from '../model/change-note.ts';
+import { noteOperation, withOptionalNote } from '../model/change-note.ts';
 import {
   formatHeldRecord,
   type HeldRecord,
@@ -135,7 +135,7 @@ export class Holds {
 
   /** Ends the holds of instances that are registered again. */
   async release(keys: readonly string[]): Promise<void> {
-    const count = await this.#end(this.#holdsOf(keys), []);
+    const count = await this.#end(this.#holdsOf(keys));
     if (count > 0) this.#options.log.info('instances that were held are registered again', { count });
   }
 
@@ -144,7 +144,7 @@ export class Holds {
     const holds = this.#holdsOf(keys).filter((hold) => !this.#dropping.has(hold));
     if (holds.length === 0) return;
     for (const hold of holds) this.#dropping.add(hold);
-    const count = await this.#end(holds, [noteOperation('keeper', { by: keeperName, why }, this.#options.prefix)]);
+    const count = await this.#end(holds, noteOperation('keeper', { by: keeperName, why }, this.#options.prefix));
     if (count > 0) this.#options.log.info('held instances are dropped', { count, why });
   }
 
@@ -171,14 +171,16 @@ export class Holds {
   }
 
   /** Resolves with the number of holds that it has ended. */
-  async #end(holds: readonly Hold[], notes: readonly m.RequestOp[]): Promise<number> {
+  async #end(holds: readonly Hold[], note?: m.RequestOp): Promise<number> {
     const { prefix, term } = this.#options;
     let count = 0;
     for (const part of callsOf(holds)) {
       const deletions = part.map(({ key, leaseId }) =>
         onlyIf([hasLease(heldKeyOf(key, prefix), leaseId)], remove(heldKeyOf(key, prefix))),
       );
-      const responses = await duringTerm(this.#options, 'end holds', () => term.write([...deletions, ...notes]));
+      const responses = await duringTerm(this.#options, 'end holds', () =>
+        withOptionalNote(note, (notes) => term.write([...deletions, ...notes])),
+      );
       for (const hold of part) this.#forget(hold);
       count += responses?.filter(({ responseTxn }) => responseTxn?.succeeded).length ?? 0;
     }

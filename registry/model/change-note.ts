@@ -4,6 +4,7 @@
 //
 //     /rollcall/registry/notes/host-a   {"by":"agent on host-a","why":"removed from web.yaml"}
 
+import { isApiError } from '../../common/wire/api/errors.ts';
 import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { put } from '../../common/wire/api/txn.ts';
 import { notesPrefix } from './key-kinds.ts';
@@ -30,6 +31,22 @@ export function noteKey(writer: string, prefix?: string): string {
 export function noteOperation(writer: string, { by, why, node }: ChangeNote, prefix?: string): RequestOp {
   const value = JSON.stringify({ by: by.slice(0, textCharsMax), why: why.slice(0, textCharsMax), node });
   return put(noteKey(writer, prefix), value);
+}
+
+/**
+ * Calls `change` with the note, and again with none if the note may be why it is refused. A user may
+ * lack the right to write notes, and a full store takes deletions but no put.
+ */
+export async function withOptionalNote<Result>(
+  note: RequestOp | undefined,
+  change: (notes: readonly RequestOp[]) => Result | Promise<Result>,
+): Promise<Result> {
+  try {
+    if (note !== undefined) return await change([note]);
+  } catch (error) {
+    if (!isApiError(error, 'permissionDenied') && !isApiError(error, 'noSpace')) throw error;
+  }
+  return change([]);
 }
 
 /** Undefined if the value is not a note. */

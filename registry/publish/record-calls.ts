@@ -16,6 +16,7 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, hasLease, isUnchanged, putWith, remove } from '../../common/wire/api/txn.ts';
+import { withOptionalNote } from '../model/change-note.ts';
 import type { Observation } from './reconcile.ts';
 
 const callTimeoutMs = 5000;
@@ -76,8 +77,7 @@ export async function putIf(service: Service, put: RecordPut, condition: Compare
 
 /**
  * Deletes the key only if it still belongs to `leaseId`. Resolves with the revision of the
- * deletion, 0 if there was none. `note` is written with it; an agent whose permissions are older
- * than notes deletes the key without one.
+ * deletion, 0 if there was none. `note` is written with it, if the cluster takes it.
  */
 export async function deleteOwned(
   service: Service,
@@ -85,17 +85,11 @@ export async function deleteOwned(
   { leaseId, note }: { readonly leaseId: bigint; readonly note?: RequestOp | undefined },
 ): Promise<number> {
   const name = Buffer.from(key);
-  const request = TxnRequest.create({
-    compare: [hasLease(name, leaseId)],
-    success: [remove(name), ...(note === undefined ? [] : [note])],
+  const { header, succeeded } = await withOptionalNote(note, (notes) => {
+    const request = TxnRequest.create({ compare: [hasLease(name, leaseId)], success: [remove(name), ...notes] });
+    return service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
   });
-  try {
-    const { header, succeeded } = await service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
-    return succeeded ? (header?.revision ?? 0) : 0;
-  } catch (error) {
-    if (note === undefined || !isApiError(error, 'permissionDenied')) throw error;
-    return deleteOwned(service, key, { leaseId });
-  }
+  return succeeded ? (header?.revision ?? 0) : 0;
 }
 
 /** Whether all keys have these revisions. The answers have no values. */

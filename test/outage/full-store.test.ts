@@ -101,4 +101,7 @@ withEtcd('on a full etcd, a dead host leaves the answers, unless a keeper would 
   t.timeout(180_000);
   const { a, c } = await loseHostAndLock(t, (await Etcd.start(t, { flags: [quota] })).endpoint);
   for (const reader of [a, c]) t.deepEqual(await reader.passing('db'), ['4']);
+
+  await a.call('PUT', 'agent/service/deregister/1');
+  for (const reader of [a, c]) await reader.shows('web', '2');
 });
