@@ -21,9 +21,10 @@ async function startAgent(t, endpoint, node, ...flags) {
     const response = await fetch(`http://${address}/v1/${path}`, { method, body });
     return { status: response.status, text: await response.text() };
   };
-  const register = (Name, ID) => {
+  // The keeper holds no instance whose address and port another one has.
+  const register = async (Name, ID) => {
     const Check = { TTL: '10m', Status: 'passing' };
-    return call('PUT', 'agent/service/register', JSON.stringify({ Name, ID, Port: 1, Check }));
+    return call('PUT', 'agent/service/register', JSON.stringify({ Name, ID, Port: await freePort(), Check }));
   };
   const passing = async (name) =>
     JSON.parse((await call('GET', `health/service/${name}?passing`)).text).map(({ Service }) => Service.ID);
