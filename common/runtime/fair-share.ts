@@ -57,6 +57,23 @@ export class FairShare implements Limit {
     });
   }
 
+  /**
+   * For a limit that one kind of client may reach under many first names at once, such as one service
+   * on all hosts. The largest neighbor does not count against a client, so two can hold more than with `admits`.
+   */
+  admitsBesideLargest([first, second]: readonly [string, string], amount: number, used: number): boolean {
+    const excess = used + amount - this.max;
+    const branch = this.#root.branches?.get(first);
+    if (excess <= 0 || (branch?.held ?? 0) <= this.#reserve - excess) return true;
+    const [name, largest] = largestOf(branch) ?? [second];
+    return name !== second && branch!.held - largest!.held <= this.#reserve - excess;
+  }
+
+  /** What the largest client holds, by its first name. */
+  get largestHeld(): number {
+    return largestOf(this.#root)?.[1].held ?? 0;
+  }
+
   /** Counts `amount` if the client may have it. The result gives it back, once. */
   take(holder: Holder, amount = 1): (() => void) | undefined {
     if (!this.admits(holder, amount)) return undefined;
@@ -99,11 +116,17 @@ export class FairShare implements Limit {
   largestHolder(depthMax: number = Number.POSITIVE_INFINITY): string | undefined {
     const names: string[] = [];
     for (let parent = this.#root; parent.branches !== undefined && parent.branches.size > 0; ) {
-      const [name, branch] = [...parent.branches].reduce((most, each) => (each[1].held > most[1].held ? each : most));
+      const [name, branch] = largestOf(parent)!;
       if (names.length === depthMax || (names.length > 0 && 2 * branch.held <= parent.held)) break;
       names.push(name);
       parent = branch;
     }
     return names.length === 0 ? undefined : names.filter((name) => name !== '').join(', ');
   }
+}
+
+function largestOf(parent: Branch | undefined): readonly [string, Branch] | undefined {
+  let largest: readonly [string, Branch] | undefined;
+  for (const each of parent?.branches ?? []) if (each[1].held > (largest?.[1].held ?? 0)) largest = each;
+  return largest;
 }

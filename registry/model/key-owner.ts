@@ -10,6 +10,8 @@ export interface KeyOwner {
   /** `host web-1`. For keys without a node, it is `writers of` and the prefix of their kind. */
   readonly writer: string;
   readonly service: string | undefined;
+  /** It is an instance or a node. Other keys drain those, or keep them registered. */
+  readonly isRegistration: boolean;
 }
 
 /** `cluster`: the keeper or the core nodes. Undefined for the keys of applications. */
@@ -21,7 +23,8 @@ export function ownerOfKey(key: string): KeyOwner | 'cluster' | undefined {
   const own = key.slice(prefix.length);
   const service = rest.startsWith('SERVICE/') ? own.slice(0, Math.max(0, own.indexOf('/'))) : undefined;
   const node = nodeIn(own, rest);
-  return { writer: node === undefined ? `writers of ${prefix}` : `host ${node}`, service };
+  const writer = node === undefined ? `writers of ${prefix}` : `host ${node}`;
+  return { writer, service, isRegistration: kind.restore === 'registration' };
 }
 
 /** `own` is the end of a key, and `pattern` says what its parts are: `SERVICE/NODE~ID~MARK`. */

@@ -4,7 +4,7 @@
 
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
+import { FairShare } from '../../common/runtime/fair-share.ts';
 import type { Limit } from '../../common/runtime/limit-list.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { PutRequest } from '../../common/wire/api/generated/messages.ts';
@@ -32,6 +32,9 @@ export interface ReserveOptions {
   readonly log: Logger;
 }
 
+/** A writer, and its service. */
+type Holder = readonly [string, string];
+
 interface Charge {
   readonly holder: Holder | undefined;
   readonly kind: keyof typeof keptShares;
@@ -46,20 +49,25 @@ interface Holdings {
 
 export class Reserve implements Limit {
   readonly name = 'reserved bytes';
-  readonly max: number;
   readonly #options: ReserveOptions;
   readonly #refusals: ThrottledLog;
   #holdings: Holdings | undefined;
 
   constructor(options: ReserveOptions) {
     this.#options = options;
-    this.max = options.reserveBytes;
     this.#refusals = new ThrottledLog(options.log, options.clock, { burst: 2, perSecond: 0.1 });
+  }
+
+  /** How far the reserve can fill before the largest holder may register no more. */
+  get max(): number {
+    const forAdditions = (1 - keptShares.addition) * this.#options.reserveBytes;
+    return Math.max(1, forAdditions - (this.#holdings?.share.largestHeld ?? 0));
   }
 
   get used(): number {
     const { freeableBytes, quotaBytes, usedBytes } = this.#options;
-    return Math.max(0, usedBytes() - freeableBytes() - (this.#holdings?.share.max ?? quotaBytes));
+    const excess = usedBytes() - freeableBytes() - (this.#holdings?.share.max ?? quotaBytes);
+    return Math.max(0, Math.min(this.max, excess));
   }
 
   /** Without the service, which not every reader of the metrics may know. */
@@ -72,7 +80,7 @@ export class Reserve implements Limit {
     const charges: (Charge | undefined)[] =
       'puts' in claim
         ? claim.puts.map((put) => this.#chargeOf(put))
-        : [{ holder: [`leases of ${claim.leaseOf}`], kind: 'growingChange', bytes: cost }];
+        : [{ holder: [`leases of ${claim.leaseOf}`, ''], kind: 'growingChange', bytes: cost }];
     if (!charges.every((charge) => charge !== undefined)) return false;
     const share = this.#share();
     const refused = charges.find((charge) => !this.#fits(share, charge, cost));
@@ -87,13 +95,13 @@ export class Reserve implements Limit {
   }
 
   #fits(share: FairShare, { holder, kind }: Charge, cost: number): boolean {
-    const { freeableBytes, usedBytes } = this.#options;
+    const { freeableBytes, reserveBytes, usedBytes } = this.#options;
     const used = usedBytes();
-    if (used + cost > share.max + this.max) return false;
+    if (used + cost > share.max + reserveBytes) return false;
     if (holder === undefined) return true;
     // History counts against changes, which cause it. It does not keep a host from registering.
     const counted = kind === 'addition' ? used - freeableBytes() : used;
-    return share.admits(holder, cost, counted + keptShares[kind] * this.max);
+    return share.admitsBesideLargest(holder, cost, counted + keptShares[kind] * reserveBytes);
   }
 
   /** Undefined for the keys of applications. */
@@ -104,10 +112,10 @@ export class Reserve implements Limit {
     const bytes = put.key.length + put.value.length;
     if (owner === 'cluster') return { holder: undefined, kind: 'change', bytes };
     const record = this.#options.store.keys.get(key);
-    const growth = record?.live ? bytes - record.rowBytes : Number.POSITIVE_INFINITY;
-    if (growth > changeBytesMax) return { holder: holderOf(owner), kind: 'addition', bytes };
-    // A holder of its own, so that health still changes on a host that may register no more.
-    return { holder: [`changes of ${owner.writer}`], kind: growth > 0 ? 'growingChange' : 'change', bytes };
+    const growth = record?.live ? bytes - record.rowBytes : bytes;
+    if (record?.live ? growth > changeBytesMax : isAddition(owner, bytes))
+      return { holder: holderOf(owner, true), kind: 'addition', bytes };
+    return { holder: holderOf(owner, false), kind: growth > 0 ? 'growingChange' : 'change', bytes };
   }
 
   #share(): FairShare {
@@ -117,25 +125,31 @@ export class Reserve implements Limit {
   }
 
   #count(): FairShare {
-    const { quotaBytes, store } = this.#options;
+    const { quotaBytes, reserveBytes, store } = this.#options;
     const held: [Holder, number][] = [];
     let applicationBytes = store.size.bytes - store.size.historyBytes;
     for (const area of discoveryAreas) {
       store.keys.visit({ start: area, end: `${area}\xff`, single: false }, ({ key, live, rowBytes }) => {
         const owner = live ? ownerOfKey(key) : undefined;
         if (owner !== undefined) applicationBytes -= rowBytes;
-        if (owner !== undefined && owner !== 'cluster') held.push([holderOf(owner), rowBytes]);
+        if (typeof owner === 'object') held.push([holderOf(owner, isAddition(owner, rowBytes)), rowBytes]);
         return true;
       });
     }
     // Applications have more than the quota if it was lowered, or if they filled it through several members at once.
-    const share = new FairShare({ name: this.name, max: Math.max(quotaBytes, applicationBytes), reserve: this.max });
+    const max = Math.max(quotaBytes, applicationBytes);
+    const share = new FairShare({ name: this.name, max, reserve: reserveBytes });
     for (const [holder, bytes] of held) share.add(holder, bytes);
     return share;
   }
 }
 
-/** The third level leaves two thirds of the reserve to the second, so a host can register beside its large service. */
-function holderOf({ service = '', writer }: KeyOwner): Holder {
-  return [writer, service && `service ${service}`, ''];
+/** A small new key that registers nothing is as urgent as a change: a drain, a note, a sign-in. */
+function isAddition({ isRegistration }: KeyOwner, bytes: number): boolean {
+  return isRegistration || bytes > changeBytesMax;
+}
+
+/** Changes have a holder of their own, so that they go on at a host that may register no more. */
+function holderOf({ service, writer }: KeyOwner, isAdded: boolean): Holder {
+  return [isAdded ? writer : `changes of ${writer}`, service ? `service ${service}` : ''];
 }

@@ -44,6 +44,20 @@ test('a client that varies the end of its path leaves room for its neighbors at 
   );
 });
 
+test('beside its largest neighbor, a client gets a share of its own, but a third one shares that', (t) => {
+  const share = new FairShare({ name: 'bytes', max: 100, reserve: 40 });
+  const takeBeside = (holder) => {
+    const before = share.used;
+    while (share.admitsBesideLargest(holder, 1, share.used)) share.add(holder);
+    return share.used - before;
+  };
+  t.deepEqual(
+    ['leak', 'web', 'db'].map((service) => takeBeside(['here', service])),
+    [100, 20, 0],
+  );
+  t.is(takeBeside(['there', 'web']), 10);
+});
+
 test('what a small client gives back does not go to the large one', (t) => {
   const share = new FairShare({ name: 'waits', max: 100 });
   takeAll(share, () => ['large']);

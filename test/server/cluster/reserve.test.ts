@@ -78,6 +78,39 @@ for (const [how, keyOf] of [
   });
 }
 
+for (const hosts of [1, 3, 20]) {
+  test(`a service that leaks on ${hosts} hosts stops neither their other services nor drains, and is reported`, async (t) => {
+    const limitList = new LimitList();
+    const node = await fullNode({ limitList });
+    for (let host = 0; host < hosts; host++)
+      await fill(node, (at) => instance('leak', `h${host}`, at), 'v'.repeat(2_000));
+    const [near] = limitList.near().filter(({ name }) => name === 'reserved bytes');
+    t.is(near.holder, 'host h0');
+    t.true(near.used > 0.99 * near.max);
+
+    for (const key of ['notes/h0', 'drained/leak/h0~1~mark', 'drained-nodes/h0', 'leases/h0~1f'])
+      await node.put(`/rollcall/registry/${key}`, 'x');
+    await node.put('/rollcall-join/sign-ins/1f', 'x');
+    if (hosts < 20) await node.put(instance('other', 'h0'), 'passing');
+  });
+}
+
+test('a service that leaks on all hosts at once leaves room for the other services of each', async (t) => {
+  const node = await fullNode();
+  await fill(node, (at) => instance('leak', `h${at % 20}`, at), 'v'.repeat(2_000));
+  for (let host = 0; host < 20; host++) await t.notThrowsAsync(node.put(instance('other', `h${host}`), 'passing'));
+});
+
+test('a host that leaks marks leaves room for the changes of others, also after a restart', async (t) => {
+  const node = await fullNode();
+  const mark = (at) => `/rollcall/registry/drained/leak-${at}/b~1~mark`;
+  const count = await fill(node, mark, 'v'.repeat(4_000));
+  await node.restart();
+  await t.throwsAsync(node.put(mark(count), 'v'.repeat(8_000)), noSpace);
+  await node.put(instance('web', 'a'), 'critical, with a reason');
+  await node.put(instance('web', 'c'), large);
+});
+
 test('registrations of any number of hosts leave room for changes of health and for the keeper', async (t) => {
   const limitList = new LimitList();
   const node = await fullNode({ limitList });
@@ -177,5 +210,9 @@ test('every kind of key that has a node in its name is charged to that host', (t
     if (writers.includes('kv')) t.is(owner, undefined, prefix);
     else if (owner !== 'cluster') t.is(owner.writer, 'host n-on-1', prefix);
   }
-  t.deepEqual(ownerOfKey('/rollcall/services/web/1'), { writer: 'writers of /rollcall/services/', service: 'web' });
+  t.deepEqual(ownerOfKey('/rollcall/services/web/1'), {
+    writer: 'writers of /rollcall/services/',
+    service: 'web',
+    isRegistration: true,
+  });
 });
