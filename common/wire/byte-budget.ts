@@ -1,5 +1,6 @@
 // A limit for held bytes, with the current amount. A budget may be part of a larger one, which must
-// have room too.
+// have room too. As in fair-share.ts, a part gets more only while it holds less than what is left of
+// the whole, so the largest part is refused first.
 
 export class ByteBudget {
   readonly bytesMax: number;
@@ -14,8 +15,8 @@ export class ByteBudget {
   /** Returns false if there is no room; then nothing has been taken. */
   take(bytes: number): boolean {
     if (this.used + bytes > this.bytesMax) return false;
-    if (this.#whole?.take(bytes) === false) return false;
-    this.used += bytes;
+    if (this.#whole !== undefined && this.used > this.#whole.bytesMax - this.#whole.used - bytes) return false;
+    this.force(bytes);
     return true;
   }
 

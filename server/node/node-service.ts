@@ -113,6 +113,19 @@ export function nodeService(parts: NodeServiceParts): NodeService {
   const shares = new ClientShares(clock, (call) => clients.nameOf(call));
   const turns = new ReadTurns(clock, { pathOf, charge: (call, cost) => shares.charge(call, cost) });
   const tick = new BackgroundTick(clock, () => lessor.size);
+  const maintenance = new MaintenanceService({
+    raft,
+    store,
+    rows,
+    replica,
+    membership,
+    alarms,
+    sizes,
+    usage,
+    callers,
+    quotaBytes,
+    headers,
+  });
   const service = localService({
     kv: new KvService({ callers, store, lessor, replica, compactor, alarms, quota, headers, turns, txnOpsMax }),
     lease: new LeaseService({
@@ -129,19 +142,7 @@ export function nodeService(parts: NodeServiceParts): NodeService {
       tick,
     }),
     cluster: new ClusterService({ raft, replica, membership, clusterToken, clock, guard, headers }),
-    maintenance: new MaintenanceService({
-      raft,
-      store,
-      rows,
-      replica,
-      membership,
-      alarms,
-      sizes,
-      usage,
-      callers,
-      quotaBytes,
-      headers,
-    }),
+    maintenance,
     auth: authCalls({
       store: state.auth,
       callers,
@@ -166,7 +167,7 @@ export function nodeService(parts: NodeServiceParts): NodeService {
     callers,
     isLearner: () => membership.learners.includes(identity.memberId),
   });
-  const limits = [...clients.limits(), passwords.limit, snapshotFiles.limit, admission.limit];
+  const limits = [...clients.limits(), passwords.limit, snapshotFiles.limit, maintenance.limit, admission.limit];
   const listed = limits.map((limit) => options.limitList?.add(limit));
   const { audit } = options;
   const admitted = admittedService(service, { admission, shares, store, lessor, tick, clock, log });

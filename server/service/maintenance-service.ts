@@ -1,8 +1,10 @@
 // The Maintenance calls about a core node's state and space: status, alarms, hashes,
 // defragmentation, and the response to downgrade requests.
 
+import { FairShare } from '../../common/runtime/fair-share.ts';
 import { apiVersion } from '../../common/version.ts';
 import type { Call } from '../../common/wire/api/call.ts';
+import { addressOf } from '../../common/wire/api/caller-path.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import {
   type AlarmRequest,
@@ -60,9 +62,9 @@ const hashesMax = 32;
 type MaintenanceCalls = 'status' | 'alarm' | 'defragment' | 'hash' | 'hashKv' | 'downgrade';
 
 export class MaintenanceService implements Pick<Service, MaintenanceCalls> {
+  readonly limit: FairShare = new FairShare({ name: 'hashes', max: hashesMax, reserve: 8 });
   readonly #parts: MaintenanceParts;
   #reclaiming: Promise<void> | undefined;
-  #hashes = 0;
   #lastHash: Promise<unknown> = Promise.resolve();
 
   constructor(parts: MaintenanceParts) {
@@ -159,17 +161,13 @@ export class MaintenanceService implements Pick<Service, MaintenanceCalls> {
   }
 
   #hashInTurn(revision: number, call: Call): Promise<KvHash> {
-    if (this.#hashes >= hashesMax) throw apiError('tooManyRequests');
-    this.#hashes++;
+    const release = this.limit.take([addressOf(call.peer)]);
+    if (release === undefined) throw apiError('tooManyRequests');
     const hash = this.#lastHash.then(() => {
       if (call.cancelled) throw apiError('requestCancelled');
       return hashKv(this.#parts.store, revision);
     });
-    this.#lastHash = hash
-      .catch(() => undefined)
-      .finally(() => {
-        this.#hashes--;
-      });
+    this.#lastHash = hash.then(release, release);
     return hash;
   }
 

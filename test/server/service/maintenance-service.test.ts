@@ -13,6 +13,7 @@ test('hashes are computed one after the other, and the number of waiting request
   await node.clock.settle();
   t.is(node.gates.waiting('scan'), 1);
   await t.throwsAsync(hash(), { message: 'etcdserver: too many requests' });
+  asked.push(node.answer(() => node.service.hashKv(HashKVRequest.create(), { ...testCall, peer: '10.0.0.9:1' })));
   node.gates.open('scan');
   t.is(new Set((await Promise.all(asked)).map((answer) => answer.hash)).size, 1);
   await t.notThrowsAsync(hash());

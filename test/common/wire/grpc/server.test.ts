@@ -284,15 +284,18 @@ test('half-received messages of all connections share a budget: gatherBytesTotal
   const half = message(Buffer.alloc(60_000, 0x61)).subarray(0, 16_000);
   const begin = (client: HandClient, id: number) => client.send(headers(id, callFields(echo.path)), data(id, half));
   for (const id of [1, 3, 5]) await begin(first, id);
-  await begin(second, 1);
-  t.deepEqual(outcome(second, 1), ['8', 'grpc: too many bytes in half-received messages']);
+  t.deepEqual(outcome(first, 5), ['8', 'grpc: too many bytes in half-received messages']);
+  // The connection that holds the most is refused first.
+  for (const id of [1, 3]) await begin(second, id);
+  t.false(second.answer(1).ended);
+  t.deepEqual(outcome(second, 3), ['8', 'grpc: too many bytes in half-received messages']);
   // A message within one frame needs no room.
-  await second.send(call(3, echo, 'x'));
-  t.is(outcome(second, 3)[0], '0');
+  await second.send(call(5, echo, 'x'));
+  t.is(outcome(second, 5)[0], '0');
   first.socket.destroy();
   await settle();
-  await begin(second, 5);
-  t.false(second.answer(5).ended);
+  await begin(second, 7);
+  t.false(second.answer(7).ended);
 });
 
 test('gzip messages are decoded, other encodings and unexpected flags are refused', async (t) => {
