@@ -34,7 +34,7 @@ export function createKeeper(
     new ForgetUsage(context),
     ...reportingDuties(context, probes, options.onVacant),
   ];
-  return new Keeper({ ...options, duties });
+  return new Keeper({ ...options, duties, probes });
 }
 
 /** The journal, and the duty whose alarms it records. Either may be the first to have read the cluster. */

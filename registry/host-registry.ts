@@ -96,7 +96,7 @@ export class HostRegistry {
       staleForMs,
       copy,
       isCandidate,
-      isStoreFull: () => this.#keeper.isStoreFull,
+      fullStore: () => this.#keeper.ownProbes,
       onChange,
       pace: this.pace,
     });

@@ -14,6 +14,7 @@ import type { Occupant } from './address-index.ts';
 import { CatalogChanges } from './catalog-changes.ts';
 import { FailedHosts } from './failed-hosts.ts';
 import type { HostNames } from './host-names.ts';
+import type { FullStore } from './keeper-patience.ts';
 import { OwnChecks } from './own-checks.ts';
 import { RoutingTable } from './routing-table.ts';
 import type { Versioned } from './selection.ts';
@@ -237,9 +238,8 @@ export class Catalog implements Versioned {
   }
 
   /** The keeper has had this much more time. Returns how many instances are dropped without it. */
-  waitedForKeeper(ms: number, isCandidate: boolean, isStoreFull = false): number {
-    const deletions =
-      this.silent?.waited(ms, isCandidate, isStoreFull ? (key) => this.#entries.serviceOf(key) : undefined) ?? [];
+  waitedForKeeper(ms: number, isCandidate: boolean, store?: FullStore): number {
+    const deletions = this.silent?.waited(ms, isCandidate, store && { store, entries: this.#entries }) ?? [];
     if (deletions.length > 0) this.#apply(this.#own!, deletions);
     if (deletions.length > 0 || this.silent?.names.hasChanged) this.#applied(this.revision);
     return deletions.length;

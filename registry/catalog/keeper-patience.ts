@@ -2,6 +2,7 @@
 // to hold it or to say that it has decided. Pure.
 
 import { isHeld } from '../keeper/hold-rule.ts';
+import type { Instance } from '../model/instance.ts';
 
 /**
  * The wait if no keeper is in sight. A decision takes milliseconds, or some seconds if the keeper has
@@ -25,6 +26,11 @@ export interface InstanceCounts {
   readonly waiting: number;
 }
 
+/** What a reader has instead of a keeper, while the store is too full to elect one. */
+export interface FullStore {
+  isAlive(instance: Instance): boolean;
+}
+
 export interface Wait {
   /** The reader has not seen the deletion itself: the instance was missing from a snapshot. */
   readonly isUnseen: boolean;
@@ -32,18 +38,13 @@ export interface Wait {
   readonly spent: number;
 }
 
-/** The part of the wait that is spent after `ms` more with the keeper in this state. */
-export function spentAfter(
-  { isUnseen, spent }: Wait,
-  ms: number,
-  keeper: KeeperState,
-  counts: () => InstanceCounts,
-): number {
-  if (keeper === 'none' || (keeper === 'no room' && !wouldBeHeld(counts()))) return spent + ms / decisionMaxMs;
+/** The part of the wait that is spent after `ms` more with the keeper in this state. See `wouldBeHeld` for `isKept`. */
+export function spentAfter({ isUnseen, spent }: Wait, ms: number, keeper: KeeperState, isKept: () => boolean): number {
+  if (keeper === 'none' || (keeper === 'no room' && !isKept())) return spent + ms / decisionMaxMs;
   return spent + ms / (keeper === 'current' && isUnseen ? unseenMaxMs : keeperMaxMs);
 }
 
 /** Agents cannot register again while the store is full, so a reader keeps what a keeper would hold. */
-function wouldBeHeld({ all, waiting }: InstanceCounts): boolean {
-  return isHeld({ vanished: waiting, present: Math.max(0, all - waiting), fading: 0 });
+export function wouldBeHeld(instance: Instance, { all, waiting }: InstanceCounts, store: FullStore): boolean {
+  return isHeld({ vanished: waiting, present: Math.max(0, all - waiting), fading: 0 }) && store.isAlive(instance);
 }

@@ -26,7 +26,14 @@ import { hasPrefix } from '../model/key-layout.ts';
 import type { LeaseCensus } from '../model/progress.ts';
 import { leaseCountOf, mayBeUndecided, progressOf } from '../model/progress.ts';
 import { expiries } from '../model/registry-change.ts';
-import { decisionMaxMs, type KeeperState, spentAfter, type Wait } from './keeper-patience.ts';
+import {
+  decisionMaxMs,
+  type FullStore,
+  type KeeperState,
+  spentAfter,
+  type Wait,
+  wouldBeHeld,
+} from './keeper-patience.ts';
 import { UndecidedNames } from './undecided-names.ts';
 
 /** While a name is in doubt, clients get errors, so that ends after a minute. */
@@ -50,8 +57,15 @@ export interface Missing {
 /** Keys as the catalog has them: bytes in latin1. */
 type Key = string;
 
-/** Finds the service of an instance. It is the same object for all its instances. */
-type ServiceSizes = (key: Key) => { readonly size: number } | undefined;
+/** A full store, and what the catalog has by the key of an instance. */
+interface WithoutRoom {
+  readonly store: FullStore;
+  readonly entries: {
+    /** It is the same object for all instances of a service. */
+    serviceOf(key: Key): { readonly size: number } | undefined;
+    registered(key: Key): Instance | undefined;
+  };
+}
 
 export class SilentInstances {
   /** Whether there is a keeper. */
@@ -182,29 +196,35 @@ export class SilentInstances {
 
   /**
    * Returns the deletions of the instances about which nobody has decided in time. `isCandidate`:
-   * this process tries to become the keeper. `fullStore` is given if there is no room to elect one.
+   * this process tries to become the keeper. `full` is given if there is no room to elect one.
    */
-  waited(ms: number, isCandidate: boolean, fullStore?: ServiceSizes): readonly Event[] {
+  waited(ms: number, isCandidate: boolean, full?: WithoutRoom): readonly Event[] {
     const isExpected = this.hasKeeper || isCandidate;
-    const absent: KeeperState =
-      fullStore !== undefined && !this.hasKeeper ? 'no room' : isExpected ? 'expected' : 'none';
+    const absent: KeeperState = full !== undefined && !this.hasKeeper ? 'no room' : isExpected ? 'expected' : 'none';
     const keeper: KeeperState = this.#isKeeperCurrent ? 'current' : absent;
-    const waiting = new Map<object | undefined, number>();
-    for (const key of fullStore === undefined ? [] : this.#undecided.keys())
-      waiting.set(fullStore!(key), (waiting.get(fullStore!(key)) ?? 0) + 1);
+    const kept = keeper === 'no room' ? this.#keptWithoutRoom(full!) : undefined;
     this.names.waited(isExpected ? ms / namesPatience : ms, decisionMaxMs);
     if (this.#census !== undefined) this.#census.spent += (isExpected ? ms / namesPatience : ms) / decisionMaxMs;
     if ((this.#census?.spent ?? 0) >= 1) this.#endCensus();
     for (const [key, expiry] of this.#undecided) {
-      const service = fullStore?.(key);
-      expiry.spent = spentAfter(expiry, ms, keeper, () => ({
-        all: service?.size ?? 0,
-        waiting: waiting.get(service) ?? 0,
-      }));
+      expiry.spent = spentAfter(expiry, ms, keeper, () => kept!.has(key));
       // A busy keeper may yet hold it. If it was the last instance, its name is in doubt from now on.
       if (expiry.spent >= 1 && keeper === 'current' && expiry.listedAs) this.names.listed(expiry.listedAs);
     }
     return this.#deletions(({ spent }) => spent >= 1);
+  }
+
+  #keptWithoutRoom({ entries, store }: WithoutRoom): ReadonlySet<Key> {
+    const keys = [...this.#undecided.keys()];
+    const waiting = new Map<object | undefined, number>();
+    for (const service of keys.map((key) => entries.serviceOf(key)))
+      waiting.set(service, (waiting.get(service) ?? 0) + 1);
+    const isKept = (key: Key): boolean => {
+      const [instance, service] = [entries.registered(key), entries.serviceOf(key)];
+      const counts = { all: service?.size ?? 0, waiting: waiting.get(service)! };
+      return instance !== undefined && wouldBeHeld(instance, counts, store);
+    };
+    return new Set(keys.filter(isKept));
   }
 
   /** Whether the key is one of those that the keeper and operators write. */

@@ -34,7 +34,7 @@ const keeperTickMs = 500;
 export interface DatacenterOptions
   extends RoleEnvironment,
     Pick<CatalogOptions, 'translate'>,
-    Pick<FeedOptions, 'isCandidate' | 'isStoreFull' | 'pace'> {
+    Pick<FeedOptions, 'isCandidate' | 'fullStore' | 'pace'> {
   readonly name: string;
   readonly isRemote?: boolean;
   /** Ours comes first. */
@@ -365,8 +365,8 @@ export class Datacenter implements Source {
 
   #waitedForKeeper(): void {
     const { version } = this.catalog;
-    const { isCandidate, isStoreFull } = this.#options;
-    const count = this.catalog.waitedForKeeper(keeperTickMs, isCandidate?.() ?? false, isStoreFull?.());
+    const { fullStore, isCandidate } = this.#options;
+    const count = this.catalog.waitedForKeeper(keeperTickMs, isCandidate?.() ?? false, fullStore?.());
     if (count > 0) {
       this.#options.log.warn('nobody decided whether to hold instances whose leases expired: dropping them', { count });
     }

@@ -8,6 +8,7 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Catalog } from '../catalog/catalog.ts';
+import type { FullStore } from '../catalog/keeper-patience.ts';
 import { formatRefusal } from '../model/key-format.ts';
 import { formatKey, jitterKey } from '../model/key-kinds.ts';
 import type { KeyLayout } from '../model/key-layout.ts';
@@ -29,7 +30,7 @@ export interface FeedOptions extends RoleEnvironment {
   readonly isPrepared: Promise<unknown>;
   /** Whether this process tries to become the keeper of this registry. */
   readonly isCandidate?: () => boolean;
-  readonly isStoreFull?: () => boolean;
+  readonly fullStore?: () => FullStore | undefined;
   /** That of the process; default: one of its own. */
   readonly pace?: Pace | undefined;
   /** See `PaceOptions`. */

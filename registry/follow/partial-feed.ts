@@ -8,6 +8,7 @@ import type { Timer } from '../../common/runtime/clock.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Catalog } from '../catalog/catalog.ts';
+import type { FullStore } from '../catalog/keeper-patience.ts';
 import {
   type AddressNeed,
   type Need,
@@ -43,7 +44,7 @@ export interface PartialFeedOptions extends Omit<MirrorOptions, keyof Receiver>,
   readonly loads: SlicedLoads;
   readonly subscriptions: Subscriptions;
   readonly isCandidate?: () => boolean;
-  readonly isStoreFull?: () => boolean;
+  readonly fullStore?: () => FullStore | undefined;
   readonly isPrepared: Promise<unknown>;
   /** The coverage has changed, or a name has been looked for. */
   readonly onRead: () => void;

@@ -10,7 +10,7 @@ import { silentLogger } from '../../common/log.ts';
 import { TokenBucket } from '../../common/runtime/token-bucket.ts';
 import { type Event, KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { KeeperState } from '../catalog/keeper-patience.ts';
+import type { FullStore, KeeperState } from '../catalog/keeper-patience.ts';
 import { deletion } from '../catalog/silent-instances.ts';
 import type { NodeTopic, ServiceTopic, Topic } from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';
@@ -45,7 +45,7 @@ export interface PartialMirrorOptions extends MirrorOptions, Pick<NameFinderOpti
   readonly prefix: string;
   readonly holdsExpired: boolean;
   readonly isCandidate?: () => boolean;
-  readonly isStoreFull?: () => boolean;
+  readonly fullStore?: () => FullStore | undefined;
   /** The directory has been read: the receiver now says what belongs to the snapshot. */
   readonly onDirectory: () => void;
   /** The names of a label have been read, or have changed. */
@@ -186,7 +186,7 @@ export class PartialMirror implements Mirror {
   #keeperState(): KeeperState {
     const { keeper } = this.directory;
     if (keeper === 'current') return keeper;
-    if (keeper !== 'catching up' && this.#options.isStoreFull?.() === true) return 'no room';
+    if (keeper !== 'catching up' && this.#options.fullStore?.() !== undefined) return 'no room';
     return keeper === 'catching up' || this.#options.isCandidate?.() === true ? 'expected' : 'none';
   }
 

@@ -8,7 +8,8 @@ import type { Random } from '../../common/runtime/random.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { type InstanceCounts, type KeeperState, spentAfter, type Wait } from '../catalog/keeper-patience.ts';
+import { type FullStore, type KeeperState, spentAfter, type Wait, wouldBeHeld } from '../catalog/keeper-patience.ts';
+import { parseInstance } from '../model/key-layout.ts';
 import type { LabelRecord } from '../model/service-labels.ts';
 import { keyOf, type ShownSlots, type Slot } from './shown-slots.ts';
 import { readSlots, type SlotQuestion, type SlotState, type SlotStates, slotsPerCall } from './slot-reads.ts';
@@ -23,6 +24,7 @@ export interface SlotDoubtsOptions {
   readonly holdsExpired: boolean;
   readonly service: Service;
   readonly keeperState: () => KeeperState;
+  readonly fullStore?: () => FullStore | undefined;
   /** Whether keepers write the record of its label, and that record. */
   readonly hasLabel: () => boolean;
   readonly label: () => LabelRecord | undefined;
@@ -187,9 +189,13 @@ export class SlotDoubts {
     this.#retry?.cancel();
   }
 
-  #counts(): InstanceCounts {
+  #isKeptWithoutRoom(slot: Slot): boolean {
+    const { fullStore, prefix } = this.#options;
+    const [kv, store] = [this.#shown.records.get(slot), fullStore?.()];
+    const parsed = kv && parseInstance(kv.key, kv.value, prefix);
+    if (store === undefined || parsed === undefined || !('instance' in parsed)) return false;
     const waiting = [...this.#doubts.values(), ...this.#awaited.values()].filter(({ deletion }) => deletion);
-    return { all: this.#shown.records.size, waiting: waiting.length };
+    return wouldBeHeld(parsed.instance, { all: this.#shown.records.size, waiting: waiting.length }, store);
   }
 
   #hasExpired(slot: Slot): boolean {
@@ -260,7 +266,8 @@ export class SlotDoubts {
     const isDecided = store.decided >= (deletion?.revision ?? 0);
     if (kv === undefined && deletion !== undefined && mayHaveExpired && !isDecided) {
       const atMs = clock.monotonicMs();
-      deletion.spent = spentAfter(deletion, atMs - (deletion.askedAtMs ?? atMs), keeperState(), () => this.#counts());
+      const waitedMs = atMs - (deletion.askedAtMs ?? atMs);
+      deletion.spent = spentAfter(deletion, waitedMs, keeperState(), () => this.#isKeptWithoutRoom(slot));
       deletion.askedAtMs = atMs;
       deletion.record = undefined;
       if (deletion.spent < 1) return;

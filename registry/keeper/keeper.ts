@@ -9,20 +9,27 @@ import { ChangeStream } from './change-stream.ts';
 import type { Duty } from './duty.ts';
 import { Election } from './election.ts';
 import type { TermContext } from './keeper-calls.ts';
+import { OwnProbes } from './own-probes.ts';
+import type { Probes } from './probe-queue.ts';
 
 export interface KeeperOptions extends TaskEnvironment {
   readonly service: Service;
   /** Who this process is, for operators: `dns on host-a`. */
   readonly name: string;
   readonly prefix?: string;
+  /** For the time in which the store is too full to elect a keeper. */
+  readonly probes?: Probes | undefined;
   readonly duties: (context: TermContext) => readonly Duty[];
 }
 
 export class Keeper {
+  readonly #options: KeeperOptions;
   readonly #election: Election;
+  #ownProbes: OwnProbes | undefined;
 
   constructor(options: KeeperOptions) {
     const { prefix = defaultPrefix } = options;
+    this.#options = options;
     let stream: ChangeStream | undefined;
     this.#election = new Election({
       ...options,
@@ -52,8 +59,12 @@ export class Keeper {
     return this.#election.isCandidate;
   }
 
-  get isStoreFull(): boolean {
-    return this.#election.isStoreFull;
+  /** Undefined unless the store is too full to elect a keeper. */
+  get ownProbes(): OwnProbes | undefined {
+    const { clock, probes } = this.#options;
+    this.#ownProbes =
+      this.#election.isStoreFull && probes ? (this.#ownProbes ?? new OwnProbes(probes, clock)) : undefined;
+    return this.#ownProbes;
   }
 
   /** Becomes a candidate. */

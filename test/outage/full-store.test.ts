@@ -1,6 +1,7 @@
 // An application fills the store of a core node, and that of an etcd, while hosts come and go.
 
 import { readFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import test from 'ava';
 import { samplesOf } from '../../cli/doctor/metric-samples.ts';
 import { limitMetric } from '../../common/metrics/limit-metrics.ts';
@@ -22,9 +23,9 @@ async function startAgent(t, endpoint, node, ...flags) {
     return { status: response.status, text: await response.text() };
   };
   // The keeper holds no instance whose address and port another one has.
-  const register = async (Name, ID) => {
+  const register = async (Name, ID, port = undefined) => {
     const Check = { TTL: '10m', Status: 'passing' };
-    return call('PUT', 'agent/service/register', JSON.stringify({ Name, ID, Port: await freePort(), Check }));
+    return call('PUT', 'agent/service/register', JSON.stringify({ Name, ID, Port: port ?? (await freePort()), Check }));
   };
   const passing = async (name) =>
     JSON.parse((await call('GET', `health/service/${name}?passing`)).text).map(({ Service }) => Service.ID);
@@ -44,8 +45,14 @@ async function loseHostAndLock(t, endpoint) {
     startAgent(t, endpoint, 'b'),
     startAgent(t, endpoint, 'c', '--follow=used'),
   ]);
-  await Promise.all([a.register('web', '1'), a.register('web', '2'), b.register('web', '3'), b.register('db', '4')]);
-  for (const reader of [a, c]) await Promise.all([reader.shows('web', '1,2,3'), reader.shows('db', '4')]);
+  const living = createServer((socket) => socket.destroy());
+  const port = await freePort();
+  await new Promise((resolve) => living.listen(port, '127.0.0.1', resolve));
+  t.teardown(() => living.close());
+  await Promise.all([a.register('web', '1'), a.register('web', '2'), b.register('web', '3')]);
+  await Promise.all([b.register('db', '4', port), b.register('mail', '6')]);
+  for (const reader of [a, c])
+    await Promise.all([reader.shows('web', '1,2,3'), reader.shows('db', '4'), reader.shows('mail', '6')]);
   const lock = async (key, Behavior) => {
     const { ID } = JSON.parse((await a.call('PUT', 'session/create', JSON.stringify({ Behavior }))).text);
     t.is((await a.call('PUT', `kv/${key}?acquire=${ID}`, 'x')).text.trim(), 'true');
@@ -64,7 +71,9 @@ async function loseHostAndLock(t, endpoint) {
   t.is((await a.call('GET', 'kv/shop/?keys')).status, 404);
 
   await b.process.end('SIGKILL');
-  for (const reader of [a, c]) await reader.shows('web', '1,2');
+  // The last instance of a service stays only while it accepts connections.
+  for (const reader of [a, c]) await Promise.all([reader.shows('web', '1,2'), reader.shows('mail', '')]);
+  for (const reader of [a, c]) t.deepEqual(await reader.passing('db'), ['4']);
   return { a, c };
 }
 
@@ -74,7 +83,6 @@ test('discovery goes on in a full store, doctor names the cause, and deleting ke
   const endpoint = `http://127.0.0.1:${client}`;
   await startRollcall(t, [...serverArgs(memoryDirectory(t), { client, peer }), quota]);
   const { a, c } = await loseHostAndLock(t, endpoint);
-  await c.shows('db', '');
 
   const d = await startAgent(t, endpoint, 'd');
   await d.register('web', '5');
@@ -98,11 +106,9 @@ test('discovery goes on in a full store, doctor names the cause, and deleting ke
   await eventually('the alarm has ended', async () => (await a.call('PUT', 'kv/small', 'x')).status === 200);
 });
 
-withEtcd('on a full etcd, a dead host leaves the answers, unless a keeper would hold its instance', async (t) => {
+withEtcd('on a full etcd, dead and deregistered instances leave the answers', async (t) => {
   t.timeout(180_000);
   const { a, c } = await loseHostAndLock(t, (await Etcd.start(t, { flags: [quota] })).endpoint);
-  for (const reader of [a, c]) t.deepEqual(await reader.passing('db'), ['4']);
-
   await a.call('PUT', 'agent/service/deregister/1');
   for (const reader of [a, c]) await reader.shows('web', '2');
 });
