@@ -5,6 +5,7 @@ import type { HostAddress } from '../common/client/host-address.ts';
 import type { Sight } from '../common/metrics/hidden-services.ts';
 import type { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { MetricsPage } from '../common/port/operations/metrics-page.ts';
+import type { DescriptorAccount } from '../common/runtime/descriptor-pool.ts';
 import type { LimitSize } from '../common/runtime/held-requests.ts';
 import type { TaskList } from '../common/runtime/task-list.ts';
 import type { MaybePromise } from '../common/wire/api/call.ts';
@@ -38,6 +39,7 @@ export interface AgentOptions
   readonly metrics: MetricsRegistry;
   readonly tasks?: TaskList | undefined;
   readonly waitsLimit?: LimitSize;
+  readonly descriptors?: DescriptorAccount;
   /** The list of the process; default: one of its own. */
   readonly problems?: ProblemList;
 }
@@ -61,7 +63,7 @@ export class Agent implements AgentControl {
     const { clock, hostAddress, log, node, problems = new ProblemList(options.tasks), random } = options;
     this.#options = options;
     this.problems = problems;
-    this.polls = new LongPolls(clock, random, options.waitsLimit);
+    this.polls = new LongPolls(clock, random, options.waitsLimit, options.descriptors);
     const table = new ServiceTable({
       ...options,
       hostAddress: () => hostAddress.current,

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { formatHostPort, type HostPort } from '../common/config/host-port.ts';
 import type { Logger } from '../common/log.ts';
 import { bind } from '../common/port/listener/bind.ts';
-import { withinDescriptors } from '../common/port/listener/descriptor-limit.ts';
+import { processDescriptors, withinDescriptors } from '../common/port/listener/descriptor-limit.ts';
 import { farewell } from '../common/port/listener/farewell.ts';
 import { answerHalfOpen } from '../common/port/listener/half-open.ts';
 import { limitConnections } from '../common/port/listener/http-connections.ts';
@@ -12,6 +12,7 @@ import { httpPort } from '../common/port/listener/http-port.ts';
 import { isKept } from '../common/port/listener/kept-sockets.ts';
 import type { ListenAddress } from '../common/port/serve/client-port.ts';
 import type { Clock } from '../common/runtime/clock.ts';
+import type { DescriptorAccount } from '../common/runtime/descriptor-pool.ts';
 import { heldRequestsLimit, type LimitSize } from '../common/runtime/held-requests.ts';
 import { StartError } from '../common/runtime/role.ts';
 import { pollsMax } from './requests/long-polls.ts';
@@ -55,6 +56,7 @@ export async function listenHttp(
   server.on('request', wait);
   const connections = limitConnections(server, {
     connectionsMax: connectionsOfEach(ports),
+    descriptors: apiDescriptors(ports),
     option: flag,
     clock,
     log,
@@ -93,6 +95,11 @@ export async function listenHttp(
 /** The limit of the long polls of an agent with so many listeners. */
 export function waitsLimit(ports: number): LimitSize {
   return heldRequestsLimit({ wanted: pollsMax, connectionsMax: connectionsOfEach(ports) });
+}
+
+/** The connections of all its listeners, which its long polls claim. */
+export function apiDescriptors(ports: number): DescriptorAccount {
+  return processDescriptors.port('the API of the agent', waitsLimit(ports).reserve);
 }
 
 function connectionsOfEach(ports: number): number {

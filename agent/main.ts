@@ -33,7 +33,7 @@ import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { openDefinitionDirectory } from './definitions/definition-directory.ts';
 import { startContainers } from './docker/docker-options.ts';
 import { lookForFormerId, savedNodeId } from './former-id.ts';
-import { type HttpListener, listenHttp, waitsLimit } from './listen.ts';
+import { apiDescriptors, type HttpListener, listenHttp, waitsLimit } from './listen.ts';
 import { ConsulFigures } from './monitoring/consul-figures.ts';
 import { type OpenedAgent, openAgent } from './open-agent.ts';
 import type { AgentValues } from './options.ts';
@@ -180,6 +180,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     tasks: setup.tasks,
     udpPorts,
     waitsLimit: waitsLimit(setup.httpPlaces.length),
+    descriptors: apiDescriptors(setup.httpPlaces.length),
     machine: { hostName: hostname(), process: ownProcess(), release: productVersion },
     isRunning,
     service: client,

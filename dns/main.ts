@@ -9,7 +9,7 @@ import { formatHostPort } from '../common/config/host-port.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
 import { lookUpHost } from '../common/host/look-up-host.ts';
 import type { Logger } from '../common/log.ts';
-import { withinDescriptors } from '../common/port/listener/descriptor-limit.ts';
+import { processDescriptors, withinDescriptors } from '../common/port/listener/descriptor-limit.ts';
 import { hasInherited } from '../common/port/listener/kept-sockets.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
 import { seededRandom } from '../common/runtime/random.ts';
@@ -147,7 +147,12 @@ export async function serve(
   const responder = new Responder(answering);
   const { limitList } = environment;
   limitList?.add(responder.firstLookups);
-  const tcpLimits = { connectionsMax: withinDescriptors(values.tcpConnections), idleMs: values.tcpIdle, limitList };
+  const tcpLimits = {
+    connectionsMax: withinDescriptors(values.tcpConnections),
+    idleMs: values.tcpIdle,
+    limitList,
+    descriptors: processDescriptors.port('DNS over TCP'),
+  };
   const security = readSecurity(values, settings, { clock, log });
   const batches = await loadDatagramBatches();
   const threadsMax = threadsMaxOf(values, batches !== undefined, log);
@@ -261,7 +266,8 @@ function createForwarder(
 ): Forwarder | undefined {
   if (addresses.length === 0) return undefined;
   const recursors = addresses.map((address) => new Recursor(address, log));
-  return new Forwarder({ recursors, exchange, clock, random, stats, clients, staleForMs, limitList });
+  const descriptors = processDescriptors.account('questions to recursors');
+  return new Forwarder({ descriptors, recursors, exchange, clock, random, stats, clients, staleForMs, limitList });
 }
 
 function readSecurity(

@@ -5,6 +5,7 @@
 import { Server, type Socket } from 'node:net';
 import { peerNetwork } from '../common/host/peer-network.ts';
 import { bind } from '../common/port/listener/bind.ts';
+import type { DescriptorAccount } from '../common/runtime/descriptor-pool.ts';
 import { FairShare, type Holder } from '../common/runtime/fair-share.ts';
 import { shownName } from '../common/runtime/holder-names.ts';
 import type { LimitList } from '../common/runtime/limit-list.ts';
@@ -15,6 +16,7 @@ import type { DnsStats } from './stats.ts';
 export interface TcpLimits {
   readonly connectionsMax: number;
   readonly idleMs: number;
+  readonly descriptors?: DescriptorAccount;
   readonly limitList?: LimitList | undefined;
 }
 
@@ -77,7 +79,9 @@ export class TcpListener extends Server {
   protected handle(socket: Socket): void {
     const stats = this.#stats;
     stats.tcpAccepted++;
-    if (this.#connections.size >= this.#limits.connectionsMax) this.#evictOne();
+    const { connectionsMax, descriptors } = this.#limits;
+    if (this.#connections.size >= connectionsMax || descriptors?.admitsConnection() === false) this.#evictOne();
+    descriptors?.count(1);
     const holder: Holder = [shownName('address', peerNetwork(socket.remoteAddress))];
     this.#connections.set(socket, holder);
     this.#share.add(holder);
@@ -191,7 +195,7 @@ export class TcpListener extends Server {
     let left = searchedMax;
     for (const [socket, holder] of this.#connections) {
       if (left-- === 0) break;
-      if (this.#share.admits(holder)) continue;
+      if (this.#share.admits(holder, 1, this.#share.max)) continue;
       evicted = socket;
       break;
     }
@@ -204,7 +208,7 @@ export class TcpListener extends Server {
   #forget(socket: Socket): void {
     const holder = this.#connections.get(socket);
     if (holder !== undefined) this.#share.remove(holder);
-    this.#connections.delete(socket);
+    if (this.#connections.delete(socket)) this.#limits.descriptors?.count(-1);
   }
 }
 

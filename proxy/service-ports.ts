@@ -2,6 +2,7 @@
 // registry, the balancer and the access log. Without such a port, the registry is not read.
 
 import { formatHostPort } from '../common/config/host-port.ts';
+import { processDescriptors } from '../common/port/listener/descriptor-limit.ts';
 import { listenFailure } from '../common/port/listener/listen-failure.ts';
 import type { ClientPort } from '../common/port/serve/client-port.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
@@ -72,7 +73,7 @@ export async function openServicePorts(
   };
   keep(fixed);
   registerServiceMetrics(metrics, services.balancer);
-  const shares = new SocketShares();
+  const shares = new SocketShares(undefined, processDescriptors);
   for (const limit of [shares.sockets, shares.httpRequests]) limitList?.add(limit);
   const context = { balancer: services.balancer, clock, limitList, log, accessLog, joined: handover?.joined, shares };
   const table = new RouteTable(context);

@@ -24,7 +24,7 @@ import { causeOf } from './routes/destination.ts';
 import { resetSocket } from './routes/joined-sockets.ts';
 import { setVirtualRange } from './routes/own-ports.ts';
 import { limitsOf, routeDefaults } from './routes/route.ts';
-import { httpConnectionsMax } from './routes/socket-shares.ts';
+import { httpPortLimits } from './routes/socket-shares.ts';
 import type { RouteContext } from './routes/tcp-route.ts';
 import { clientSocketOptions } from './routes/tcp-route.ts';
 import { Tunnel } from './routes/tunnel.ts';
@@ -148,7 +148,7 @@ export class VirtualPort {
         http,
         http2,
         option: '--virtual-range',
-        connectionsMax: httpConnectionsMax,
+        ...httpPortLimits,
       });
       this.#sniffer.admit(client.resume());
       return;

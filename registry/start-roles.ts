@@ -9,6 +9,7 @@ import { registerLimitMetric } from '../common/metrics/limit-metrics.ts';
 import { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { registerProcessMetrics } from '../common/metrics/process-metrics.ts';
 import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
+import { processDescriptors } from '../common/port/listener/descriptor-limit.ts';
 import { Closers } from '../common/runtime/closers.ts';
 import { claimHostDirectory } from '../common/runtime/data-format.ts';
 import { realDisk } from '../common/runtime/real-disk.ts';
@@ -165,6 +166,7 @@ export async function startRoles({
     registerVacancyMetric(metrics, () => registry.vacant);
     closers.add(registerProcessMetrics(metrics, clock));
     registerTaskMetrics(metrics, options);
+    closers.add(options.limitList?.add(processDescriptors) ?? (() => {}));
     registerLimitMetric(metrics, options);
     const isStarting = (): boolean => prepared.length > 1 && running.length < prepared.length;
     const parts = {

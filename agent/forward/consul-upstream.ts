@@ -5,6 +5,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { type HttpResponse, sendRequest } from '../../common/http/send-request.ts';
 import type { Logger } from '../../common/log.ts';
+import { processDescriptors } from '../../common/port/listener/descriptor-limit.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
@@ -54,6 +55,7 @@ export class ConsulUpstream {
     current: new FairShare({ name: 'reads after forwarded waits', max: forwardedMax.current }),
     other: new FairShare({ name: 'forwarded requests', max: forwardedMax.other }),
   };
+  readonly #descriptors = processDescriptors.account('requests to Consul');
   #isFailing = false;
 
   constructor({ clock, limitList, log, tls, url }: UpstreamOptions) {
@@ -66,9 +68,9 @@ export class ConsulUpstream {
 
   /** Resolves when the answer begins, whatever its status. Rejects with a Refusal. */
   async send({ body, headers, holder, kind, method, signal, target }: UpstreamRequest): Promise<HttpResponse> {
-    const release = this.#open[kind].take(holder);
+    const release = this.#descriptors.take(holder, this.#open[kind]);
     if (release === undefined) {
-      throw new Refusal(429, `${forwardedMax[kind]} requests are already waiting for Consul at ${this.url.origin}`);
+      throw new Refusal(429, `${this.#open[kind].used} requests are already waiting for Consul at ${this.url.origin}`);
     }
     let isConnected = false;
     const response = await sendRequest({

@@ -3,6 +3,7 @@
 // client disconnects.
 
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { DescriptorAccount } from '../../common/runtime/descriptor-pool.ts';
 import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
 import type { LimitSize } from '../../common/runtime/held-requests.ts';
 import type { Random } from '../../common/runtime/random.ts';
@@ -41,12 +42,14 @@ export class LongPolls {
   readonly limit: FairShare;
   readonly #clock: Clock;
   readonly #random: Random;
+  readonly #descriptors: DescriptorAccount | undefined;
   /** By key: what makes each poll look at its answer. */
   readonly #polls = new Map<string, Set<() => void>>();
   #isClosed = false;
   #hasSuccessor = false;
 
-  constructor(clock: Clock, random: Random, size: LimitSize = { max: pollsMax }) {
+  constructor(clock: Clock, random: Random, size: LimitSize = { max: pollsMax }, descriptors?: DescriptorAccount) {
+    this.#descriptors = descriptors;
     this.limit = new FairShare({ name: 'waits', ...size });
     this.#clock = clock;
     this.#random = random;
@@ -80,14 +83,23 @@ export class LongPolls {
 
   async #untilOver(poll: LongPoll): Promise<void> {
     if (!poll.isKnown() || poll.signal.aborted) return;
-    const release = this.limit.take(poll.holder());
+    const holder = poll.holder();
+    if (this.limit.admits(holder) && this.#descriptors?.admits(holder) === false) {
+      const reason = 'other clients of this process use the rest of its open files';
+      throw new Refusal(429, `${this.limit.used} requests are already waiting for changes, and ${reason}`);
+    }
+    const release = this.limit.take(holder);
     if (release === undefined) throw new Refusal(429, `${this.limit.max} requests are already waiting for changes`);
+    const unclaim = this.#descriptors?.claim(holder);
     await waitUntil(this.#clock, {
       isMet: () => this.#isClosed || !poll.isKnown(),
       changes: (look) => this.#add(poll.key, look),
       timeoutMs: Math.min(poll.waitMs, pollWait.maxMs) * (poll.isPunctual ? 1 : 1 + this.#random.next() * jitterPart),
       signal: poll.signal,
-    }).finally(release);
+    }).finally(() => {
+      release();
+      unclaim?.();
+    });
   }
 
   /**

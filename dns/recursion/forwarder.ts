@@ -4,6 +4,7 @@
 
 import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { DescriptorAccount } from '../../common/runtime/descriptor-pool.ts';
 import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
 import type { LimitList } from '../../common/runtime/limit-list.ts';
 import type { Name } from '../name.ts';
@@ -41,6 +42,7 @@ export interface ForwarderOptions extends RecursorCheckOptions {
   readonly staleForMs: number;
   readonly cacheBounds?: ReplyCacheBounds;
   readonly limitList?: LimitList | undefined;
+  readonly descriptors?: DescriptorAccount;
 }
 
 /** Undefined if there is no answer. */
@@ -55,6 +57,7 @@ export class Forwarder {
   readonly #clock: Clock;
   readonly #stats: DnsStats;
   readonly #clients: readonly Network[];
+  readonly #descriptors: DescriptorAccount | undefined;
   readonly #upstream: Upstream;
   readonly #check: RecursorCheck;
   readonly #loops: ZoneLoops;
@@ -69,6 +72,7 @@ export class Forwarder {
     this.#clock = options.clock;
     this.#stats = options.stats;
     this.#clients = options.clients;
+    this.#descriptors = options.descriptors;
     this.#check = new RecursorCheck(options);
     this.#loops = new ZoneLoops(options);
     this.#upstream = new Upstream({ ...options, doubt: (recursor) => this.#check.probe(recursor) });
@@ -138,7 +142,7 @@ export class Forwarder {
   }
 
   #ask(key: string, name: Name, question: ForeignQuestion, holder: Holder): Asking | undefined {
-    const release = this.#questions.take(holder);
+    const release = this.#descriptors ? this.#descriptors.take(holder, this.#questions) : this.#questions.take(holder);
     if (release === undefined) return undefined;
     this.#stats.forwarded++;
     let end = (_reply: Reply | undefined): void => {};

@@ -5,7 +5,7 @@ import { type ClientPort, listen, type Sides } from '../../common/port/serve/cli
 import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
 import { readServerTls, wantsTls } from '../../common/tls/server-tls.ts';
 import type { ProxyValues } from '../options.ts';
-import { httpConnectionsMax } from '../routes/socket-shares.ts';
+import { httpPortLimits } from '../routes/socket-shares.ts';
 import { rulesProblem } from './access-rules.ts';
 
 export type HttpPortValues = Pick<
@@ -23,6 +23,6 @@ export async function openHttpPort(
   if (problem !== undefined) throw new UsageError(problem);
   if (values.httpTls && !wantsTls(values)) throw new UsageError('--http-tls needs --cert-file and --key-file');
   const tls = values.httpTls ? { tls: readServerTls(values) } : {};
-  const port = { ...values.httpListen!, ...tls, option: '--http-listen', connectionsMax: httpConnectionsMax };
+  const port = { ...values.httpListen!, ...tls, option: '--http-listen', ...httpPortLimits };
   return listen({ ...port, http, http2, clock, log });
 }

@@ -2,10 +2,12 @@
 // connections of the HTTP port. The loop asks before it opens anything (attempts.ts).
 //
 // Worked example with 1,024 descriptors: one route gets 384 connections, which need 768 sockets.
-// Others share a reserve of 128, and 128 remain for the rest of the process.
+// Others share a reserve of 128, and 128 remain. Beside other roles, the route gets what they
+// leave in the pool of the process (common/runtime/descriptor-pool.ts).
 
 import { peerNetwork } from '../../common/host/peer-network.ts';
 import { withinDescriptors } from '../../common/port/listener/descriptor-limit.ts';
+import { type DescriptorAccount, DescriptorPool } from '../../common/runtime/descriptor-pool.ts';
 import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
 import { heldRequestsLimit } from '../../common/runtime/held-requests.ts';
 import { shownName } from '../../common/runtime/holder-names.ts';
@@ -14,6 +16,8 @@ import type { Place } from './open-instance.ts';
 
 /** One address may have half of them: all requests in progress with their reserve, and some more. */
 export const httpConnectionsMax = 30_000;
+/** For each port whose requests are counted here. */
+export const httpPortLimits = { connectionsMax: httpConnectionsMax, account: 'the HTTP port of the proxy' } as const;
 const httpRequestsMax = 10_000;
 /** Below this part of a limit, work is counted without a name, which is cheaper. */
 const unnamedPart = 1 / 16;
@@ -35,9 +39,13 @@ export interface SocketUser {
 export class SocketShares {
   readonly sockets: FairShare;
   readonly httpRequests: FairShare;
+  readonly #descriptors: DescriptorAccount;
+  readonly #httpPort: DescriptorAccount;
 
   /** `socketsMax`: the descriptors that one client may have. */
-  constructor(socketsMax: number = withinDescriptors(2_000_000)) {
+  constructor(socketsMax: number = withinDescriptors(2_000_000), pool: DescriptorPool = new DescriptorPool(2 ** 30)) {
+    this.#descriptors = pool.account('the sockets of the proxy', { forClaims: socketsMax / 6 });
+    this.#httpPort = pool.port(httpPortLimits.account);
     const connectionsMax = Math.min(httpConnectionsMax, socketsMax);
     this.sockets = new FairShare({ name: 'proxy sockets', max: socketsMax, reserve: socketsMax / 6 });
     this.httpRequests = new FairShare({
@@ -59,9 +67,19 @@ export class SocketShares {
     if (!isOpen && amount > 0 && !sockets.admits(holder, amount)) {
       return `the proxy already uses ${sockets.max} sockets, which is its part of the limit of open files`;
     }
+    if (!isOpen && amount > 0 && !this.#descriptors.admits(holder, amount)) {
+      return `the proxy already uses ${sockets.used} sockets, and other clients of this process use the rest of its open files`;
+    }
+    const unclaim = this.#descriptors.claim(holder, amount);
+    // The port has counted the connection of a request so far.
+    this.#httpPort.count(-requests);
+    this.#descriptors.count(amount);
     sockets.add(holder, amount);
     httpRequests.add(holder, requests);
     return () => {
+      unclaim();
+      this.#descriptors.count(-amount);
+      this.#httpPort.count(requests);
       sockets.remove(holder, amount);
       httpRequests.remove(holder, requests);
     };

@@ -12,6 +12,7 @@ import type { Socket } from 'node:net';
 import { peerNetwork } from '../../host/peer-network.ts';
 import type { Logger } from '../../log.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import type { DescriptorAccount } from '../../runtime/descriptor-pool.ts';
 import type { Limit } from '../../runtime/limit-list.ts';
 import type { Rate } from '../../runtime/token-bucket.ts';
 import { ThrottledLog } from '../../throttled-log.ts';
@@ -20,6 +21,8 @@ import type { Activity, Occupant } from '../../wire/occupant.ts';
 export interface ConnectionTableOptions {
   /** How many connections the port may have. */
   readonly connectionsMax: number;
+  /** The port is also full when this has no descriptor left. */
+  readonly descriptors?: DescriptorAccount | undefined;
   /** The option that opened the port, for the log: `--listen-client-urls`. */
   readonly option: string;
   readonly clock: Clock;
@@ -44,12 +47,14 @@ export class ConnectionTable {
   readonly #byNetwork = new Map<string, Queue>();
   readonly #connectionsMax: number;
   readonly #networkMax: number;
+  readonly #descriptors: DescriptorAccount | undefined;
   readonly #option: string;
   readonly #log: ThrottledLog;
 
-  constructor({ connectionsMax, option, clock, log }: ConnectionTableOptions) {
+  constructor({ connectionsMax, descriptors, option, clock, log }: ConnectionTableOptions) {
     this.#connectionsMax = connectionsMax;
     this.#networkMax = Math.ceil(connectionsMax * addressShare);
+    this.#descriptors = descriptors;
     this.#option = option;
     this.#log = new ThrottledLog(log, clock, lineRate);
   }
@@ -107,6 +112,16 @@ export class ConnectionTable {
         return false;
       }
     }
+    const own = neighbors ?? this.#all;
+    if (this.#descriptors?.admitsConnection(own.size) === false) {
+      // A client with few connections may replace one of another client.
+      const queue = this.#descriptors.admitsConnection() ? own : this.#all;
+      if (!this.#makeRoom(queue, 'the process has few open files left for a port', { max: this.#all.size })) {
+        socket.destroy();
+        return false;
+      }
+    }
+    this.#descriptors?.count(1);
     const queues = neighbors === undefined ? [this.#all] : [this.#all, neighbors];
     const entry: Entry = { socket, queues, network, occupant: undefined };
     this.#entries.set(socket, entry);
@@ -135,6 +150,7 @@ export class ConnectionTable {
 
   #remove(entry: Entry): void {
     if (!this.#entries.delete(entry.socket)) return;
+    this.#descriptors?.count(-1);
     for (const queue of entry.queues) queue.delete(entry);
     if (entry.network !== undefined && this.#byNetwork.get(entry.network)?.size === 0) {
       this.#byNetwork.delete(entry.network);

@@ -3,9 +3,13 @@
 // are left, also for files and outgoing connections.
 
 import { openFilesMax } from '../../metrics/process-metrics.ts';
+import { DescriptorPool } from '../../runtime/descriptor-pool.ts';
 
 /** The share of the process's file descriptors that the connections of one port may use. */
 const portShare = 0.75;
+
+/** All roles of the process draw from it. Without a known limit, it is never empty. */
+export const processDescriptors: DescriptorPool = new DescriptorPool(Math.min(openFilesMax() || 2 ** 30, 2 ** 30));
 
 export function withinDescriptors(connectionsMax: number): number {
   const descriptors = openFilesMax();

@@ -17,7 +17,7 @@ import { startsTls, TlsAcceptor } from '../../tls/tls-acceptor.ts';
 import type { Occupant } from '../../wire/occupant.ts';
 import { type BindOptions, bind } from '../listener/bind.ts';
 import { ConnectionTable } from '../listener/connection-table.ts';
-import { withinDescriptors } from '../listener/descriptor-limit.ts';
+import { processDescriptors, withinDescriptors } from '../listener/descriptor-limit.ts';
 import { farewell } from '../listener/farewell.ts';
 import { listenFailure } from '../listener/listen-failure.ts';
 
@@ -65,6 +65,8 @@ export interface ClientPortOptions extends ListenAddress, BindOptions, Sides {
    * Limit of open connections; connection-table.ts decides what happens beyond it. Default 10,000.
    */
   readonly connectionsMax?: number;
+  /** The name of its account in the pool of descriptors. Default: one for each `option`. */
+  readonly account?: string;
 }
 
 export interface ClientPort {
@@ -144,7 +146,8 @@ export class Sniffer {
   constructor(options: SnifferOptions) {
     const { tls, clock, entrance, log, connectionsMax = connectionsMaxDefault } = options;
     this.#options = options;
-    this.#table = new ConnectionTable({ ...options, connectionsMax: withinDescriptors(connectionsMax) });
+    const descriptors = processDescriptors.port(options.account ?? `the port of ${options.option}`);
+    this.#table = new ConnectionTable({ ...options, connectionsMax: withinDescriptors(connectionsMax), descriptors });
     const secured = (socket: TLSSocket, accepted: Socket): void => this.#secured(socket, accepted);
     const unverified =
       entrance &&
