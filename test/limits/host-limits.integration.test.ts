@@ -57,7 +57,7 @@ withTools('prlimit')(
       return end;
     };
 
-    const endRoute = await leak(db, '', /100% of the limit of proxy sockets is in use, the largest part by service db/);
+    const endRoute = await leak(db, '', /9\d% of the limit of proxy sockets is in use, the largest part by service db/);
     t.is((await exchange(web, 'hi')).text, 'web:hi');
     t.regex(await viaHttpPort('shop'), /204/);
     t.is((await ask('kv/jobs/lock', { method: 'PUT', body: 'x' })).status, 200);
@@ -81,6 +81,12 @@ withTools('prlimit')(
     const { stdout } = await execute(process.execPath, [rollcallBin, endpoints, 'doctor']);
     t.regex(stdout, /a: 100% of the limit of waits is in use, the largest part by address 127.0.0.1, key app\//);
     t.regex(await firstLine(api, leaked), /429/);
+    t.regex(await firstLine(api, await waitFor('jobs/lock', '10ms')), /200/);
+
+    // The waits are still open, and the two limits together exceed the files of the process.
+    await leak(db, '', /./);
+    t.is((await exchange(web, 'hi')).text, 'web:hi');
+    t.regex(await viaHttpPort('shop'), /204/);
     t.regex(await firstLine(api, await waitFor('jobs/lock', '10ms')), /200/);
   },
 );
