@@ -21,8 +21,8 @@ export interface ClusterAnswers {
 /** Members tell only root who leads them (etcd 3.6). */
 export const hiddenLeader = 'known to root only';
 
-/** How a status names an alarm, as in etcd. */
-const alarmText = /memberID:(\d+) alarm:(\w+)/;
+/** How a status names an alarm, as in etcd. The number of blanks differs between its builds. */
+const alarmText = /memberID:\s*(\d+)\s+alarm:\s*(\w+)/;
 
 export function clusterFacts({ at, asked }: ClusterAnswers): ClusterFacts {
   const answers = asked.flatMap(({ status }) => (status instanceof Error ? [] : [status]));
@@ -43,12 +43,23 @@ export function clusterFacts({ at, asked }: ClusterAnswers): ClusterFacts {
     at,
     members: asked.map((each) => memberFacts(each, leader, newest)),
     leader: leader === 0n ? (voters.some(({ status }) => isRefusal(status)) ? hiddenLeader : '') : nameOf(leader),
-    alarms: [...new Set(answers.flatMap(({ errors }) => errors))].flatMap((text) => {
-      const found = alarmText.exec(text);
-      return found === null ? [] : [`${found[2]} on ${nameOf(BigInt(found[1]!))}`];
-    }),
+    alarms: [...new Set(alarmsOf(asked).map(({ alarm, memberId }) => `${alarm} on ${nameOf(memberId)}`))],
     spare: answering - (Math.floor(voters.length / 2) + 1),
   };
+}
+
+/** Whether a member lists a NOSPACE alarm. */
+export function isStoreFull(asked: readonly AskedMember[]): boolean {
+  return alarmsOf(asked).some(({ alarm }) => alarm === 'NOSPACE');
+}
+
+function alarmsOf(asked: readonly AskedMember[]): { readonly alarm: string; readonly memberId: bigint }[] {
+  return asked
+    .flatMap(({ status }) => (status instanceof Error ? [] : status.errors))
+    .flatMap((text) => {
+      const found = alarmText.exec(text);
+      return found === null ? [] : [{ alarm: found[2]!, memberId: BigInt(found[1]!) }];
+    });
 }
 
 /** The member runs, but does not tell its status. A learner cannot check a password. */

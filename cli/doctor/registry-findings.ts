@@ -96,6 +96,15 @@ export function resolverFindings({ name, expected, found }: Resolution): Finding
   return [warning('resolver', text, `another server answers for this domain: ${advice}`)];
 }
 
+/** No keeper can be elected while the cluster refuses the write of its key. */
+export function fullStoreKeeperFinding(): Finding {
+  return warning(
+    'keeper',
+    'nobody keeps the registry, because the store is full',
+    'free space: see "A full store" in docs/operations.md; hosts elect a keeper once the alarm has ended',
+  );
+}
+
 /**
  * `keeper`: the value of its key, if there is one. `journalEndMs`: when it wrote the journal last.
  */

@@ -6,6 +6,7 @@ import { nearShare } from '../../common/runtime/limit-list.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { type PrefixWeight, type SpaceReport, storeLimitName } from '../../common/wire/api/space-report.ts';
 import type { AskedMember } from '../../dashboard/cluster-facts.ts';
+import { keyKinds } from '../../registry/model/key-kinds.ts';
 import { type Finding, ok, warning } from './finding.ts';
 import { samplesOf } from './metric-samples.ts';
 import type { MemberReport } from './upkeep-findings.ts';
@@ -15,18 +16,36 @@ const notableShare = 0.5;
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
 const prefixesMax = 3;
+/** A prefix that has less than this part of the largest one is not worth deleting. */
+const notablePart = 0.05;
 
-export function spaceFindings(report: SpaceReport): Finding[] {
+/** `isFull`: a NOSPACE alarm is raised. */
+export function spaceFindings(whole: SpaceReport, { isFull = false }: { readonly isFull?: boolean } = {}): Finding[] {
+  const report = { ...whole, live: actionable(whole.live), history: actionable(whole.history) };
   const { compactedEarlyMsAgo = Number.POSITIVE_INFINITY, history } = report;
   const early = warning(
     'history',
     `the cluster has compacted early, and keeps less than an hour of old revisions${largest(history)}`,
     'nothing is refused for this; to keep more, write these keys less often, or raise --quota-backend-bytes',
   );
-  return [...roomFindings(report), ...(compactedEarlyMsAgo < hourMs ? [early] : [])];
+  return [...roomFindings(report, isFull), ...(compactedEarlyMsAgo < hourMs ? [early] : [])];
 }
 
-function roomFindings({ bytesPerSecond, compactsEarly, lastingBytes, quotaBytes, ...report }: SpaceReport): Finding[] {
+/**
+ * Leaves out what is left over at the root, and in the directories above Rollcall's kinds of keys: nobody can delete
+ * those. If the rest at the root is the largest part, it counts as keys without a common prefix.
+ */
+function actionable(prefixes: readonly PrefixWeight[]): PrefixWeight[] {
+  const isAboveKinds = (prefix: string): boolean =>
+    prefix.endsWith('/') && keyKinds.some((kind) => kind.prefix !== prefix && kind.prefix.startsWith(prefix));
+  return prefixes.flatMap(({ prefix, weight }, at) => {
+    if (/^[/:]*$/.test(prefix)) return at === 0 ? [{ prefix: '', weight }] : [];
+    return isAboveKinds(prefix) ? [] : [{ prefix, weight }];
+  });
+}
+
+function roomFindings(report: SpaceReport, isFull: boolean): Finding[] {
+  const { bytesPerSecond, compactsEarly, lastingBytes, quotaBytes } = report;
   const share = lastingBytes / quotaBytes;
   if (!(share >= notableShare)) return [];
   const history = report.history.map(({ prefix, weight }) => ({
@@ -35,8 +54,9 @@ function roomFindings({ bytesPerSecond, compactsEarly, lastingBytes, quotaBytes,
   }));
   const heavy = [...report.live, ...(compactsEarly ? [] : history)].sort((one, other) => other.weight - one.weight);
   const leftMs = bytesPerSecond > 0 ? (1000 * Math.max(0, quotaBytes - lastingBytes)) / bytesPerSecond : undefined;
-  const text = `the store uses ${Math.round(100 * share)}% of its quota${outlook(leftMs)}${largest(heavy)}`;
-  if (share < nearShare && !(leftMs !== undefined && leftMs < dayMs)) return [ok('space', text)];
+  const future = isFull ? ', and the writes of applications are refused' : outlook(leftMs);
+  const text = `the store uses ${Math.round(100 * share)}% of its quota${future}${largest(heavy)}`;
+  if (!isFull && share < nearShare && !(leftMs !== undefined && leftMs < dayMs)) return [ok('space', text)];
   const remedy = compactsEarly ? 'delete keys that nobody needs' : 'delete keys that nobody needs, compact';
   return [warning('space', text, `${remedy}, or raise --quota-backend-bytes`)];
 }
@@ -49,7 +69,8 @@ function outlook(leftMs: number | undefined): string {
 }
 
 function largest(prefixes: readonly PrefixWeight[]): string {
-  const parts = prefixes.slice(0, prefixesMax).map(({ prefix, weight }) => `${nameOf(prefix)} (${sizeText(weight)})`);
+  const notable = prefixes.filter(({ weight }) => weight >= notablePart * prefixes[0]!.weight);
+  const parts = notable.slice(0, prefixesMax).map(({ prefix, weight }) => `${nameOf(prefix)} (${sizeText(weight)})`);
   return parts.length === 0 ? '' : `; most room is taken by ${parts.join(', ')}`;
 }
 

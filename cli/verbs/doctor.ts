@@ -18,7 +18,7 @@ import {
   type StatusResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { type AskedMember, isRefusal } from '../../dashboard/cluster-facts.ts';
+import { type AskedMember, isRefusal, isStoreFull } from '../../dashboard/cluster-facts.ts';
 import { KnownRecords } from '../../registry/identity/known-records.ts';
 import { rotationReport } from '../../registry/identity/rotation-report.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
@@ -49,6 +49,7 @@ import { refusalAdvice } from '../doctor/refusals.ts';
 import {
   agentClockFindings,
   agentFindings,
+  fullStoreKeeperFinding,
   keeperFinding,
   portFindings,
   resolverFindings,
@@ -100,7 +101,12 @@ export const doctor = defineVerb({
   options: { domain: textFlag('rollcall.internal', 'DOMAIN', 'the domain of the service names') },
   async run({ advice, values, session }) {
     const cluster = await clusterFindings(session, advice);
-    const registry = await registryFindings(session, { ...values, members: cluster.releases, advice });
+    const registry = await registryFindings(session, {
+      ...values,
+      members: cluster.releases,
+      refusesKeeper: cluster.refusesKeeper,
+      advice,
+    });
     const findings = [...cluster.findings, ...registry, ...(await virtualCheck(session, values.domain))];
     if (session.printer.format === 'json') session.out.write(`${JSON.stringify(findings)}\n`);
     else session.out.write(findings.map(lineOf).join(''));
@@ -118,6 +124,8 @@ interface ClusterFindings {
   readonly findings: readonly Finding[];
   /** The members that run Rollcall and answer. */
   readonly releases: readonly RunningRelease[];
+  /** The store is full, and has no reserve for discovery. */
+  readonly refusesKeeper?: boolean;
 }
 
 async function clusterFindings(session: Session, advice: MachineAdvice): Promise<ClusterFindings> {
@@ -133,8 +141,8 @@ async function clusterFindings(session: Session, advice: MachineAdvice): Promise
   );
   const nowMs = clock.wallMs();
   const own = ownCertificates(global).map(({ name, validity }) => certificateFinding(name, validity, nowMs));
-  const { findings, releases } = await quorumFindings(session, asked);
-  return { findings: [...endpointFindings(asked, nowMs, advice), ...own, ...findings], releases };
+  const { findings, ...rest } = await quorumFindings(session, asked);
+  return { findings: [...endpointFindings(asked, nowMs, advice), ...own, ...findings], ...rest };
 }
 
 async function quorumFindings(session: Session, asked: readonly AskedEndpoint[]): Promise<ClusterFindings> {
@@ -166,7 +174,7 @@ async function quorumFindings(session: Session, asked: readonly AskedEndpoint[])
     const releases = reports.flatMap(({ facts: { release }, member: name }): RunningRelease[] =>
       release === undefined ? [] : [{ kind: 'member', name, release }],
     );
-    return { findings, releases };
+    return { findings, releases, refusesKeeper: versions.length > 0 && isStoreFull(statuses) };
   } catch (error) {
     return { findings: unlistedFindings(asked, error), releases: [] };
   }
@@ -189,7 +197,9 @@ async function spaceCheck(
   reports: readonly MemberReport[],
 ): Promise<Finding[]> {
   const report = await readSpaceReport(session, members);
-  return report === undefined ? shareFindings(members, reports) : spaceFindings(report);
+  return report === undefined
+    ? shareFindings(members, reports)
+    : spaceFindings(report, { isFull: isStoreFull(members) });
 }
 
 function isLearner(status: StatusResponse | Error): boolean {
@@ -238,13 +248,14 @@ async function statusOf(session: Session, urls: readonly string[]): Promise<Stat
 
 interface RegistryContext {
   readonly domain: string;
+  readonly refusesKeeper: boolean | undefined;
   readonly members: readonly RunningRelease[];
   readonly advice: MachineAdvice;
 }
 
 async function registryFindings(
   session: Session,
-  { advice: own, domain, members }: RegistryContext,
+  { advice: own, domain, members, refusesKeeper = false }: RegistryContext,
 ): Promise<Finding[]> {
   const { clock } = session;
   try {
@@ -285,7 +296,7 @@ async function registryFindings(
       ...(await rotationCheck(session, nodes)),
       ...namesakeFindings(leases, clock.wallMs()),
       ...(await siteFindings(session, { instances: all, nodes })),
-      ...(await keeperFindings(session)),
+      ...(await keeperFindings(session, refusesKeeper)),
       ...portFindings(await probePorts(serving, probesMax), session.words),
       ...(await resolverCheck(nodes, serving, domain)),
     ];
@@ -340,8 +351,9 @@ async function rotationCheck(session: Session, nodes: readonly Node[]): Promise<
   return [rotationFinding(records.authority, rotationReport(records, await readMembers(session)), registered)];
 }
 
-async function keeperFindings(session: Session): Promise<Finding[]> {
+async function keeperFindings(session: Session, isRefused: boolean): Promise<Finding[]> {
   const { kvs } = await session.client.range(RangeRequest.create({ key: Buffer.from(keeperKey()) }), session.call());
+  if (kvs.length === 0 && isRefused) return [fullStoreKeeperFinding()];
   // This user may not be allowed to read the journal. Then only the clock of the keeper goes unchecked.
   return keeperFinding(
     kvs[0]?.value,

@@ -6,12 +6,13 @@ import { endpointFindings, memberFindings, unlistedFindings } from '../../../cli
 import { etcdVersionFindings } from '../../../cli/doctor/etcd-findings.ts';
 import type { Finding } from '../../../cli/doctor/finding.ts';
 import { agentFindings, keeperFinding, resolverFindings } from '../../../cli/doctor/registry-findings.ts';
-import { shareFindings } from '../../../cli/doctor/space-findings.ts';
+import { shareFindings, spaceFindings } from '../../../cli/doctor/space-findings.ts';
 import { serverFacts } from '../../../common/client/server-facts.ts';
 import { defaultClientTls } from '../../../common/tls/client-tls.ts';
 import { serverProblem } from '../../../common/tls/tls-problem.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import { Member, ResponseHeader, StatusResponse } from '../../../common/wire/api/generated/messages.ts';
+import { isStoreFull } from '../../../dashboard/cluster-facts.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { Etcd, etcdctl } from '../../harness/etcd.ts';
 import { eventually } from '../../harness/eventually.ts';
@@ -230,4 +231,40 @@ withEtcd('doctor judges the version of an etcd, and warns until it has compacted
 
 test('doctor does not take a core node for the etcd whose version it reports', async (t) => {
   t.deepEqual(await etcdFindingsAt(await rollcallEndpoint(t)), []);
+});
+
+test('an alarm is found with any blanks, and named once', (t) => {
+  const member = Member.create({ id: 1n, name: 'core-1', clientUrls: ['http://a:1'] });
+  const forms = ['memberID:1 alarm:NOSPACE ', 'memberID:1 alarm:NOSPACE', 'memberID:1  alarm:NOSPACE'];
+  for (const errors of [...forms.map((form) => [form]), forms]) {
+    const asked = [{ member, status: status(7n, { errors }) }];
+    t.like(
+      memberFindings(asked, nowMs).filter(({ subject }) => subject === 'alarms'),
+      { length: 1, 0: { text: 'NOSPACE on core-1' } },
+    );
+    t.true(isStoreFull(asked));
+  }
+});
+
+test('a full store refuses applications, and only prefixes that an operator can act on are named', (t) => {
+  const weights = (sizes: object) => Object.entries(sizes).map(([prefix, kib]) => ({ prefix, weight: 1024 * kib }));
+  const report = { quotaBytes: 1024_000, lastingBytes: 972_800, bytesPerSecond: 30_000, compactsEarly: false };
+  const textOf = (live: object, history: object = {}): string =>
+    spaceFindings({ ...report, live: weights(live), history: weights(history) }, { isFull: true })[0]!.text;
+  t.is(
+    textOf({ '/app/': 500, '/': 150, '/rollcall/': 120, '/rollcall/services/': 110 }, { '/rollcall/': 60, small: 1 }),
+    'the store uses 95% of its quota, and the writes of applications are refused; ' +
+      'most room is taken by /app/ (500 KiB), /rollcall/services/ (110 KiB)',
+  );
+  t.regex(textOf({ '/': 900 }), /taken by keys without a common prefix \(900 KiB\)$/);
+});
+
+withEtcd('on a full etcd, doctor names the alarm as the reason why there is no keeper', async (t) => {
+  const { endpoint } = await Etcd.start(t, { flags: ['--quota-backend-bytes=100000'] });
+  const body = JSON.stringify({ key: btoa('large'), value: btoa('v'.repeat(200_000)) });
+  t.regex(await (await fetch(`${endpoint}/v3/kv/put`, { method: 'POST', body })).text(), /space exceeded/);
+  const { stdout } = await runToEnd(['--endpoints', endpoint, 'doctor']);
+  t.regex(stdout, /PROBLEM +alarms: NOSPACE on/);
+  t.regex(stdout, /keeper: nobody keeps the registry, because the store is full/);
+  t.notRegex(stdout, /start "rollcall host"/);
 });
