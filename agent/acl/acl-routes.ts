@@ -23,7 +23,7 @@ import type { CatalogPolls } from '../requests/long-polls.ts';
 import { noAcls } from '../requests/not-offered.ts';
 import type { KnownDatacenters } from '../requests/other-datacenters.ts';
 import { type ReadQuery, readQuery } from '../requests/read-query.ts';
-import { askerOf, clientOf } from '../requests/request-holder.ts';
+import { clientOf, waiterOf } from '../requests/request-holder.ts';
 import { answerDone } from '../requests/text-answers.ts';
 import { singular } from './acl-bodies.ts';
 import { AclChanges, type AclRequest, absent, pathNames } from './acl-changes.ts';
@@ -67,7 +67,7 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
     const { index, waitMs } = readQuery(context.query);
     return polls.wait({
       key: ':acl',
-      holder: () => askerOf(context),
+      ...waiterOf(context),
       waitMs,
       isKnown: () => indexNow() === index,
       signal: clientSignal(context),

@@ -25,7 +25,7 @@ import {
   sourceOf,
 } from '../requests/read-sources.ts';
 import type { ReadUse, ReadUses } from '../requests/read-uses.ts';
-import { askerOf } from '../requests/request-holder.ts';
+import { waiterOf } from '../requests/request-holder.ts';
 import { AnswerCache, type CachedAnswer, compressedOctetsMin } from './answer-cache.ts';
 import type { HotAnswers } from './hot-answers.ts';
 import { checkFilter } from './sample-rows.ts';
@@ -237,7 +237,7 @@ class WaitingReads {
     try {
       await this.#polls.wait({
         key,
-        holder: () => askerOf(context),
+        ...waiterOf(context),
         waitMs: query.waitMs,
         isKnown,
         signal: clientSignal(context),

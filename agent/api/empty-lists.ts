@@ -7,7 +7,7 @@ import { reads } from '../../registry/acl/route-needs.ts';
 import { answerJson, clientSignal, setIndex } from '../requests/kv-answers.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { readQuery } from '../requests/read-query.ts';
-import { askerOf } from '../requests/request-holder.ts';
+import { waiterOf } from '../requests/request-holder.ts';
 
 /** Below `/v1/`. */
 export const emptyLists: readonly string[] = [
@@ -26,7 +26,7 @@ export function addEmptyLists(router: Routes, polls: CatalogPolls): void {
       if (index > 0)
         await polls.wait({
           key: ':empty',
-          holder: () => askerOf(context),
+          ...waiterOf(context),
           waitMs,
           isKnown: () => true,
           signal: clientSignal(context),

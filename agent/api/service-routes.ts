@@ -21,7 +21,7 @@ import {
 import { readJsonBody } from '../requests/json-body.ts';
 import { clientSignal } from '../requests/kv-answers.ts';
 import { chosen, first, idIn, readQuery, readSwitch } from '../requests/read-query.ts';
-import { askerOf } from '../requests/request-holder.ts';
+import { waiterOf } from '../requests/request-holder.ts';
 import { answerDone } from '../requests/text-answers.ts';
 import { subjectNeeds } from '../sources/local-needs.ts';
 import type { LocalService } from '../state/local-service.ts';
@@ -132,7 +132,7 @@ async function serviceChange({ control, context, id, hash, waitMs }: ServiceQuer
     const service = control.service(id);
     return service !== undefined && contentHash(service) === hash;
   };
-  await control.polls.wait({ key: id, holder: () => askerOf(context), waitMs, isKnown, signal: clientSignal(context) });
+  await control.polls.wait({ key: id, ...waiterOf(context), waitMs, isKnown, signal: clientSignal(context) });
 }
 
 function healthOf(control: AgentControl, service: LocalService): Record<string, unknown> {

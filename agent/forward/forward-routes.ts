@@ -17,7 +17,7 @@ import { cleanPathOrRedirect } from '../requests/clean-path.ts';
 import { readBody } from '../requests/json-body.ts';
 import { type LongPolls, pollWait } from '../requests/long-polls.ts';
 import { first } from '../requests/read-query.ts';
-import { askerOf } from '../requests/request-holder.ts';
+import { askerOf, waiterOf } from '../requests/request-holder.ts';
 import type { ConsulUpstream, UpstreamRequest } from './consul-upstream.ts';
 import {
   formatTarget,
@@ -99,7 +99,7 @@ async function forward(context: Context, options: Forwarding): Promise<void> {
   const waitMs = waitOf(context);
   const { body: answer } = await (waitMs === undefined
     ? options.upstream.send({ ...request, kind: 'other', target: formatTarget(target) })
-    : blockingAnswer(request, { ...options, target, waitMs }));
+    : blockingAnswer(request, { ...options, target, waitMs, waiter: waiterOf(context) }));
   // The guard has answered, because the token was revoked meanwhile.
   if (res.headersSent) return;
   context.respond = false;
@@ -116,19 +116,25 @@ function waitOf({ method, query }: Context): number | undefined {
   return (askedMs > 0 ? askedMs : pollWait.defaultMs) * waitSlack.factor + waitSlack.ms;
 }
 
+interface BlockingQuery extends ForwardRoutesOptions {
+  readonly target: Target;
+  readonly waitMs: number;
+  readonly waiter: ReturnType<typeof waiterOf>;
+}
+
 /**
  * The query also waits among those of this host, and ends like them. If that wait is over first,
  * the client gets Consul's current answer.
  */
 async function blockingAnswer(
   request: Omit<UpstreamRequest, 'kind' | 'target'>,
-  { polls, target, upstream, waitMs }: ForwardRoutesOptions & { readonly target: Target; readonly waitMs: number },
+  { polls, target, upstream, waiter, waitMs }: BlockingQuery,
 ): Promise<HttpResponse> {
   const [atConsul, here] = [new AbortController(), new AbortController()];
   request.signal.addEventListener('abort', () => atConsul.abort(), { once: true });
   const answer = await Promise.race([
     upstream.send({ ...request, kind: 'blocking', target: formatTarget(target), signal: atConsul.signal }),
-    polls.wait({ key: ':forwarded', holder: () => request.holder, waitMs, isKnown: () => true, signal: here.signal }),
+    polls.wait({ key: ':forwarded', ...waiter, waitMs, isKnown: () => true, signal: here.signal }),
   ]).finally(() => here.abort());
   if (answer !== undefined) return answer;
   atConsul.abort();

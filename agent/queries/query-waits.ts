@@ -8,7 +8,7 @@ import type { RegistryReader } from '../registry-reader.ts';
 import { clientSignal } from '../requests/kv-answers.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { readQuery } from '../requests/read-query.ts';
-import { askerOf } from '../requests/request-holder.ts';
+import { waiterOf } from '../requests/request-holder.ts';
 
 /** Beyond this, the oldest gets a new index, which costs its clients one answer. */
 const rememberedMax = 20_000;
@@ -70,7 +70,7 @@ export class QueryWaits {
     const ends = watched.subscribe?.(() => polls.changed(key)) ?? [];
     this.#waiting.add(key);
     try {
-      await polls.wait({ key, holder: () => askerOf(context), waitMs, isKnown, signal: clientSignal(context) });
+      await polls.wait({ key, ...waiterOf(context), waitMs, isKnown, signal: clientSignal(context) });
     } finally {
       this.#waiting.delete(key);
       for (const end of ends) end();

@@ -13,7 +13,7 @@ import { callerOf } from './caller.ts';
 import { acceptedAge } from './kv-answers.ts';
 import { type CatalogPolls, unsureWaitMs } from './long-polls.ts';
 import { readQuery } from './read-query.ts';
-import { askerOf } from './request-holder.ts';
+import { waiterOf } from './request-holder.ts';
 
 /** npm's `consul` gives up its lock if the answer comes a second after the wait is over. */
 const lateMsMax = 500;
@@ -115,7 +115,7 @@ export class KvWaits {
       before = undefined;
       await this.#polls.wait({
         key,
-        holder: () => askerOf(context),
+        ...waiterOf(context),
         waitMs: first !== undefined ? leftMs() : isSure ? waitMs : Math.min(waitMs, unsureWaitMs),
         isPunctual: first !== undefined,
         isKnown: () => changedAt <= revision && rights() === knownRights,

@@ -33,6 +33,11 @@ export interface LongPoll {
   /** Whether the client already has the current answer. */
   readonly isKnown: () => boolean;
   readonly signal: AbortSignal;
+  /**
+   * Reports that the client has ended its side, which is all that shows of a program that has exited. It may
+   * also still read, so its wait ends as if the time were over.
+   */
+  readonly onClientEnd?: (listener: () => void) => void;
 }
 
 /** The part of `LongPolls` that routes use. */
@@ -91,9 +96,16 @@ export class LongPolls {
     const release = this.limit.take(holder);
     if (release === undefined) throw new Refusal(429, `${this.limit.max} requests are already waiting for changes`);
     const unclaim = this.#descriptors?.claim(holder);
+    let hasEnded = false;
     await waitUntil(this.#clock, {
-      isMet: () => this.#isClosed || !poll.isKnown(),
-      changes: (look) => this.#add(poll.key, look),
+      isMet: () => this.#isClosed || hasEnded || !poll.isKnown(),
+      changes: (look) => {
+        poll.onClientEnd?.(() => {
+          hasEnded = true;
+          look();
+        });
+        return this.#add(poll.key, look);
+      },
       timeoutMs: Math.min(poll.waitMs, pollWait.maxMs) * (poll.isPunctual ? 1 : 1 + this.#random.next() * jitterPart),
       signal: poll.signal,
     }).finally(() => {

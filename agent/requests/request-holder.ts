@@ -6,10 +6,12 @@
 
 import type { Context } from 'koa';
 import { peerNetwork } from '../../common/host/peer-network.ts';
+import { onClientEnd } from '../../common/port/listener/half-open.ts';
 import type { Holder } from '../../common/runtime/fair-share.ts';
 import { hiddenName, shownName } from '../../common/runtime/holder-names.ts';
 import { tokenIn } from './api-access.ts';
 import type { Caller } from './caller.ts';
+import type { LongPoll } from './long-polls.ts';
 
 /** Routes below /v1/ that are followed by the name of a service. */
 const serviceRoutes = /^(?:(?:health|catalog)\/(?:service|connect|checks|ingress)|agent\/service)$/;
@@ -28,6 +30,11 @@ export function clientOf({ req, state }: Pick<Context, 'req' | 'state'>): Holder
 /** The program, and what it asks for. */
 export function askerOf(context: Pick<Context, 'path' | 'req' | 'state'>): Holder {
   return [...clientOf(context), ...subjectOf(context.path)];
+}
+
+/** The client of a long poll. */
+export function waiterOf(context: Context): Pick<LongPoll, 'holder' | 'onClientEnd'> {
+  return { holder: () => askerOf(context), onClientEnd: (listener) => onClientEnd(context.res, listener) };
 }
 
 function subjectOf(path: string): readonly string[] {

@@ -8,6 +8,13 @@ import type { Duplex } from 'node:stream';
 import type { Clock } from '../../runtime/clock.ts';
 
 const answerMsMax = 5_000;
+const endEvent = 'rollcall:clientEnd';
+
+/** Calls `listener` once the client has ended its side, at once if it already has. */
+export function onClientEnd(response: ServerResponse, listener: () => void): void {
+  if (response.socket?.readableEnded) listener();
+  else response.once(endEvent, listener);
+}
 
 export function answerHalfOpen(server: Server, clock: Clock): void {
   const newest = new WeakMap<Duplex, ServerResponse>();
@@ -27,6 +34,7 @@ export function answerHalfOpen(server: Server, clock: Clock): void {
         if (!response.headersSent) socket.destroy();
       });
       response.once('close', () => timer.cancel());
+      response.emit(endEvent);
     });
   });
 }
