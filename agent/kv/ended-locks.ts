@@ -11,7 +11,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import { entryOf, readKeys, repeatableCall } from '../../registry/kv/kv-reads.ts';
 import { type LockHolder, storedValue } from '../../registry/model/kv-entry.ts';
-import { dataKey, delayKey, keyBytes, lockKey, sessionKey } from '../../registry/model/kv-layout.ts';
+import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
 import { grantLease, revokeLease } from './lease-calls.ts';
 
 /** Other clients may write the key at the same time. */
@@ -39,8 +39,7 @@ export class EndedLocks {
   }
 
   /**
-   * Resolves when the key is free of this session. A session that exists keeps the key, unless `isEnding`
-   * or it has given the key up in a full store.
+   * Resolves when the key is free of this session. A session that exists keeps the key, unless `isEnding`.
    * Resolves with false if the store is full: the first read after that frees the key.
    */
   async free(key: string, session: string, { isEnding = false } = {}): Promise<boolean> {
@@ -57,12 +56,10 @@ export class EndedLocks {
   }
 
   async #freeOnce(key: string, session: string, isEnding: boolean): Promise<boolean> {
-    const { rows } = await readKeys(this.#service, [dataKey(key), sessionKey(session), lockKey(session, key)]);
+    const { rows } = await readKeys(this.#service, [dataKey(key), sessionKey(session)]);
     const row = rows.find((each) => each.key === dataKey(key));
     const entry = row === undefined ? undefined : entryOf(row);
-    const has = (wanted: string): boolean => rows.some((each) => each.key === wanted);
-    const isGivenUp = entry?.holder?.behavior === 'release' && !has(lockKey(session, key));
-    const isAlive = has(sessionKey(session)) && !isGivenUp && !isEnding;
+    const isAlive = rows.length === 2 && !isEnding;
     if (row === undefined || entry?.holder?.session !== session || isAlive) return true;
     const { behavior } = entry.holder;
     const delayMs = this.#delayMsOf(entry.holder);

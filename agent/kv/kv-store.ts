@@ -141,33 +141,8 @@ export class KvStore {
     const state = await this.#read(operations, reading);
     const outcome = { ...runOperations(state, operations), readAt: state.revision };
     if (outcome.failures.length > 0 || outcome.changes.size + more.success.length === 0) return outcome;
-    try {
-      const revision = await this.#write(state, operations, outcome, more);
-      return revision === undefined ? undefined : withRevision(outcome, revision);
-    } catch (error) {
-      const isRelease = operations.length === 1 && operations[0]!.verb === 'unlock' && more.success.length === 0;
-      if (!isRelease || !isApiError(error, 'noSpace')) throw error;
-      return this.#giveUp(state.entries.get(operations[0]!.key)!, outcome, error as Error);
-    }
-  }
-
-  /** Releases a lock without a put, by deleting its note. The key is then freed like that of an ended session. */
-  async #giveUp(before: KvEntry, outcome: KvOutcome, full: Error): Promise<KvOutcome | undefined> {
-    const { key, holder, modifyIndex } = before;
-    const after = outcome.changes.get(key)!;
-    const refusal = (advice: string): Error =>
-      new Error(`${full.message}; the lock is still held: ${advice}, or destroy the session`);
-    // When such a session ends, nobody could tell that the key was released and must stay.
-    if (holder!.behavior === 'delete') throw refusal('delete the key');
-    if (after.flags !== before.flags || !after.value.equals(before.value)) {
-      throw refusal('release it with the value and flags that it has');
-    }
-    const request = TxnRequest.create({
-      compare: [isUnchanged(keyBytes(dataKey(key)), modifyIndex)],
-      success: [remove(keyBytes(lockKey(holder!.session, key)))],
-    });
-    const { succeeded } = await this.#options.service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
-    return succeeded ? withRevision(outcome, modifyIndex) : undefined;
+    const revision = await this.#write(state, operations, outcome, more);
+    return revision === undefined ? undefined : withRevision(outcome, revision);
   }
 
   /** Does not read the tree, however large it is. */
@@ -295,8 +270,8 @@ export class KvStore {
   }
 
   /**
-   * Frees the locks that were given up or whose sessions have ended; if there were any, resolves with undefined. A
-   * stale read cannot write, and neither can one from a full store, so they get the entries as they will be.
+   * Frees the locks of sessions that have ended; if there were any, resolves with undefined. A stale
+   * read cannot write, and neither can one from a full store, so they get the entries as they will be.
    */
   async #withoutEnded(
     entries: readonly KvEntry[],
@@ -306,41 +281,23 @@ export class KvStore {
     const { endedLocks, onSession, service } = this.#options;
     const wanted = new Set(entries.flatMap(({ holder }) => (holder === undefined ? [] : sessionKey(holder.session))));
     if (wanted.size === 0) return entries;
-    const noted = entries.filter(({ holder }) => holder?.behavior === 'release');
-    const { revision, rows } = await readKeys(service, [...wanted, ...noted.map(noteKey)], reading);
-    for (const row of rows) if (wanted.has(row.key)) onSession(readSession(row), revision);
+    const { revision, rows } = await readKeys(service, [...wanted], reading);
+    for (const row of rows) onSession(readSession(row), revision);
     const found = new Set(rows.map(({ key }) => key));
-    const isAlive = ({ holder }: KvEntry): boolean => holder === undefined || found.has(sessionKey(holder.session));
-    const givenUp = await this.#givenUp(
-      noted.filter((entry) => isAlive(entry) && !found.has(noteKey(entry))),
-      reading,
-    );
-    const hasEnded = (entry: KvEntry): boolean => !isAlive(entry) || givenUp.has(entry);
-    if (!entries.some(hasEnded)) return entries;
+    if (found.size === wanted.size) return entries;
+    const hasEnded = ({ holder }: KvEntry): boolean => holder !== undefined && !found.has(sessionKey(holder.session));
     const changes = operations.filter((operation) => !isReadOperation(operation));
     if (!reading.isStale) {
       const freed = entries.filter(hasEnded).map(({ key, holder }) => endedLocks.free(key, holder!.session));
       if ((await Promise.all(freed)).every(Boolean)) return undefined;
       // If room were made now, a write would skip the lock delay.
-      if (changes.some(({ verb }) => !verb.startsWith('delete') && verb !== 'unlock')) throw apiError('noSpace');
+      if (changes.some(({ verb }) => !verb.startsWith('delete'))) throw apiError('noSpace');
     }
     // A deletion must find the key as it is stored.
     const kept = entries.filter(
       (entry) => !hasEnded(entry) || entry.holder?.behavior !== 'delete' || changes.length > 0,
     );
     return kept.map((entry) => (hasEnded(entry) ? { ...entry, holder: undefined } : entry));
-  }
-
-  /** Those of these entries that are still stored without a note. The others were released after they were read. */
-  async #givenUp(entries: readonly KvEntry[], reading: Reading): Promise<ReadonlySet<KvEntry>> {
-    const keys = entries.flatMap((entry) => [dataKey(entry.key), noteKey(entry)]);
-    const { rows } = await readKeys(this.#options.service, keys, reading);
-    const revisions = new Map(rows.map(({ key, modRevision }) => [key, modRevision]));
-    return new Set(
-      entries.filter(
-        (entry) => revisions.get(dataKey(entry.key)) === entry.modifyIndex && !revisions.has(noteKey(entry)),
-      ),
-    );
   }
 
   async #shared(
@@ -377,10 +334,6 @@ export class KvStore {
     this.#planned.set(name, planned);
     return planned;
   }
-}
-
-function noteKey({ holder, key }: KvEntry): string {
-  return lockKey(holder!.session, key);
 }
 
 function isTree(verb: KvOperation['verb']): boolean {

@@ -3,7 +3,6 @@
 import test from 'ava';
 import type { ConsulKv } from '../../../agent/kv/consul-kv.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { apiError } from '../../../common/wire/api/errors.ts';
 import { EventEventType } from '../../../common/wire/api/generated/messages.ts';
 import { dataPrefix, sessionsPrefix } from '../../../registry/model/key-kinds.ts';
 import { readStoredValue } from '../../../registry/model/kv-entry.ts';
@@ -198,51 +197,4 @@ test('a lock never has two holders, whatever clients and agents do', async (t) =
     for (const kv of running) kv.close();
   }
   t.true(locks > 100, `only ${locks} locks were taken`);
-});
-
-/** A cluster that refuses puts while `store.isFull`, as an etcd does during its alarm. */
-function fillable(t) {
-  const agents = new KvAgents(t);
-  const store = { isFull: false };
-  const { txn } = agents.etcd.service;
-  agents.etcd.service.txn = (request, call) =>
-    store.isFull && request.success.some(({ requestPut }) => requestPut)
-      ? Promise.reject(apiError('noSpace'))
-      : txn(request, call);
-  return { agents, store, a: agents.start('host-a'), b: agents.start('host-b') };
-}
-
-test('a holder gives up its lock in a full store, and another session gets it when there is room', async (t) => {
-  const { a, agents, b, store } = fillable(t);
-  const [session, other] = [await agents.session(a, { LockDelay: '5s' }), await agents.session(b, {}, 'host-b')];
-  const unlock = { verb: 'unlock', key: 'lock', session, value: Buffer.from(session) } as const;
-  t.true(await agents.locks(a, session));
-  store.isFull = true;
-
-  for (const change of [{ value: Buffer.from('new') }, { flags: 1n }]) {
-    await t.throwsAsync(agents.run(a, { ...unlock, ...change }), { message: /still held: release it with the value/ });
-  }
-  t.is((await agents.run(b, { ...unlock, session: other })).failures.length, 1);
-  t.is(await agents.holder(b), session);
-  t.deepEqual((await agents.run(a, unlock)).failures, []);
-  t.is(await agents.holder(b), undefined);
-  t.is((await agents.run(a, unlock)).failures.length, 1);
-  await t.throwsAsync(agents.locks(a, session), { message: /space exceeded/ });
-
-  store.isFull = false;
-  t.false(await agents.locks(b, other), 'the delay');
-  t.deepEqual((await agents.clock.outcome(b.store.key('lock'))).entries[0]!.value, unlock.value);
-  await agents.clock.runFor(5_100);
-  t.true(await agents.locks(b, other));
-});
-
-test('in a full store, a session whose keys are deleted with it is told how to give up its lock', async (t) => {
-  const { a, agents, store } = fillable(t);
-  const session = await agents.session(a, { Behavior: 'delete' });
-  t.true(await agents.locks(a, session));
-  store.isFull = true;
-  await t.throwsAsync(agents.run(a, { verb: 'unlock', key: 'lock', session, value: Buffer.from(session) }), {
-    message: /still held: delete the key, or destroy the session/,
-  });
-  t.is(await agents.holder(a), session);
 });
