@@ -25,10 +25,11 @@ async function checkLastRequest(t: ExecutionContext, port: number, close: () => 
     connection.send(request);
     await eventually('the first answer', () => connection.received().endsWith('yes'));
   }
+  const starts = new Map([used, fresh].map((connection) => [connection, connection.received().length]));
   const closed = close();
-  for (const connection of [used, fresh]) {
-    const before = connection.received().length;
-    connection.send(request);
+  // Both are sent in this turn, because the port waits only for a moment.
+  for (const connection of starts.keys()) connection.send(request);
+  for (const [connection, before] of starts) {
     await eventually('the last answer', () => /^HTTP\/1.1 200 [\s\S]*yes$/.test(connection.received().slice(before)));
     t.regex(connection.received().slice(before), /^Connection: close\r$/m);
   }
