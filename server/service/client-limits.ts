@@ -15,6 +15,7 @@ import type { Rate } from '../../common/runtime/token-bucket.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { addressOf } from '../../common/wire/api/caller-path.ts';
+import { discoveryLeaseName } from '../../common/wire/api/discovery-lease.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import type { MethodName, Service } from '../../common/wire/api/generated/service.ts';
 import { proxyClientsName } from '../../common/wire/api/proxy-path.ts';
@@ -111,7 +112,9 @@ export class Clients {
       const text = call.metadata.get(name) ?? '';
       return text.length > labelCharsMax ? '' : text;
     };
-    return [this.nameOf(call), label('user-agent'), call.peer + label(proxyClientsName)];
+    // A host has one user agent for its registrations, its sessions and the clients of its etcd port.
+    const purpose = [discoveryLeaseName, proxyClientsName].filter((name) => call.metadata.has(name));
+    return [this.nameOf(call), [label('user-agent'), ...purpose].join('\n'), call.peer + label(proxyClientsName)];
   }
 
   /** Counts one more, unless the holder is refused. Each needs its `release`. */

@@ -14,8 +14,10 @@ import { LimitList } from '../../common/runtime/limit-list.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import type { Call } from '../../common/wire/api/call.ts';
+import { discoveryLeaseName } from '../../common/wire/api/discovery-lease.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
+import { proxyClientsName } from '../../common/wire/api/proxy-path.ts';
 import { sessionHeader } from '../../dashboard/messages.ts';
 import type { AuthStore } from '../../server/auth/auth-store.ts';
 import { LoginLanes, waitingLoginsMax } from '../../server/auth/login-lanes.ts';
@@ -70,6 +72,17 @@ for (const [resource, taker] of Object.entries(takers)) {
     t.deepEqual(limitList.all(), []);
   });
 }
+
+test("clients of a host's etcd port that leak leases leave room for its sessions and its registrations", async (t) => {
+  const node = await TestNode.open({ clientLimits: { ...clientLimitDefaults, leases: 50 } });
+  const take = (...more: [string, string][]): Promise<boolean> =>
+    takers.leases(node, outgoingCall({ peer: '10.0.0.1:1', metadata: new Map([['user-agent', 'rollcall'], ...more]) }));
+  let port = 0;
+  while (await take([proxyClientsName, `127.0.0.1:${port}`])) port++;
+  t.true(await take());
+  while (await take());
+  t.true(await take([discoveryLeaseName, 'true']));
+});
 
 test('two clients that have all watches of a member leave room for a third', (t) => {
   const clients = new Clients({

@@ -116,6 +116,9 @@ export class GatewayCall implements Call {
 
 function readMetadata(request: IncomingMessage, override: string | undefined): ReadonlyMap<string, string> {
   const metadata = new Map<string, string>();
+  // As over gRPC, it tells the programs of one client apart.
+  const program = request.headers['user-agent'];
+  if (program !== undefined) metadata.set('user-agent', program);
   for (const [name, value] of Object.entries(request.headers)) {
     if (!name.startsWith(metadataPrefix) || value === undefined) continue;
     metadata.set(name.slice(metadataPrefix.length), Array.isArray(value) ? value.join(', ') : value);

@@ -256,6 +256,12 @@ test('Authorization and Grpc-Metadata headers become metadata', async (t) => {
   );
 });
 
+test('the User-Agent of a request becomes metadata', async (t) => {
+  const server = await startServer(t);
+  await post(server, '/v3/kv/range', `{"key":"${base64('k')}"}`, { 'user-agent': 'backup/1' });
+  t.is(server.service.seen[0].get('user-agent'), 'backup/1');
+});
+
 test('without origins there are no CORS headers; with some, those origins get them', async (t) => {
   const closed = await startServer(t);
   const ask = (server: TestServer, origin: string) =>
