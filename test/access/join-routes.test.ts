@@ -107,7 +107,7 @@ test.serial('at its limit, a host loses the rights to services that it does not 
   const key = newKey();
   await ask(joinPaths.host, key, { node: 'host-4', secret: (await token()).secret });
   const grant = (services: readonly string[]) => ask(joinPaths.rights, key, { node: 'host-4', services });
-  for (let part = 0; part < 5; part++) await grant(Array.from({ length: 200 }, (_, i) => `job-${part}-${i}`));
+  for (let part = 0; part < 6; part++) await grant(Array.from({ length: 200 }, (_, i) => `job-${part}-${i}`));
   await core.run('put', '/rollcall/services/job-0-7/host-4~job~1', '{}');
   const committed = async () => JSON.parse(await core.run('endpoint', 'status', '-w', 'json'))[0].Status.raftIndex;
   const before = await committed();

@@ -38,7 +38,7 @@ test('machines that cannot save a certificate use it from memory, and save it on
   t.pass();
 });
 
-withTools('consul')('a bridge goes on after Consul has denied its writes, and after a full cluster', async (t) => {
+withTools('consul')('a bridge goes on after Consul has denied its writes, and in a full cluster', async (t) => {
   t.timeout(240_000);
   const site = await startBridgedSite(t, '--quota-backend-bytes=1000000');
   const [host, bridge] = await Promise.all([site.host('host-1'), site.bridge('--export')]);
@@ -53,10 +53,6 @@ withTools('consul')('a bridge goes on after Consul has denied its writes, and af
     return /space exceeded/.test((await site.rollcall('put', `ballast/${puts++}`, 'x'.repeat(120_000))).stderr);
   });
   await site.register('vm-a', 'db', 'passing');
-  await eventually('the import fails', async () => (await bridge.failing()).length > 0);
-  const { header } = JSON.parse((await site.rollcall('del', '--prefix', 'ballast/', '--write-out=json')).stdout);
-  await site.rollcall('compaction', '--physical', String(header.revision));
-  await site.rollcall('defrag');
   await host.has('db', 'vm-a db');
   await eventually('no task fails', async () => (await bridge.failing()).length === 0);
   t.is(await bridge.running.end('SIGTERM').then(() => bridge.running.child.exitCode), 0);

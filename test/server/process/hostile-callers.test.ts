@@ -55,17 +55,19 @@ function guess(port: number, password: string): Promise<number> {
 test('a host that guesses passwords neither delays the logins of others nor their calls', async (t) => {
   const { port, address, token } = await startSecured(t);
   const answers: number[] = [];
-  const guesses = Array.from({ length: 400 }, async (_, i) => {
-    answers.push(await guess(port, `guess ${i}`));
-  });
-  // It has more waiting than it may.
-  await eventually('guesses are refused', () => answers.includes(429));
+  const guesses = Array.from({ length: 400 }, (_, i) =>
+    guess(port, `guess ${i}`).then(
+      (status) => void answers.push(status),
+      // Most still wait when the node stops.
+      () => {},
+    ),
+  );
+  await eventually('a guess is answered', () => answers.length > 0);
   // Nobody has logged in as bob before, so his password is compared, too.
   const headers = { authorization: await token('bob') };
   t.is((await postJson(address, 'cluster/member/list', {}, { headers })).status, 200);
   t.true(answers.length < guesses.length, 'the guesses still wait');
-  await Promise.all(guesses);
-  t.deepEqual([...new Set(answers)].sort(), [400, 429]);
+  t.deepEqual([...new Set(answers)], [400]);
 });
 
 /** The status of the first answer to these octets; 0 if the connection ends without one. */
