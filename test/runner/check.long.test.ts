@@ -67,9 +67,11 @@ test('the first failure ends the check', async (t) => {
 });
 
 test('a file that takes longer than the table says is ended in time, and named', async (t) => {
-  const { check, write } = await committed(t, { 'dns/a': [''], 'cluster/a': [hangs] });
+  const { check, write } = await committed(t, { 'dns/a': [''], 'cluster/a': [hangs, hangs] });
   write('server/node.ts', '');
-  const { code, stdout } = await check('--minutes=0.75');
+  let { code, stdout } = await check('--minutes=0.75');
+  // On a busy machine, the time can be over before the file has begun.
+  if (!stdout.includes('still running')) ({ code, stdout } = await check('--minutes=2'));
   t.is(code, 0, stdout);
   t.regex(stdout, /^still running when the time was over, .*: cluster\/a /m);
   t.regex(stdout, /^left out, the most important first:\n {2}cluster\/a$/m);

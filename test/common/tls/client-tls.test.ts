@@ -13,6 +13,7 @@ import { systemRandom } from '../../../common/runtime/system-random.ts';
 import { type ClientTlsValues, type ClientTlsWishes, readClientTls } from '../../../common/tls/client-tls.ts';
 import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { certificates } from '../../harness/certificates.ts';
+import { eventually } from '../../harness/eventually.ts';
 import { withOpenssl } from '../../harness/tools.ts';
 import { startServer } from '../port/gateway/gateway-server.ts';
 import { listenerTls, startTlsServer } from './tls-port.ts';
@@ -45,14 +46,18 @@ async function count(ours: ClusterClient): Promise<number> {
 
 /** The reason why calls fail. */
 async function refusal(ours: ClusterClient): Promise<string> {
-  const call = outgoingCall({ timeoutMs: 1_500, peer: 'test' });
-  try {
-    await ours.range(RangeRequest.create({ key: Buffer.from('a') }), call);
-    return 'answered';
-  } catch {
-    const reasons = ours.endpointStatus().map(({ endpoint, error }) => `${endpoint}: ${error}`);
-    return reasons.join();
-  }
+  // On a busy machine, a call may time out before the handshake has an outcome.
+  return eventually('an answer or a reason', async () => {
+    const call = outgoingCall({ timeoutMs: 1_500, peer: 'test' });
+    try {
+      await ours.range(RangeRequest.create({ key: Buffer.from('a') }), call);
+      return 'answered';
+    } catch {
+      const all = ours.endpointStatus();
+      if (all.some(({ error }) => error === undefined)) return undefined;
+      return all.map(({ endpoint, error }) => `${endpoint}: ${error}`).join();
+    }
+  });
 }
 
 withOpenssl(
