@@ -2,10 +2,10 @@
 // http1-request.ts and http2-request.ts implement it.
 
 import type { Socket } from 'node:net';
-import type { SavedWork } from '../routes/attempts.ts';
 import type { ClientBytes } from '../routes/client-bytes.ts';
 import type { Destination } from '../routes/destination.ts';
 import type { InstanceLoad } from '../routes/instance-load.ts';
+import type { SavedWork } from '../routes/journey.ts';
 import type { SocketWriter } from '../routes/socket-writer.ts';
 import type { MessageError, RawHeaders } from './header-fields.ts';
 import type { ReaderPosition } from './message-reader.ts';

@@ -4,12 +4,13 @@
 import { hasOwnUserAgent } from '../../common/http/own-user-agent.ts';
 import { maskUrl } from '../../common/runtime/mask-urls.ts';
 import type { AccessRecord } from '../access-log.ts';
-import type { SavedWork } from '../routes/attempts.ts';
-import { Attempts, type Failure, type Repeat, type Target, type Work } from '../routes/attempts.ts';
+import { Attempts } from '../routes/attempts.ts';
 import type { ClientBytes } from '../routes/client-bytes.ts';
 import { abortJoined, JoinedSockets } from '../routes/joined-sockets.ts';
+import type { SavedWork } from '../routes/journey.ts';
 import type { Leg } from '../routes/leg.ts';
 import { SocketWriter } from '../routes/socket-writer.ts';
+import type { Failure, Repeat, Target, Work } from '../routes/work.ts';
 import type { ClientRequest, DepartingExchange, RequestListener, SavedExchange } from './client-request.ts';
 import type { MessageError, RawHeaders } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';

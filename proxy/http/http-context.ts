@@ -1,7 +1,7 @@
 // What all requests on the HTTP port share.
 
 import type { Socket } from 'node:net';
-import type { AttemptsContext, Limits } from '../routes/attempts.ts';
+import type { AttemptsContext, Limits } from '../routes/work.ts';
 import type { Peer } from './client-request.ts';
 import type { HttpMetrics } from './http-metrics.ts';
 import type { Http2Pool } from './http2-pool.ts';

@@ -6,7 +6,7 @@ import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import type { Http2Acceptor, Sides } from '../../common/port/serve/client-port.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { ProxyValues } from '../options.ts';
-import type { SavedWork } from '../routes/attempts.ts';
+import type { SavedWork } from '../routes/journey.ts';
 import { localHeader, proxyHeaderFor } from '../routes/proxy-protocol.ts';
 import type { SocketWriter } from '../routes/socket-writer.ts';
 import { AccessRules } from './access-rules.ts';

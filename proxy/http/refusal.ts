@@ -3,8 +3,8 @@
 
 import { STATUS_CODES } from 'node:http';
 import { obstacleText } from '../../registry/resolve/resolution.ts';
-import type { Failure, Target } from '../routes/attempts.ts';
 import type { Absence, Destination } from '../routes/balancer.ts';
+import type { Failure, Target } from '../routes/work.ts';
 import type { ClientRequest } from './client-request.ts';
 import { linesOf, type MessageError, type RawHeaders } from './header-fields.ts';
 

@@ -2,9 +2,10 @@
 // as fast as its reader takes them; one side may end and still receive; a reset is passed on.
 
 import type { Socket } from 'node:net';
-import type { Attempts, Failure } from './attempts.ts';
+import type { Attempts } from './attempts.ts';
 import type { Leg } from './leg.ts';
 import type { SocketWriter } from './socket-writer.ts';
+import type { Failure } from './work.ts';
 
 /** Who accounts for a joined connection. */
 export interface JoinedOwner {

@@ -10,8 +10,8 @@ import { formatHostPort, type HostPort, parseListenAddress } from '../../common/
 import { nearestName } from '../../common/config/nearest.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 import { labelProblem, quoted } from '../../registry/model/dns-label.ts';
-import type { Limits } from './attempts.ts';
 import type { Destination } from './balancer.ts';
+import type { Limits } from './work.ts';
 
 export interface Route extends Destination {
   readonly listen: HostPort;

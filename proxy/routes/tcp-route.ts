@@ -7,7 +7,6 @@ import type { LogFields, Logger } from '../../common/log.ts';
 import { bind, unbind } from '../../common/port/listener/bind.ts';
 import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
-import type { AttemptsContext, Failure } from './attempts.ts';
 import { causeOf } from './destination.ts';
 import { resetSocket } from './joined-sockets.ts';
 import { keepAliveMs } from './open-instance.ts';
@@ -16,6 +15,7 @@ import type { Route } from './route.ts';
 import { limitsOf } from './route.ts';
 import { RouteConnections } from './route-connections.ts';
 import { Tunnel } from './tunnel.ts';
+import type { AttemptsContext, Failure } from './work.ts';
 
 export interface RouteContext extends AttemptsContext {
   readonly log: Logger;

@@ -4,13 +4,14 @@
 
 import type { Socket } from 'node:net';
 import type { AccessRecord } from '../access-log.ts';
-import { Attempts, type AttemptsContext, type Failure, type Plan, type Repeat, type Work } from './attempts.ts';
+import { Attempts } from './attempts.ts';
 import { ClientBytes, type Sink } from './client-bytes.ts';
 import type { JoinedTable } from './joined-sockets.ts';
 import { abortJoined, JoinedSockets } from './joined-sockets.ts';
 import type { Leg } from './leg.ts';
 import { openInstance } from './open-instance.ts';
 import { SocketWriter } from './socket-writer.ts';
+import type { AttemptsContext, Failure, Plan, Repeat, Work } from './work.ts';
 
 export interface TunnelParts extends Plan {
   /** Paused, and half-open. */

@@ -2,8 +2,9 @@
 
 import test from 'ava';
 import type { AccessRecord } from '../../../proxy/access-log.ts';
-import { Attempts, type Failure, type Limits, type Repeat } from '../../../proxy/routes/attempts.ts';
+import { Attempts } from '../../../proxy/routes/attempts.ts';
 import type { Leg } from '../../../proxy/routes/leg.ts';
+import type { Failure, Limits, Repeat } from '../../../proxy/routes/work.ts';
 import fc from '../../harness/fast-check.ts';
 import { type Registered, Registry } from './registry.ts';
 

@@ -1,0 +1,75 @@
+// What a protocol and the loop of attempts (attempts.ts) know about each other.
+
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { AccessLog, AccessRecord } from '../access-log.ts';
+import type { Absence, Balancer, Destination } from './balancer.ts';
+import type { InstanceLoad } from './instance-load.ts';
+import type { JoinedTable } from './joined-sockets.ts';
+import type { Leg } from './leg.ts';
+import type { Place } from './open-instance.ts';
+import type { SocketShares, SocketUser } from './socket-shares.ts';
+
+/** Instances of a service, or one host that is none. */
+export type Target = Destination | Place;
+
+/**
+ * When work may be sent again. `unprocessed`: if no instance has processed it. `idempotent`: also
+ * after its connection broke. `safe`: also while an instance may still be working on it.
+ */
+export type Repeat = 'never' | 'unprocessed' | 'idempotent' | 'safe';
+
+export interface Work {
+  /** A request ends by itself; a connection may stay forever. */
+  readonly isRequest: boolean;
+  readonly repeat: Repeat;
+  /** The instance has taken all that the client has sent, and needs more. */
+  readonly isClientsTurn: boolean;
+  /** Starts the work on this leg, and sets `leg.cancel`. */
+  open(leg: Leg): void;
+  /** The loop has given up and cancelled all legs. Informs the client. */
+  abort(failure: Failure): void;
+  /** Called once, at the end. `service` is empty if no instance was chosen. */
+  ended(service: string): void;
+  /** The fields of the access log that only the protocol knows. */
+  record(): AccessRecord;
+}
+
+export interface Failure {
+  readonly kind: 'no instance' | 'broken' | 'timeout' | 'idle' | 'full';
+  /** For `no instance`: why the last one could not be reached, or empty. For `full`: the limit. */
+  readonly cause: string;
+  readonly absence?: Absence | undefined;
+}
+
+/** 0 means no limit. */
+export interface Limits {
+  readonly connectMs: number;
+  /** Without an answer after this time, a second instance gets safe work as well. */
+  readonly hedgeMs: number;
+  /** Until the answer begins. */
+  readonly responseMs: number;
+  /** Without a byte in either direction, unless `responseMs` applies. */
+  readonly idleMs: number;
+  /** How long the instance may have been frozen while the client waits. */
+  readonly frozenMs: number;
+  /** How long the client stays at an instance that its destination no longer leads to. */
+  readonly unmatchedMs: number;
+}
+
+export interface AttemptsContext {
+  readonly balancer: Balancer;
+  readonly clock: Clock;
+  readonly accessLog: Pick<AccessLog, 'write'> | undefined;
+  /** Absent if no connection outlives this process. */
+  readonly joined?: JoinedTable | undefined;
+  /** Without them, no work is refused. */
+  readonly shares?: SocketShares | undefined;
+}
+
+export interface Plan extends SocketUser {
+  readonly limits: Limits;
+  /** The instance that this client should stay with. */
+  readonly preferred?: InstanceLoad | undefined;
+  /** A health check of Rollcall, which counts as no use. */
+  readonly isProbe?: boolean;
+}
