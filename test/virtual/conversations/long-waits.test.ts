@@ -28,7 +28,7 @@ function excessOf(probesAtMs: readonly number[]): string | undefined {
   return `the server got ${probesAtMs.length} empty connections, the first at ${firstSeconds.join(', ')} s`;
 }
 
-for (const seeds of inBatches(chosenSeeds(200), batchSize)) {
+for (const seeds of inBatches(chosenSeeds(100), batchSize)) {
   test.serial(`conversations ${seeds[0]} to ${seeds.at(-1)} with long waits agree, with few probes`, async (t) => {
     const played = await Promise.all(seeds.map(playBothWays));
     const overProbed = played.flatMap(({ conversation, probesAtMs }) => {

@@ -19,6 +19,8 @@ export interface Stage extends Surroundings {
   probed?(): void;
 }
 
+const pausePartMs = 600_000;
+
 export class Player {
   /** The stage makes it listen. */
   readonly server: Server;
@@ -34,7 +36,7 @@ export class Player {
     this.#stage = stage;
     const surroundings: Surroundings = {
       noLoss: stage.noLoss,
-      pause: (ms) => stage.pause(ms).then(() => this.#moved()),
+      pause: (ms) => this.#pause(ms),
       moved: () => this.#moved(),
     };
     this.#ends = {
@@ -70,6 +72,14 @@ export class Player {
     const { client, server } = this.#ends;
     await client.run(this.#own(connect({ ...address, allowHalfOpen: true })));
     if (client.seen.ending === 'finished' || server.seen.ending !== 'no connection') await this.#served;
+  }
+
+  /** In parts, because hours of simulated time may take long on a busy machine, and are no hang. */
+  async #pause(ms: number): Promise<void> {
+    for (let leftMs = ms; leftMs > 0; leftMs -= pausePartMs) {
+      await this.#stage.pause(Math.min(leftMs, pausePartMs));
+      this.#moved();
+    }
   }
 
   #answerProbe(probe: Socket): void {
