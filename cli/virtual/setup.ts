@@ -18,6 +18,9 @@ import { guardedPort, privilegedPort, rulesOf, scriptOf, setupCommands, undoComm
 const packageUser = 'rollcall';
 /** The alias of an interface has 255 characters. */
 const aliasCharsMax = 255;
+const basicWarning =
+  'Warning: this nft or kernel lacks some rules, so a name without an instance accepts connections and resets them, ' +
+  'and quiet connections hang after "conntrack -F"';
 
 interface Wishes {
   readonly range: string;
@@ -90,9 +93,9 @@ async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<voi
   const setup: Setup = { id, range, interfaces, port, users };
   if (aliasOf(setup).length > aliasCharsMax)
     throw usageError('--interface: too many names; use a pattern such as br-*');
-  const commands = setupCommands(setup, { before, owners, hasBridge: !wishes.print && hasBridge() });
+  const isBasic = !wishes.print && (await needsBasicRules(setup));
+  const commands = setupCommands(setup, { before, owners, isBasic, hasBridge: !wishes.print && hasBridge() });
   if (wishes.print) return out.write(scriptOf(commands));
-  await runTool({ argv: ['nft', '--check', '-f', '-'], input: rulesOf(setup) });
   await runAll(commands).catch(async (error: unknown) => {
     if (before === undefined) await runAll(await undoing(setup)).catch(() => {}); // the first error says more
     throw error;
@@ -105,11 +108,21 @@ async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<voi
       ? 'with CAP_NET_BIND_SERVICE, which the unit rollcall-host has'
       : `as the user with the id ${users.join(' or ')}`;
   out.write(`next, run "rollcall host --virtual-range ${range}" ${who}\n`);
+  if (isBasic) out.complain(basicWarning);
   if (before !== undefined && before.port !== port)
     out.complain('Warning: the port has changed; restart the host if it runs');
   for (const name of interfaces) {
     if (!links.some((link) => isNamedBy(name, link.name))) out.complain(`Warning: there is no interface ${name} yet`);
   }
+}
+
+/** Rejects if the machine takes not even those. */
+async function needsBasicRules(setup: Setup): Promise<boolean> {
+  const check = async (isBasic: boolean): Promise<boolean> => {
+    await runTool({ argv: ['nft', '--check', '-f', '-'], input: rulesOf(setup, isBasic) });
+    return isBasic;
+  };
+  return check(false).catch(() => check(true));
 }
 
 async function undo({ out }: Session, isPrinted: boolean): Promise<void> {

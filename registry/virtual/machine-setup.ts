@@ -94,6 +94,11 @@ export function overlapText(range: Block, overlaps: readonly string[]): string {
   return `${range} overlaps ${firstNames(overlaps, overlapsShown)}; choose a range that this machine does not use`;
 }
 
+/** Where a listener on the proxy's port makes the rules refuse connections to this address: 198.18.7.9 has 127.18.7.9. */
+export function signAddressOf(address: string): string {
+  return address.replace(/^\d+/, '127');
+}
+
 /** The directories of all ledgers of a set-up begin with this, and end with the id of their user. */
 export function ledgerPrefix({ id }: Pick<Setup, 'id'>): string {
   return `/dev/shm/rollcall-virtual.${id}.`;
