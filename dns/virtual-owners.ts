@@ -1,11 +1,12 @@
 // The names below `virtual`. Each is the twin of another name, exists if that does, and has one A
-// record whatever the health of its instances. A datacenter may follow, and except for queries a port.
+// record whatever the health of its instances, unless they use only UDP. A datacenter may follow, and except for queries a port.
 //
 //   web.virtual, v2.web.virtual   for web.service, v2.web.service
 //   web-1.web.instance.virtual    for web-1.web.instance
 //   geo-db.query.virtual          for geo-db.query
 //   _proxy.virtual                the address at which `doctor` tests the way to the proxy
 
+import type { Selection } from '../registry/catalog/selection.ts';
 import { dnsLabel } from '../registry/model/dns-label.ts';
 import { isTemplate } from '../registry/model/prepared-query.ts';
 import { byId, byTag } from '../registry/resolve/selector.ts';
@@ -25,6 +26,7 @@ export type AddressSource = Pick<VirtualAddresses, 'addressOf' | 'admits' | 'all
 
 interface Meaning {
   readonly name: VirtualName;
+  readonly selection: Selection;
   readonly isOfTemplate?: boolean;
 }
 
@@ -79,6 +81,7 @@ export function virtualOwner(sources: Sources, name: Name, labels: readonly stri
   if (labels.length === 0) return emptyOwner(undefined);
   if (labels.length === 1 && labels[0] === testLabel) return ownerOf(() => virtual.testAddress);
   const meaning = kindMeaning(sources, labels) ?? serviceMeaning(sources, labels);
+  if (meaning !== undefined && !carriesTcp(meaning)) return emptyOwner(undefined);
   if (meaning !== undefined) return ownerOf(() => virtual.addressOf(meaning, registry.mayWait));
   return hasTwin(sources, name, labels) ? emptyOwner(undefined) : undefined;
 }
@@ -89,19 +92,29 @@ function kindMeaning({ port, registry }: Sources, labels: readonly string[]): Me
   const { datacenter } = registry;
   if (kind === 'instance' && below.length === 2) {
     const [id, service] = below as [string, string];
-    const isFound = registry.select(service, byId(dnsLabel(id)), port).size > 0;
-    return isFound ? { name: { service, id, portName: port, datacenter } } : undefined;
+    const selection = registry.select(service, byId(dnsLabel(id)), port);
+    return selection.size > 0 ? { name: { service, id, portName: port, datacenter }, selection } : undefined;
   }
   const found = kind === 'query' && below.length > 0 && port === undefined && registry.execute(below.join('.'));
   if (!found || found.selection.size === 0) return undefined;
   const isOfTemplate = isTemplate(found.execution.query);
-  return { name: { service: below.join('.'), isQuery: true, datacenter }, isOfTemplate };
+  return { name: { service: below.join('.'), isQuery: true, datacenter }, selection: found.selection, isOfTemplate };
 }
 
 function serviceMeaning({ port, registry }: Sources, labels: readonly string[]): Meaning | undefined {
   const [service, tag] = [labels.at(-1)!, labels.slice(0, -1).join('.') || undefined];
-  if (service.startsWith('_') || registry.select(service, byTag(tag), port).size === 0) return undefined;
-  return { name: { service, tag, portName: port, datacenter: registry.datacenter } };
+  const selection = service.startsWith('_') ? undefined : registry.select(service, byTag(tag), port);
+  if (selection === undefined || selection.size === 0) return undefined;
+  return { name: { service, tag, portName: port, datacenter: registry.datacenter }, selection };
+}
+
+/** A name without a port also leads to each named port, by its number. */
+function carriesTcp({ name, selection }: Meaning): boolean {
+  for (const { instance } of selection.members()) {
+    const others = name.portName === undefined ? (instance.ports ?? []) : [];
+    if ([instance, ...others].some(({ protocol = instance.protocol }) => protocol.toLowerCase() !== 'udp')) return true;
+  }
+  return false;
 }
 
 /** For names that exist without an address: those above others, and those in the form of RFC 2782. */
