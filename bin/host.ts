@@ -142,7 +142,7 @@ export async function start(
   });
   // `--drop-expired` is the agent's: it is about the services of this host.
   const edge = { values: { ...values, dropExpired: false }, roles, joined, virtualRange: virtualRangeOf(values) };
-  const running = await startRoles({ ...environment, ...edge });
+  const running = await startRoles({ ...environment, ...edge, dnsPlace: valuesOf('dns', values).listen.join() });
   let stopping: Promise<void> | undefined;
   const stop = async (signal?: StopSignal): Promise<void> => {
     await running.stop(signal);

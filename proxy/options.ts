@@ -126,10 +126,10 @@ export const options = defineOptions({
   },
   'http-connect-timeout': {
     kind: 'duration',
-    default: '1s',
+    default: undefined,
     minMs: 100,
     section: services,
-    help: 'how long to wait for a connection to an instance before the next one is tried',
+    help: 'how long to wait for a connection to an instance; without it, the next one is tried after 1s, and the last one gets as long as TCP gives it',
   },
   'http-hedge-after': {
     kind: 'duration',
@@ -139,14 +139,13 @@ export const options = defineOptions({
   },
   'http-response-timeout': {
     kind: 'duration',
-    default: '60s',
-    minMs: 100,
+    default: '0s',
     section: services,
-    help: 'how long an instance may take to begin its response after it has received the whole request; not for gRPC calls',
+    help: 'how long an instance may take to begin its response after it has received the whole request; not for gRPC calls; 0 means no limit',
   },
   'http-idle-timeout': {
     kind: 'duration',
-    default: '1h',
+    default: '0s',
     section: services,
     help: 'how long a request, a response, a WebSocket or a tunnel may be idle or unread; gRPC calls may be idle for longer; 0 means no limit',
   },

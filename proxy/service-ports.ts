@@ -3,6 +3,7 @@
 
 import { formatHostPort } from '../common/config/host-port.ts';
 import { processDescriptors } from '../common/port/listener/descriptor-limit.ts';
+import { loadKernelTcp } from '../common/port/listener/kernel-tcp.ts';
 import { listenFailure } from '../common/port/listener/listen-failure.ts';
 import type { ClientPort } from '../common/port/serve/client-port.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
@@ -14,6 +15,7 @@ import type { Handover } from './handover/handover.ts';
 import { openHttpPort } from './http/http-port.ts';
 import { HttpSides } from './http/http-sides.ts';
 import type { ProxyValues } from './options.ts';
+import { BulkTurns } from './routes/bulk-turns.ts';
 import { parseRoute, type Route, repeatedAddress } from './routes/route.ts';
 import { RouteTable } from './routes/route-table.ts';
 import { RoutesFile } from './routes/routes-file.ts';
@@ -66,6 +68,7 @@ export async function openServicePorts(
   // A proxy whose last port was removed only finishes what it has inherited.
   const isNeeded = hasServicePorts(values) || addresses !== undefined;
   const isHandingOver = (): boolean => handover?.isDue === true && (isNeeded || handover.joined.size > 0);
+  if (isNeeded) await loadKernelTcp();
   const accessLog = values.accessLog === '' ? undefined : await AccessLog.open(values.accessLog, log);
   const services = followServices(registry, environment, metrics, isHandingOver);
   const keep = (routes: readonly Route[]): void => {
@@ -75,7 +78,9 @@ export async function openServicePorts(
   registerServiceMetrics(metrics, services.balancer);
   const shares = new SocketShares(undefined, processDescriptors);
   for (const limit of [shares.sockets, shares.httpRequests]) limitList?.add(limit);
-  const context = { balancer: services.balancer, clock, limitList, log, accessLog, joined: handover?.joined, shares };
+  const { balancer, vacancies } = services;
+  const turns = new BulkTurns(clock);
+  const context = { balancer, vacancies, clock, limitList, log, accessLog, joined: handover?.joined, shares, turns };
   const table = new RouteTable(context);
   let sides: HttpSides | undefined;
   const httpSides = (): HttpSides => (sides ??= new HttpSides({ ...context, metrics, values }, environment));
@@ -123,7 +128,7 @@ export async function openServicePorts(
     await replace(file?.initial ?? []);
     if (values.httpListen !== undefined) http = await openHttpPort(httpSides(), values, environment);
     if (addresses !== undefined) {
-      virtual = await VirtualPort.open({ addresses, context: table.context, sides: httpSides }, environment);
+      virtual = await VirtualPort.open({ addresses, context, vacancies, sides: httpSides }, environment);
     }
   } catch (error) {
     await close(0);

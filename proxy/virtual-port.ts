@@ -2,15 +2,14 @@
 // which address a client has dialed, and serves it like a TCP route or like the HTTP port.
 // registry/virtual/DESIGN.md says how they get here.
 
-import { createServer, type Server, type Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { formatHostPort, type HostPort } from '../common/config/host-port.ts';
 import type { LogFields } from '../common/log.ts';
 import { bind, unbind } from '../common/port/listener/bind.ts';
+import { createBurstServer } from '../common/port/listener/burst-server.ts';
 import { farewell } from '../common/port/listener/farewell.ts';
-import type { SocketFacts } from '../common/port/listener/socket-facts.ts';
-import { descriptorOf, socketFacts } from '../common/port/listener/socket-facts.ts';
+import { dialedPlace, keepAlive } from '../common/port/listener/kernel-tcp.ts';
 import { Sniffer } from '../common/port/serve/client-port.ts';
-import { loadCLibrary } from '../common/runtime/c-library.ts';
 import { codeOf } from '../common/runtime/error-text.ts';
 import { type RoleEnvironment, StartError } from '../common/runtime/role.ts';
 import { Task } from '../common/runtime/task.ts';
@@ -18,21 +17,23 @@ import { ThrottledLog } from '../common/throttled-log.ts';
 import { testGreeting } from '../registry/virtual/machine-setup.ts';
 import type { VirtualAddresses } from '../registry/virtual/virtual-addresses.ts';
 import { nameText } from '../registry/virtual/virtual-name.ts';
+import { ClosedAddresses } from './closed-addresses.ts';
 import type { HttpSides } from './http/http-sides.ts';
 import type { Destination } from './routes/balancer.ts';
 import { causeOf } from './routes/destination.ts';
-import { resetSocket } from './routes/joined-sockets.ts';
+import { cutSocket, resetSocket } from './routes/joined-sockets.ts';
 import { setVirtualRange } from './routes/own-ports.ts';
 import { limitsOf, routeDefaults } from './routes/route.ts';
 import { httpPortLimits } from './routes/socket-shares.ts';
 import type { RouteContext } from './routes/tcp-route.ts';
-import { clientSocketOptions } from './routes/tcp-route.ts';
 import { Tunnel } from './routes/tunnel.ts';
 import { untilQuiet } from './routes/until-quiet.ts';
+import type { Vacancies } from './routes/vacancies.ts';
 
 export interface VirtualPortParts {
   readonly addresses: VirtualAddresses;
   readonly context: RouteContext;
+  readonly vacancies: Vacancies;
   /** Made at the first client of an HTTP service. */
   readonly sides: () => HttpSides;
 }
@@ -44,26 +45,24 @@ const warningRate = { burst: 5, perSecond: 0.1 } as const;
 
 export class VirtualPort {
   readonly #parts: VirtualPortParts;
-  readonly #facts: SocketFacts | undefined;
   readonly #listening: Task;
   readonly #warnings: ThrottledLog;
   /** Those that are not served as HTTP. */
   readonly #clients = new Set<Socket>();
-  #listener: { readonly server: Server; readonly place: HostPort } | undefined;
+  #listener: { readonly server: Server; readonly place: HostPort; readonly closed: ClosedAddresses } | undefined;
   #sniffer: Sniffer | undefined;
 
-  private constructor(parts: VirtualPortParts, facts: SocketFacts | undefined, environment: RoleEnvironment) {
+  private constructor(parts: VirtualPortParts, environment: RoleEnvironment) {
     this.#parts = parts;
-    this.#facts = facts;
     this.#warnings = new ThrottledLog(environment.log, environment.clock, warningRate);
     this.#listening = new Task(environment, { name: 'listen for virtual addresses', run: () => this.#listen() });
   }
 
   /** Listens as soon as the machine is set up. Rejects with a StartError if it is, and this user may not listen. */
   static async open(parts: VirtualPortParts, environment: RoleEnvironment): Promise<VirtualPort> {
-    const library = await loadCLibrary();
-    const opened = new VirtualPort(parts, library && socketFacts(library), environment);
+    const opened = new VirtualPort(parts, environment);
     parts.addresses.onSetup = () => opened.#listening.want();
+    parts.addresses.onUse = (address, name) => opened.#listener?.closed.used(address, name);
     await opened.#listening.runNow();
     const { failure } = opened.#listening;
     if (failure?.code !== 'EACCES') return opened;
@@ -89,15 +88,17 @@ export class VirtualPort {
     setVirtualRange(undefined);
     await untilQuiet(this.#parts.context.clock, graceMs, () => this.#clients.size > 0);
     this.#sniffer?.close();
-    for (const client of this.#clients) client.destroy();
+    for (const client of this.#clients) cutSocket(client);
   }
 
   async #listen(): Promise<void> {
-    const { addresses } = this.#parts;
+    const { addresses, context, vacancies } = this.#parts;
     const { setup } = addresses;
+    // The table may no longer be that of the set-up.
+    if (addresses.isOfOther) this.#unbind();
     if (setup === undefined || setup.port === this.#listener?.place.port) return;
     const place = { host: setup.range.gateway, port: setup.port };
-    const server = createServer(clientSocketOptions, (client) => this.#accept(client));
+    const server = createBurstServer({ pauseOnConnect: true }, (client) => this.#accept(client));
     const user = process.getuid!();
     if (setup.users.length > 0 && !setup.users.includes(user)) throw notPermitted(`user ${user} may not serve them`);
     await bind(server, place).catch((error: unknown) => {
@@ -107,12 +108,15 @@ export class VirtualPort {
     addresses.isPortTaken = false;
     server.on('error', (error) => this.#warnings.warn('accepting a connection failed', { error: error.message }));
     this.#unbind();
-    this.#listener = { server, place };
+    const closed = new ClosedAddresses({ vacancies, clock: context.clock, warnings: this.#warnings, port: place.port });
+    this.#listener = { server, place, closed };
+    for (const [address, name] of addresses.lately()) closed.used(address, name);
     setVirtualRange(setup.range);
   }
 
   #unbind(): void {
     if (this.#listener !== undefined) unbind(this.#listener.server, this.#listener.place, () => {});
+    this.#listener?.closed.close();
     this.#listener = undefined;
   }
 
@@ -120,12 +124,13 @@ export class VirtualPort {
     const { addresses, context } = this.#parts;
     const { remoteAddress = '', remotePort = 0 } = client.on('error', () => {});
     const isLocal = addresses.range.has(remoteAddress);
-    const dialed = (isLocal ? remoteAddress : this.#facts?.dialedAddress(descriptorOf(client) ?? -1)) ?? '';
+    const dialed = (isLocal ? remoteAddress : dialedPlace(client)?.host) ?? '';
     const from = { host: isLocal ? localClient : remoteAddress, port: remotePort };
     const destination = addresses.nameAt(dialed);
     if (dialed === addresses.range.testAddress) client.end(testGreeting).destroySoon();
     else if (destination === undefined) this.#refuse(client, { address: dialed, cause: 'no name has this address' });
     else {
+      keepAlive(client);
       this.#clients.add(client);
       client.once('close', () => this.#clients.delete(client));
       const pending = context.balancer.pending(destination);
@@ -134,9 +139,10 @@ export class VirtualPort {
     }
   }
 
-  #serve({ client, destination, dialed, from }: Dialing): void {
+  #serve({ client, destination: named, dialed, from }: Dialing): void {
     const { context, sides } = this.#parts;
     if (client.destroyed) return;
+    const destination = context.balancer.atPort(named, () => dialedPlace(client)?.port);
     if (context.balancer.isHttp(destination)) {
       const { http, http2, peers } = sides();
       const { clock, log } = context;

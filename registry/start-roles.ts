@@ -27,7 +27,7 @@ import { registerRegistryMetrics } from './resolve/registry-metrics.ts';
 import { registerSiteMetrics } from './resolve/site-metrics.ts';
 import { homeOf } from './sites/site-options.ts';
 import { registerVacancyMetric } from './usage/vacancy-metric.ts';
-import { hasBridge, openLedger, readLinks, readRoutes } from './virtual/network-tools.ts';
+import { claimSetup, hasBridge, openLedger, prepareLedger, readLinks, readRoutes } from './virtual/network-tools.ts';
 import type { VirtualRange } from './virtual/range.ts';
 import { VirtualAddresses } from './virtual/virtual-addresses.ts';
 
@@ -86,6 +86,8 @@ export interface EdgeProcess extends RoleEnvironment {
   readonly joined?: JoinedProcess | undefined;
   /** Only a process with a DNS responder and a proxy can have one. */
   readonly virtualRange?: VirtualRange | undefined;
+  /** Where the DNS responder of such a process listens. */
+  readonly dnsPlace?: string;
 }
 
 interface JoinedProcess extends JoinedAccess {
@@ -99,6 +101,7 @@ export async function startRoles({
   roles,
   joined,
   virtualRange: range,
+  dnsPlace = '',
   ...options
 }: EdgeProcess): Promise<RunningRole> {
   const { clock, log, values } = options;
@@ -114,9 +117,9 @@ export async function startRoles({
     const files = {
       dataDir: values.dataDir,
       disk: realDisk,
-      machine: { hasBridge, openLedger, readLinks, readRoutes },
+      machine: { claim: claimSetup, hasBridge, openLedger, prepareLedger, readLinks, readRoutes },
     };
-    const virtual = closers.own(range && (await VirtualAddresses.open({ ...options, ...files, range })));
+    const virtual = closers.own(range && (await VirtualAddresses.open({ ...options, ...files, dnsPlace, range })));
     const prepared: PreparedRole[] = [];
     for (const prepare of roles) prepared.push(await prepare(closers));
     const news = new MemberNews();

@@ -9,6 +9,8 @@ export interface CLibrary {
   /** A function by its prototype: `int close(int)`. */
   call<T>(prototype: string): T;
   addressOf(buffer: Buffer): bigint;
+  /** Why the latest call has failed. */
+  errno(): number;
   /** Returns the result of a call unless it is negative; then throws an error with Node's code. */
   check(call: string, result: number): number;
 }
@@ -23,6 +25,7 @@ export async function loadCLibrary(): Promise<CLibrary | undefined> {
     return {
       call: <T>(prototype: string) => library.func(prototype) as T,
       addressOf: (buffer) => koffi.address(buffer),
+      errno: () => koffi.errno(),
       check(call, result) {
         if (result >= 0) return result;
         const code = getSystemErrorName(-koffi.errno());

@@ -3,8 +3,8 @@
 // of a stream needs no field, because the next process reads it again.
 
 import { Socket } from 'node:net';
+import { sequenceTaken } from '../../common/port/listener/kernel-tcp.ts';
 import type { Parcel } from '../../common/port/listener/parcel-queue.ts';
-import type { SocketFacts } from '../../common/port/listener/socket-facts.ts';
 import { descriptorOf } from '../../common/port/listener/socket-facts.ts';
 import type { Departure } from '../http/client-request.ts';
 import type { JoinedParts } from '../routes/joined-sockets.ts';
@@ -31,26 +31,28 @@ const noBytes = Buffer.alloc(0);
  * Undefined if the connection cannot continue exactly where it is. The caller must close its sockets
  * in the same turn of the event loop, so that they move no further byte.
  */
-export function pack({ writers, ...rest }: Departure, facts: SocketFacts): ConnectionParcel | undefined {
+export function pack({ writers, ...rest }: Departure): ConnectionParcel | undefined {
   const [fds, bytesTaken, buffers]: [number[], number[], Buffer[]] = [[], [], []];
   for (const writer of writers) {
     const { socket } = writer;
     // The keys of TLS cannot leave this process.
     const fd = 'encrypted' in socket ? undefined : descriptorOf(socket);
-    const unwritten = fd === undefined ? undefined : unwrittenOf(writer, fd, facts);
+    const unwritten = fd === undefined ? undefined : unwrittenOf(writer, fd);
     if (fd === undefined || unwritten === undefined) return undefined;
     fds.push(fd);
     bytesTaken.push(writer.bytesWritten - unwritten.length);
     buffers.push(unwritten, unreadOf(socket));
   }
+  // The next process may be of a release that would leave the option on, and so lose the last bytes.
+  for (const writer of writers) writer.allowOrderlyClose();
   return { label: { ...rest, format: parcelFormat, bytesTaken }, buffers, fds };
 }
 
 /** Node does not say how much of a write it has done, so the kernel is asked. */
-function unwrittenOf(writer: SocketWriter, fd: number, facts: SocketFacts): Buffer | undefined {
+function unwrittenOf(writer: SocketWriter, fd: number): Buffer | undefined {
   if (writer.socket.writableLength === 0) return noBytes;
-  const bytesTaken = facts.bytesTaken(fd);
-  return bytesTaken === undefined ? undefined : writer.after(bytesTaken);
+  const taken = sequenceTaken(fd);
+  return taken === undefined ? undefined : writer.after(taken - Number(writer.isDialed));
 }
 
 function unreadOf(socket: Socket): Buffer {
@@ -76,8 +78,9 @@ export function unpackJoined(parcel: ConnectionParcel): Pick<JoinedParts, 'clien
   return { client, instance };
 }
 
-function writerOf(socket: Socket, { buffers, label }: ConnectionParcel, at: number): SocketWriter {
-  const writer = new SocketWriter(socket, label.bytesTaken[at]);
+function writerOf(socket: Socket, { buffers, fds, label }: ConnectionParcel, at: number): SocketWriter {
+  const bytesBefore = label.bytesTaken[at]!;
+  const writer = new SocketWriter(socket, { bytesBefore, isDialed: sequenceTaken(fds[at]!) === bytesBefore + 1 });
   const unwritten = buffers[2 * at]!;
   socket.on('error', () => socket.destroy());
   if (unwritten.length > 0) writer.write(unwritten);

@@ -2,23 +2,24 @@
 // Joined connections move bytes again before any role starts, and get their place in the balancer
 // when the proxy has one. ../DESIGN.md has the rules.
 
-import { closeSync } from 'node:fs';
 import type { Logger } from '../../common/log.ts';
 import type { Passage } from '../../common/port/listener/kept-sockets.ts';
 import { keepsSockets, openPassage } from '../../common/port/listener/kept-sockets.ts';
+import { loadKernelTcp, resetDescriptor } from '../../common/port/listener/kernel-tcp.ts';
 import type { Parcel } from '../../common/port/listener/parcel-queue.ts';
-import type { SocketFacts } from '../../common/port/listener/socket-facts.ts';
-import { socketFacts } from '../../common/port/listener/socket-facts.ts';
 import { assert } from '../../common/runtime/assert.ts';
 import { loadCLibrary } from '../../common/runtime/c-library.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { Departure } from '../http/client-request.ts';
 import type { HttpSides } from '../http/http-sides.ts';
 import { Attempts } from '../routes/attempts.ts';
+import { Dialogue } from '../routes/dialogue.ts';
 import type { JoinedTable } from '../routes/joined-sockets.ts';
-import { abortJoined, JoinedSockets, resetSocket } from '../routes/joined-sockets.ts';
+import { JoinedSockets, resetSocket } from '../routes/joined-sockets.ts';
 import type { SavedWork } from '../routes/journey.ts';
+import { InstanceSocket } from '../routes/open-instance.ts';
 import type { SocketWriter } from '../routes/socket-writer.ts';
 import type { AttemptsContext, Work } from '../routes/work.ts';
 import type { ConnectionParcel } from './connection-parcel.ts';
@@ -42,7 +43,7 @@ export class Handover {
   /** Whether the last process has left something that needs the registry, even if no setting does. */
   readonly isNeeded: boolean;
   readonly #passage: Passage;
-  readonly #facts: SocketFacts;
+  readonly #clock: Clock;
   readonly #log: Logger;
   readonly #share: StartShare;
   /** Sockets that close after their last bytes. */
@@ -54,14 +55,15 @@ export class Handover {
   /** Undefined if no connection can outlive this process. */
   static async open(environment: Pick<RoleEnvironment, 'clock' | 'log'>): Promise<Handover | undefined> {
     const library = keepsSockets() ? await loadCLibrary() : undefined;
+    if (library !== undefined) await loadKernelTcp();
     const passage = library && openPassage(library);
-    return passage && new Handover(passage, socketFacts(library), environment);
+    return passage && new Handover(passage, environment);
   }
 
-  private constructor(passage: Passage, facts: SocketFacts, { clock, log }: Pick<RoleEnvironment, 'clock' | 'log'>) {
+  private constructor(passage: Passage, { clock, log }: Pick<RoleEnvironment, 'clock' | 'log'>) {
     this.#share = new StartShare(clock, this.joined);
     this.#passage = passage;
-    this.#facts = facts;
+    this.#clock = clock;
     this.#log = log;
     const connections = passage.received.filter((parcel) => this.#receive(parcel)).length;
     if (connections > 0) log.info('took over the connections of the last process', { connections });
@@ -94,7 +96,7 @@ export class Handover {
     const departures = [...Array.from(this.joined.values(), departureOf), ...ending, ...others].filter(
       ({ writers }) => writers.length > 0,
     );
-    const parcels = departures.map((departure) => pack(departure, this.#facts));
+    const parcels = departures.map((departure) => pack(departure));
     const packed = [...this.#exchanges, ...parcels.filter((parcel) => parcel !== undefined)];
     const label: ProcessLabel = { format: parcelFormat, readerKey: this.readerKey };
     const counts = { connections: packed.length, ended: parcels.filter((parcel) => parcel === undefined).length };
@@ -117,7 +119,7 @@ export class Handover {
     const { fds } = received;
     const { format, readerKey } = received.label as ProcessLabel;
     if (format !== parcelFormat) {
-      for (const fd of fds) closeSync(fd);
+      for (const fd of fds) resetDescriptor(fd);
       if (fds.length === 0) this.#log.warn('ended the connections of the last process: its release has another format');
       return false;
     }
@@ -127,7 +129,13 @@ export class Handover {
     else if (parcel.label.exchange !== undefined) this.#exchanges.push(parcel);
     else {
       const attempts = { finish: () => {}, save: () => parcel.label.work! };
-      new JoinedSockets({ ...unpackJoined(parcel), leg: this.#share, attempts }, this.joined);
+      const parts = {
+        ...unpackJoined(parcel),
+        dialogue: new Dialogue(parcel.label.dialogue),
+        leg: this.#share,
+        attempts,
+      };
+      new JoinedSockets(parts, { clock: this.#clock, joined: this.joined });
     }
     return fds.length > 0;
   }
@@ -144,9 +152,9 @@ export class Handover {
 }
 
 /** One socket may have ended in both directions while the other still writes. */
-function departureOf({ client, instance, owner }: JoinedSockets): Departure {
+function departureOf({ client, dialogue, instance, owner }: JoinedSockets): Departure {
   const writers = [client, instance].filter(({ socket }) => !socket.destroyed);
-  return { writers, work: writers.length === 2 ? owner.attempts.save() : undefined };
+  return { writers, work: writers.length === 2 ? owner.attempts.save() : undefined, dialogue: dialogue.save() };
 }
 
 /** Gives a joined connection of the last process its time limits, its share of the load, and its line in the log. */
@@ -157,13 +165,16 @@ function resumeJoined(joined: JoinedSockets, context: AttemptsContext): SavedWor
     isClientsTurn: false,
     repeat: 'never',
     open: () => assert(false, 'work that is never repeated gets no further leg'),
-    abort: (failure) => abortJoined(joined.client.socket, failure),
+    abort: (failure) => joined.abort(failure),
     ended: () => {},
     record: () => saved.record,
   };
   const attempts = new Attempts(context, work, saved);
   const leg = attempts.resume(saved);
-  leg.cancel = () => joined.instance.socket.destroy();
-  joined.owner = { attempts, leg };
+  const { socket } = joined.instance;
+  if (socket instanceof InstanceSocket) leg.link = socket;
+  leg.joined(joined.dialogue);
+  leg.isHeard = saved.bytesReceived > 0;
+  joined.owner = { attempts, leg, turns: context.turns };
   return saved;
 }

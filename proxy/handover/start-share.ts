@@ -33,6 +33,8 @@ export class StartShare {
     this.#chunks++;
   }
 
+  joined(): void {}
+
   /** The start is over. */
   end(): void {
     this.#timer?.cancel();

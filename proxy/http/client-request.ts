@@ -4,6 +4,7 @@
 import type { Socket } from 'node:net';
 import type { ClientBytes } from '../routes/client-bytes.ts';
 import type { Destination } from '../routes/destination.ts';
+import type { SavedDialogue } from '../routes/dialogue.ts';
 import type { InstanceLoad } from '../routes/instance-load.ts';
 import type { SavedWork } from '../routes/journey.ts';
 import type { SocketWriter } from '../routes/socket-writer.ts';
@@ -48,6 +49,8 @@ export interface Departure {
   /** The client's, and the instance's. */
   readonly writers: readonly SocketWriter[];
   readonly work?: SavedWork | undefined;
+  /** Only if the sockets are joined. */
+  readonly dialogue?: SavedDialogue;
   /** Absent if the sockets are joined. */
   readonly exchange?: SavedExchange | undefined;
 }

@@ -6,7 +6,8 @@ import { maskUrl } from '../../common/runtime/mask-urls.ts';
 import type { AccessRecord } from '../access-log.ts';
 import { Attempts } from '../routes/attempts.ts';
 import type { ClientBytes } from '../routes/client-bytes.ts';
-import { abortJoined, JoinedSockets } from '../routes/joined-sockets.ts';
+import { Dialogue } from '../routes/dialogue.ts';
+import { JoinedSockets } from '../routes/joined-sockets.ts';
 import type { SavedWork } from '../routes/journey.ts';
 import type { Leg } from '../routes/leg.ts';
 import { SocketWriter } from '../routes/socket-writer.ts';
@@ -53,7 +54,8 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   #status = 0;
   #isContinued = false;
   #isAnswered = false;
-  #isUpgraded = false;
+  /** After an upgrade. */
+  #joined: JoinedSockets | undefined;
   /** The instances have seen that the client has ended its side. */
   #isHalfClosed = false;
 
@@ -119,7 +121,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   }
 
   get isClientsTurn(): boolean {
-    return this.#maySend && this.body.isAwaited && !this.#isUpgraded;
+    return this.#maySend && this.body.isAwaited && this.#joined === undefined;
   }
 
   open(leg: Leg): void {
@@ -134,17 +136,21 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     connection.hasLogin ||= head.logsIn;
     this.#connections.push(connection);
     leg.cancel = () => connection.cancel(leg);
-    const text = headText(head, { target: url, via, origin: originOf(peer, url.authority.text) });
+    const text = headText(head, {
+      target: url,
+      via: peer.destination ? undefined : via,
+      origin: originOf(peer, url.authority.text),
+    });
     connection.send({ leg, user: this, head, text });
   }
 
   abort(failure: Failure): void {
-    if (!this.#isUpgraded) this.#refuse(refusalOfFailure(failure, this.#parts.target));
-    else abortJoined(this.#request.peer.socket, failure);
+    if (this.#joined === undefined) this.#refuse(refusalOfFailure(failure, this.#parts.target));
+    else this.#joined.abort(failure);
   }
 
   ended(service: string): void {
-    if (!this.#isUpgraded) this.#request.release();
+    if (this.#joined === undefined) this.#request.release();
     this.#context.metrics.finished(service, this.#status);
   }
 
@@ -155,7 +161,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   // Called by the client.
 
   clientDrained(): void {
-    this.#connection?.resume();
+    this.#connection?.resumeInTurn();
   }
 
   clientEnded(): void {
@@ -195,9 +201,11 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     this.#request.sendData(chunk);
   }
 
-  settled(connection: UpstreamConnection): void {
+  settled(connection: UpstreamConnection, hasTime = true): void {
     this.#connection = connection;
-    if (!this.#request.flush()) connection.pause();
+    const hasRoom = this.#request.flush();
+    if (!hasRoom || !hasTime) connection.pause();
+    if (hasRoom && !hasTime) connection.resumeInTurn();
   }
 
   end(trailers: RawHeaders): boolean {
@@ -213,10 +221,13 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   }
 
   upgraded(connection: UpstreamConnection, leg: Leg): void {
-    this.#isUpgraded = true;
     leg.attempt?.countAsRequest(false);
-    const sockets = { client: this.#request.takeOver(), instance: new SocketWriter(connection.takeOver()) };
-    new JoinedSockets({ ...sockets, leg, attempts: this.#attempts }, this.#context.joined);
+    const sockets = {
+      client: this.#request.takeOver(),
+      instance: new SocketWriter(connection.takeOver(), { isDialed: true }),
+    };
+    const dialogue = new Dialogue({ isUpgraded: true });
+    this.#joined = new JoinedSockets({ ...sockets, dialogue, leg, attempts: this.#attempts }, this.#context);
   }
 
   get #maySend(): boolean {

@@ -133,6 +133,7 @@ export class GrpcRelay implements Work, StreamReceiver {
       end: () => instance.sendData(noBytes, true),
     };
     this.#instance = instance;
+    leg.link = upstream;
     leg.cancel = () => {
       this.#messages.detach(sink);
       instance.cancel();

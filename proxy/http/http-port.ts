@@ -1,6 +1,7 @@
 // Opens the HTTP port of the proxy: one address for HTTP/1.1, WebSocket, CONNECT and HTTP/2 without
 // TLS, which gRPC uses.
 
+import { keepAlive } from '../../common/port/listener/kernel-tcp.ts';
 import { type ClientPort, listen, type Sides } from '../../common/port/serve/client-port.ts';
 import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
 import { readServerTls, wantsTls } from '../../common/tls/server-tls.ts';
@@ -24,5 +25,5 @@ export async function openHttpPort(
   if (values.httpTls && !wantsTls(values)) throw new UsageError('--http-tls needs --cert-file and --key-file');
   const tls = values.httpTls ? { tls: readServerTls(values) } : {};
   const port = { ...values.httpListen!, ...tls, option: '--http-listen', ...httpPortLimits };
-  return listen({ ...port, http, http2, clock, log });
+  return listen({ ...port, http, http2, clock, log, keepAlive });
 }

@@ -6,6 +6,8 @@ import { errorResponse } from '../../common/wire/grpc/status-fields.ts';
 import { type StreamReceiver, silentReceiver } from '../../common/wire/http2/stream.ts';
 import type { AccessRecord } from '../access-log.ts';
 import type { Destination } from '../routes/destination.ts';
+import { resetSocket } from '../routes/joined-sockets.ts';
+import type { SocketWriter } from '../routes/socket-writer.ts';
 import { Tunnel } from '../routes/tunnel.ts';
 import type { Target } from '../routes/work.ts';
 import type { AccessRules } from './access-rules.ts';
@@ -18,7 +20,7 @@ import { badRequest, type Refusal, refusalOfFailure, refusalText, refuse } from 
 import type { RequestHead } from './request-fields.ts';
 import { parseAuthority, parseTarget, type RequestTarget } from './request-target.ts';
 
-/** More proxies than this are a loop, even if each has another name in Via. */
+/** More proxies than this are a loop. A second passage is none: one proxy serves all callers on its host. */
 const hopsMax = 20;
 
 export class HttpProxy {
@@ -39,7 +41,7 @@ export class HttpProxy {
       return;
     }
     const target =
-      this.#loop(head.via) ??
+      loopRefusal(head.via, head.cdnLoop) ??
       peer.destination ??
       this.#rules.target(url.authority, head.method === 'CONNECT' ? 443 : 80);
     if ('error' in target) this.#refuse(request, target);
@@ -49,14 +51,40 @@ export class HttpProxy {
 
   relay(call: GrpcCall, hasEnded: boolean): StreamReceiver {
     const authority = parseAuthority(call.head.authority);
-    const via = call.head.fields.flatMap(({ name, value }) => (name === 'via' ? value : [])).join();
+    const hops = call.head.fields.flatMap(({ name, value }) => (name === 'via' || name === 'cdn-loop' ? value : []));
     const named = (): Target | Refusal =>
       authority ? this.#rules.target(authority, 80) : badRequest('the :authority is not a valid host');
-    const target = this.#loop(via) ?? call.peer.destination ?? named();
+    const target = loopRefusal(...hops) ?? call.peer.destination ?? named();
     if (!('error' in target)) return new GrpcRelay(this.#context, call, target).start(hasEnded);
     call.client.sendHeaders(errorResponse(Status.PERMISSION_DENIED, `rollcall: ${target.message}`), true);
     this.#refused(callRecord(call, String(Status.PERMISSION_DENIED)), target);
     return silentReceiver;
+  }
+
+  /**
+   * Whether a request to a virtual address would mean the same after it was written again. Not so one
+   * for a forward proxy, or one that this proxy would answer.
+   */
+  isOrdinary(head: RequestHead, destination: Destination): boolean {
+    if (!head.url.startsWith('/') || head.maxForwards !== undefined || head.isForProxy) return false;
+    return typeof parseTarget(withHost(head, destination)) !== 'string';
+  }
+
+  /** Joins a client of a virtual address with an instance, which judges the bytes itself. */
+  passThrough(peer: Peer, writer: SocketWriter): void {
+    const { limits, preambleFor } = this.#context;
+    new Tunnel(this.#context, {
+      client: peer.socket,
+      writer,
+      address: peer.address,
+      protocol: 'http1',
+      target: peer.destination!,
+      limits: { ...limits, hedgeMs: 0 },
+      preamble: preambleFor(peer),
+      accept: () => {},
+      refuse: () => resetSocket(peer.socket),
+      record: () => ({ kind: 'tcp', client: peer.address }),
+    }).start();
   }
 
   /** Counts and logs a request that could not be read. */
@@ -64,19 +92,15 @@ export class HttpProxy {
     this.#refused({ kind: 'http', client: address, status: error.status }, error);
   }
 
-  #loop(via: string): Refusal | undefined {
-    const ownName = this.#context.via.slice('1.1'.length);
-    if (!via.includes(ownName) && itemsOf(via).length <= hopsMax) return undefined;
-    return { status: 508, error: 'proxy_loop_detected', message: 'the request has already passed this proxy (Via)' };
-  }
-
   /** A service has its own port, whatever port the client names. */
   #connect(request: ClientRequest, url: RequestTarget, target: Target): void {
     const { limits, metrics, preambleFor } = this.#context;
-    const client = request.takeOver().socket;
+    const writer = request.takeOver();
+    const client = writer.socket;
     let status = 0;
     new Tunnel(this.#context, {
       client,
+      writer,
       address: request.peer.address,
       protocol: 'http1',
       target,
@@ -84,7 +108,7 @@ export class HttpProxy {
       preamble: preambleFor(request.peer),
       accept() {
         status = 200;
-        client.write('HTTP/1.1 200 Connection established\r\n\r\n');
+        writer.write('HTTP/1.1 200 Connection established\r\n\r\n');
       },
       refuse(failure) {
         const refusal = refusalOfFailure(failure, target);
@@ -107,6 +131,12 @@ export class HttpProxy {
     metrics.finished('', status);
     accessLog?.write({ time: new Date(clock.wallMs()).toISOString(), ...record, problem: message });
   }
+}
+
+/** `lists`: the values of the fields that name the proxies on the way. */
+function loopRefusal(...lists: readonly string[]): Refusal | undefined {
+  if (lists.reduce((sum, list) => sum + (list === '' ? 0 : itemsOf(list).length), 0) <= hopsMax) return undefined;
+  return { status: 508, error: 'proxy_loop_detected', message: `the request has passed more than ${hopsMax} proxies` };
 }
 
 /** HTTP/1.0 needs no Host, but instances get HTTP/1.1. */

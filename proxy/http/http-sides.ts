@@ -9,6 +9,7 @@ import type { ProxyValues } from '../options.ts';
 import type { SavedWork } from '../routes/journey.ts';
 import { localHeader, proxyHeaderFor } from '../routes/proxy-protocol.ts';
 import type { SocketWriter } from '../routes/socket-writer.ts';
+import { directConnectMs } from '../routes/work.ts';
 import { AccessRules } from './access-rules.ts';
 import type { Departure, Peer, SavedExchange } from './client-request.ts';
 import { Exchange } from './exchange.ts';
@@ -30,7 +31,9 @@ export interface HttpSidesParts extends AttemptsParts {
   readonly metrics: MetricsRegistry;
 }
 
-type AttemptsParts = Pick<HttpContext, 'accessLog' | 'balancer' | 'joined' | 'shares'>;
+type AttemptsParts = Pick<HttpContext, 'accessLog' | 'balancer' | 'joined' | 'shares' | 'turns'>;
+
+const connectMsDefault = 1_000;
 
 export class HttpSides implements Sides {
   readonly http: Http1Side;
@@ -41,7 +44,7 @@ export class HttpSides implements Sides {
   #http2Closed: Promise<void> | undefined;
 
   constructor(
-    { accessLog, balancer, joined, metrics, shares, values }: HttpSidesParts,
+    { accessLog, balancer, joined, metrics, shares, turns, values }: HttpSidesParts,
     { clock, random }: RoleEnvironment,
   ) {
     const rules = { domains: values.domain, allowedHosts: values.httpAllowHost };
@@ -49,7 +52,13 @@ export class HttpSides implements Sides {
     const hasPreamble = values.httpProxyProtocol === 'v2';
     const preambleFor = ({ address, socket }: Peer): Buffer | undefined =>
       hasPreamble ? proxyHeaderFor(socket, address) : undefined;
-    const { httpConnectTimeout: connectMs, httpResponseTimeout: responseMs, httpIdleTimeout: idleMs } = values;
+    const {
+      httpConnectTimeout,
+      httpHedgeAfter: hedgeMs,
+      httpResponseTimeout: responseMs,
+      httpIdleTimeout: idleMs,
+    } = values;
+    const [connectMs, lastConnectMs] = [httpConnectTimeout ?? connectMsDefault, httpConnectTimeout ?? directConnectMs];
     const unreadMs = idleMs || Number.POSITIVE_INFINITY;
     const peerOf = (socket: Socket): Peer => this.peers.get(socket) ?? { socket, address: socket.remoteAddress };
     this.#context = {
@@ -58,9 +67,14 @@ export class HttpSides implements Sides {
       accessLog,
       joined,
       shares,
-      pool: new UpstreamPool(clock, preambleFor),
-      http2Pool: new Http2Pool(clock, { connectMs, unreadMs, preamble: hasPreamble ? localHeader : undefined }),
-      limits: { connectMs, hedgeMs: values.httpHedgeAfter, responseMs, idleMs, frozenMs: responseMs, unmatchedMs: 0 },
+      turns,
+      pool: new UpstreamPool(clock, preambleFor, turns),
+      http2Pool: new Http2Pool(clock, {
+        connectMs: lastConnectMs,
+        unreadMs,
+        preamble: hasPreamble ? localHeader : undefined,
+      }),
+      limits: { connectMs, lastConnectMs, hedgeMs, responseMs, idleMs, frozenMs: responseMs, unmatchedMs: 0 },
       metrics: createHttpMetrics(metrics),
       via: `1.1 rollcall-${random.bits64().toString(16)}`,
       originOf: ({ socket, address = 'unknown' }, host) =>

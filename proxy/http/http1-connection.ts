@@ -3,7 +3,7 @@
 import type { Socket } from 'node:net';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Activity, Occupant } from '../../common/wire/occupant.ts';
-import { resetSocket } from '../routes/joined-sockets.ts';
+import { cutSocket, resetSocket } from '../routes/joined-sockets.ts';
 import { SocketWriter } from '../routes/socket-writer.ts';
 import type { Departure, Peer, SavedExchange } from './client-request.ts';
 import { MessageError } from './header-fields.ts';
@@ -23,6 +23,8 @@ const headMs = 60_000;
 const lingerMs = 30_000;
 /** How long an exchange may stand still before the instance learns that the client has ended. */
 const halfOpenMs = 5_000;
+/** Each keeps its whole buffer in memory. */
+const headChunksMax = 32;
 
 export interface ConnectionContext extends Pick<HttpContext, 'joined' | 'peerOf'> {
   readonly handler: HttpProxy;
@@ -45,6 +47,8 @@ export class Http1Connection implements Occupant {
   #request: Http1Request | undefined;
   /** `head`: a part of a later request has arrived. */
   #state: 'new' | 'used' | 'head' | 'closing' | 'tunnel' = 'new';
+  /** At a virtual address: the bytes of a head that is not complete yet. */
+  readonly #headChunks: Buffer[] = [];
   #quietMs = 0;
   #halfOpen: Timer | undefined;
 
@@ -85,6 +89,7 @@ export class Http1Connection implements Occupant {
     this.#state = 'closing';
     this.#request = new Http1Request(this, head);
     this.#request.framing = framing;
+    if (framing === 'close') this.writer.resetUnlessEnded();
     return this.#request;
   }
 
@@ -96,7 +101,7 @@ export class Http1Connection implements Occupant {
     if (!request.listener?.isPassable) return undefined;
     const saved = request.listener.save();
     const exchange = { ...saved.exchange, framing: request.framing };
-    return { writers: [client, new SocketWriter(saved.instance)], work: saved.work, exchange };
+    return { writers: [client, new SocketWriter(saved.instance, { isDialed: true })], work: saved.work, exchange };
   }
 
   close(): void {
@@ -105,7 +110,7 @@ export class Http1Connection implements Occupant {
 
   /** Closes it after the response in progress, or now. */
   stop(): void {
-    if (this.#state === 'tunnel') this.close();
+    if (this.#state === 'tunnel') cutSocket(this.#socket);
     else if (this.#request?.isReleased === false) this.#request.isPersistent = false;
     else this.#linger();
   }
@@ -150,9 +155,26 @@ export class Http1Connection implements Occupant {
     if (this.#state === 'closing') return;
     if (this.#request === undefined && this.#state === 'used') [this.#state, this.#quietMs] = ['head', 0];
     const used = this.#parser.read(chunk);
+    if (this.#request === undefined && this.#passesThrough(chunk)) return;
     if (used < chunk.length) this.#socket.pause().unshift(chunk.subarray(used));
     this.#advance();
   };
+
+  /** At a virtual address, the connection becomes a tunnel from the first request on that is not ordinary. */
+  #passesThrough(chunk: Buffer): boolean {
+    const [{ destination }, { error, head }, { handler }] = [this.peer, this.#parser, this.#context];
+    if (destination === undefined) return false;
+    const isOdd = error !== undefined || (head !== undefined && !handler.isOrdinary(head, destination));
+    if (!isOdd && head !== undefined) this.#headChunks.length = 0;
+    else if (this.#headChunks.push(chunk) > headChunksMax || isOdd) {
+      this.#parser.close();
+      const writer = this.takeOver();
+      this.#socket.unshift(Buffer.concat(this.#headChunks.splice(0)));
+      handler.passThrough(this.peer, writer);
+      return true;
+    }
+    return false;
+  }
 
   /** Passes on what has been parsed of the request. */
   #advance(): void {

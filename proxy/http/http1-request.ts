@@ -41,6 +41,7 @@ export class Http1Request implements ClientRequest {
     let text = `HTTP/1.1 ${status} ${reason}\r\n${linesOf(headers)}${upgrade && `Upgrade: ${upgrade}\r\n`}`;
     if (status >= 200) {
       this.framing = typeof framing === 'number' ? 'counted' : version === '1.0' ? 'close' : 'chunked';
+      if (this.framing === 'close') this.#owner.writer.resetUnlessEnded();
       if (this.framing === 'chunked') text += 'Transfer-Encoding: chunked\r\n';
       // The client may now omit the body or send it: nobody knows where the next request begins.
       const isUncertain = expectsContinue && !this.#isContinued && !this.body.isComplete;

@@ -59,7 +59,10 @@ export class Http2Pool {
 
   /** The call no longer needs a connection. */
   cancel(place: Place, call: Waiting): void {
-    for (const { waiting } of this.#entries.get(keyOf(place)) ?? []) waiting.delete(call);
+    for (const { upstream, waiting } of [...(this.#entries.get(keyOf(place)) ?? [])]) {
+      // TCP tries ever more rarely, so the next call is better off with a new connection.
+      if (waiting.delete(call) && waiting.size === 0 && upstream.isConnecting) upstream.close();
+    }
   }
 
   close(): void {

@@ -2,6 +2,7 @@
 // the same way as those of HTTP/1.1.
 
 import type { Socket } from 'node:net';
+import { lossMsMax } from '../../common/port/listener/kernel-tcp.ts';
 import type { Http2Acceptor } from '../../common/port/serve/client-port.ts';
 import { RequestQueue, startsPerTurnMin } from '../../common/port/serve/request-queue.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
@@ -19,7 +20,7 @@ export function createHttp2Side({ clock, limits, peerOf }: HttpContext, proxy: H
     clock,
     // The proxy cannot know which keepalive an instance would accept.
     http2: { pingIntervalMinMs: 0 },
-    times: { unreadMs: limits.idleMs || Number.POSITIVE_INFINITY },
+    times: { unreadMs: limits.idleMs || Number.POSITIVE_INFINITY, keepAliveTimeoutMs: lossMsMax },
     fallback: (duplex) => {
       // The port passes sockets of TCP or TLS.
       const peer: Http2Peer = { ...peerOf(duplex as Socket), heldBytes: 0 };

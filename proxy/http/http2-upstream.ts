@@ -1,5 +1,6 @@
 // An HTTP/2 connection to an instance, shared by the gRPC calls of all clients.
 
+import { type LinkState, lossMsMax } from '../../common/port/listener/kernel-tcp.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { type ConnectionEvents, Http2Connection } from '../../common/wire/http2/connection.ts';
 import type { HeaderField } from '../../common/wire/http2/header-field.ts';
@@ -8,11 +9,12 @@ import { RepeatedFields } from '../../common/wire/http2/hpack-encoder.ts';
 import { clientLimits } from '../../common/wire/http2/limits.ts';
 import type { AbortCause, Http2Stream, StreamReceiver } from '../../common/wire/http2/stream.ts';
 import { Http2Transport } from '../../common/wire/http2/transport.ts';
-import { openInstance, type Place } from '../routes/open-instance.ts';
+import type { Link } from '../routes/leg.ts';
+import { type InstanceSocket, openInstance, type Place } from '../routes/open-instance.ts';
 
 /** grpc-go's servers close connections on which PINGs come more often than every 5 minutes. */
 const keepAliveMs = 6 * 60_000;
-const keepAliveTimeoutMs = 20_000;
+const keepAliveTimeoutMs = lossMsMax;
 /** A client that does not read leaves one window in the proxy. */
 const limits = { ...clientLimits, streamWindow: 1024 * 1024 };
 
@@ -32,10 +34,11 @@ export interface Http2UpstreamEvents {
   gone(message: string): void;
 }
 
-export class Http2Upstream implements ConnectionEvents {
+export class Http2Upstream implements ConnectionEvents, Link {
   isReady = false;
   readonly #connection: Http2Connection;
   readonly #transport: Http2Transport;
+  readonly #socket: InstanceSocket;
   readonly #events: Http2UpstreamEvents;
   /** The fields that were sent for a head. A client that repeats a call repeats its head. */
   readonly #sent = new WeakMap<RequestHead, RepeatedFields>();
@@ -52,6 +55,7 @@ export class Http2Upstream implements ConnectionEvents {
     const times = { handshakeTimeoutMs: connectMs, keepAliveMs, keepAliveTimeoutMs, keepAliveWithoutStreams: false };
     // Calls wait for the SETTINGS of the instance, which are not read before the socket is open.
     const socket = openInstance(place, {});
+    this.#socket = socket;
     if (preamble !== undefined) socket.write(preamble);
     this.#transport = new Http2Transport(this.#connection, socket, clock, { ...times, unreadMs });
     this.#transport.start();
@@ -61,9 +65,18 @@ export class Http2Upstream implements ConnectionEvents {
     return this.#connection.streams.size;
   }
 
+  get isConnecting(): boolean {
+    return this.#socket.connecting;
+  }
+
   /** Whether a stream may be opened now. */
   get hasRoom(): boolean {
     return this.isReady && this.#connection.mayOpen;
+  }
+
+  linkState(): LinkState | undefined {
+    const state = this.#socket.linkState();
+    return state && { ...state, bytesAccepted: undefined };
   }
 
   /** `fieldsOf` is called once for each head. */

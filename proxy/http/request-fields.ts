@@ -37,7 +37,11 @@ export interface RequestHead {
   readonly logsIn: boolean;
   /** For OPTIONS and TRACE: how many more proxies may forward it. */
   readonly maxForwards: number | undefined;
+  /** It has credentials for a proxy, which are not forwarded. */
+  readonly isForProxy: boolean;
   readonly via: string;
+  /** The proxies that have named themselves in CDN-Loop (RFC 8586). Its fields are among `fields`. */
+  readonly cdnLoop: string;
 }
 
 const connectionLogin = /^(?:ntlm|negotiate|nego2|kerberos)\b/i;
@@ -47,8 +51,8 @@ export function readRequestHead(line: Pick<RequestHead, 'method' | 'url' | 'vers
   const { method, url, version } = line;
   const hosts: string[] = [];
   const fields: string[] = [];
-  let [connection, upgrade, via, cookie] = ['', '', '', ''];
-  let [expectsContinue, takesTrailers, logsIn] = [false, false, false];
+  let [connection, upgrade, via, cdnLoop, cookie] = ['', '', '', '', ''];
+  let [expectsContinue, takesTrailers, logsIn, isForProxy] = [false, false, false, false];
   let coding: string | undefined;
   let length: number | undefined;
   let maxForwards: number | undefined;
@@ -61,6 +65,7 @@ export function readRequestHead(line: Pick<RequestHead, 'method' | 'url' | 'vers
     else if (name === 'connection') connection = joined(connection, value);
     else if (name === 'upgrade') upgrade = joined(upgrade, value);
     else if (name === 'via') via = joined(via, value);
+    else if (name === 'proxy-authorization') isForProxy = true;
     else if (name === 'te') takesTrailers ||= /\btrailers\b/i.test(value);
     else if (name === 'expect' && value.toLowerCase() === '100-continue') expectsContinue = version !== '1.0';
     // RFC 9113 section 8.2.3: HTTP/1.1 has all cookies in one field.
@@ -69,6 +74,7 @@ export function readRequestHead(line: Pick<RequestHead, 'method' | 'url' | 'vers
       maxForwards = Number(value);
     } else if (name !== undefined && !isConnectionField(name)) {
       logsIn ||= name === 'authorization' && connectionLogin.test(value);
+      if (name === 'cdn-loop') cdnLoop = joined(cdnLoop, value);
       fields.push(raw[index]!, value);
     }
   }
@@ -94,7 +100,9 @@ export function readRequestHead(line: Pick<RequestHead, 'method' | 'url' | 'vers
     upgrade: version === '1.1' && options.includes('upgrade') ? withoutHttp2(upgrade) : '',
     logsIn,
     maxForwards,
+    isForProxy,
     via,
+    cdnLoop,
   };
 }
 
@@ -123,8 +131,11 @@ export function withForwarded(fields: RawHeaders, { address, isSecure, host }: O
 
 export interface Forwarding {
   readonly target: RequestTarget;
-  /** This proxy in Via: `1.1 rollcall-5f3a`. */
-  readonly via: string;
+  /**
+   * This proxy in Via: `1.1 rollcall-5f3a`. Undefined for a client that knows of no proxy. Servers answer
+   * differently if there is a Via, so CDN-Loop counts that passage.
+   */
+  readonly via: string | undefined;
   readonly origin: Origin | undefined;
 }
 
@@ -139,5 +150,6 @@ export function headText(head: RequestHead, { target, via, origin }: Forwarding)
   if (maxForwards !== undefined) text += `Max-Forwards: ${maxForwards - 1}\r\n`;
   if (upgrade !== '') text += `Connection: Upgrade\r\nUpgrade: ${upgrade}\r\n`;
   else if (head.takesTrailers) text += 'Connection: TE\r\nTE: trailers\r\n';
-  return `${text}Via: ${joined(head.via, via)}\r\n\r\n`;
+  if (via !== undefined) return `${text}Via: ${joined(head.via, via)}\r\n\r\n`;
+  return `${text}${head.via && `Via: ${head.via}\r\n`}CDN-Loop: rollcall\r\n\r\n`;
 }

@@ -2,9 +2,11 @@
 // request, reads the response, and reports to the leg of the request what happens to it.
 
 import type { Socket } from 'node:net';
+import type { BulkTurns } from '../routes/bulk-turns.ts';
 import type { ClientBytes, Sink } from '../routes/client-bytes.ts';
+import { wasReset } from '../routes/joined-sockets.ts';
 import type { Leg } from '../routes/leg.ts';
-import { adoptInstance, openInstance, type Place } from '../routes/open-instance.ts';
+import { adoptInstance, type InstanceSocket, openInstance, type Place } from '../routes/open-instance.ts';
 import { linesOf, MessageError, type RawHeaders } from './header-fields.ts';
 import type { ReaderPosition } from './message-reader.ts';
 import { type Framing, MessageReader, type MessageReceiver } from './message-reader.ts';
@@ -20,8 +22,8 @@ export interface ConnectionUser {
   data(chunk: Buffer): void;
   /** The response is complete. Returns whether the instance should get the rest of the request. */
   end(trailers: RawHeaders): boolean;
-  /** Everything that has arrived so far has been reported. */
-  settled(connection: UpstreamConnection): void;
+  /** Everything that has arrived so far has been reported. Without `hasTime`, others must get their turn. */
+  settled(connection: UpstreamConnection, hasTime?: boolean): void;
   /** The connection has nothing more to do for this user. */
   done(connection: UpstreamConnection): void;
   /** After a 101 response. */
@@ -46,6 +48,7 @@ export interface ConnectionOptions {
   /** The instance has closed the connection while it was idle, or just when it was used again. */
   readonly onStale: () => void;
   readonly writes: TurnWrites;
+  readonly turns: BulkTurns | undefined;
   /** The descriptor of a connection that an earlier process has opened. */
   readonly fd?: number | undefined;
 }
@@ -64,7 +67,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   wasStale = false;
   /** When it last began to wait for a request; undefined if it never has. */
   idleSinceMs: number | undefined;
-  readonly #socket: Socket;
+  readonly #socket: InstanceSocket;
   readonly #reader = new MessageReader(this);
   #delivery: Delivery | undefined;
   #response: ResponseHead | undefined;
@@ -94,6 +97,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
 
   send(delivery: Delivery): void {
     this.#delivery = delivery;
+    delivery.leg.link = this.#socket;
     this.#response = undefined;
     this.#interims = 0;
     this.#isSent = false;
@@ -107,6 +111,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     // That process may have sent a login or a PROXY header.
     this.hasLogin = true;
     this.#delivery = delivery;
+    delivery.leg.link = this.#socket;
     this.#isSent = true;
     this.#reader.continueAt(position);
   }
@@ -147,9 +152,9 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     this.#socket.pause();
   }
 
-  resume(): void {
+  resumeInTurn(): void {
     if (this.#delivery !== undefined) this.#delivery.leg.silentMs = 0;
-    this.#socket.resume();
+    this.#inTurn(this.#resume);
   }
 
   /** After a 101 response: the socket, paused. `cancel` still closes it. */
@@ -167,7 +172,13 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   write(chunk: Buffer): boolean {
     const { leg, head } = this.#delivery!;
     leg.sent(chunk.length);
-    if (head.framing !== 'chunked') return this.#socket.write(chunk);
+    const hasTime = this.options.turns?.spend(chunk.length) ?? true;
+    const hasRoom = head.framing === 'chunked' ? this.#writeChunk(chunk) : this.#socket.write(chunk);
+    if (hasRoom && !hasTime) this.#drained();
+    return hasRoom && hasTime;
+  }
+
+  #writeChunk(chunk: Buffer): boolean {
     this.#socket.cork();
     this.#socket.write(`${chunk.length.toString(16)}\r\n`, 'latin1');
     this.#socket.write(chunk);
@@ -226,6 +237,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     }
     const { leg, user } = this.#delivery;
     leg.received(0);
+    const hasTime = this.options.turns?.spend(chunk.length) ?? true;
     let used: number;
     try {
       used = this.#reader.read(chunk);
@@ -240,7 +252,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
       if (this.#hasExcess) this.#socket.unshift(chunk.subarray(used));
       user.upgraded(this, leg);
     } else if (this.#reader.isComplete) this.#answered();
-    else user.settled(this);
+    else user.settled(this, hasTime);
   };
 
   #answered(): void {
@@ -266,11 +278,20 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   readonly #drained = (): void => {
     if (this.#delivery === undefined) return;
     this.#delivery.leg.silentMs = 0;
-    this.#delivery.user.body.drained();
+    this.#inTurn(this.#resumeBody);
   };
 
+  readonly #resume = (): void => void this.#socket.resume();
+  readonly #resumeBody = (): void => this.#delivery?.user.body.drained();
+
+  #inTurn(resume: () => void): void {
+    if (this.options.turns === undefined) resume();
+    else this.options.turns.wait(resume);
+  }
+
   readonly #ended = (): void => {
-    if (this.#delivery !== undefined && this.#reader.isUntilClose && !this.#isAnswered) this.#answered();
+    const endsBody = this.#delivery !== undefined && this.#reader.isUntilClose && !this.#isAnswered;
+    if (endsBody && !wasReset(this.#socket)) this.#answered();
     else this.#lost('the instance closed the connection');
   };
 

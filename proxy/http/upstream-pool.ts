@@ -9,10 +9,11 @@
 // client's connection and ends with it.
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { BulkTurns } from '../routes/bulk-turns.ts';
 import type { Place } from '../routes/open-instance.ts';
 import type { Peer } from './client-request.ts';
 import { TurnWrites } from './turn-writes.ts';
-import { keyOf, UpstreamConnection } from './upstream-connection.ts';
+import { type ConnectionOptions, keyOf, UpstreamConnection } from './upstream-connection.ts';
 
 /** How many connections may wait: for one instance, for all, and for one client alone. */
 const idleMax = 1_024;
@@ -43,15 +44,15 @@ export class UpstreamPool {
   readonly #shelves = new Map<string, Shelf>();
   readonly #clock: Clock;
   readonly #preambleFor: (peer: Peer) => Buffer | undefined;
-  readonly #writes: TurnWrites;
+  readonly #pace: Pick<ConnectionOptions, 'turns' | 'writes'>;
   readonly #sweeper: Timer;
   #size = 0;
   #isClosed = false;
 
-  constructor(clock: Clock, preambleFor: (peer: Peer) => Buffer | undefined) {
+  constructor(clock: Clock, preambleFor: (peer: Peer) => Buffer | undefined, turns?: BulkTurns) {
     this.#clock = clock;
     this.#preambleFor = preambleFor;
-    this.#writes = new TurnWrites(clock);
+    this.#pace = { turns, writes: new TurnWrites(clock) };
     this.#sweeper = clock.every(sweepMs, () => this.#sweep(idleMsMax));
   }
 
@@ -77,14 +78,14 @@ export class UpstreamPool {
 
   /** For a connection that an earlier process has opened. */
   adopt(place: Place, fd: number): UpstreamConnection {
-    const options = { fd, preamble: undefined, becomesStream: false, onStale: () => {}, writes: this.#writes };
+    const options = { fd, preamble: undefined, becomesStream: false, onStale: () => {}, ...this.#pace };
     return new UpstreamConnection(place, options);
   }
 
   open(place: Place, { peer, becomesStream }: Need): UpstreamConnection {
     const preamble = this.#preambleFor(peer);
     const onStale = (): void => this.#stale(connection);
-    const connection = new UpstreamConnection(place, { preamble, becomesStream, onStale, writes: this.#writes });
+    const connection = new UpstreamConnection(place, { preamble, becomesStream, onStale, ...this.#pace });
     return connection;
   }
 

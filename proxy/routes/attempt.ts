@@ -5,11 +5,14 @@
 import { formatHostPort } from '../../common/config/host-port.ts';
 import type { LogFields } from '../../common/log.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { FaultKind } from '../../registry/model/proxy-reports.ts';
 import type { Outcome } from '../../registry/usage/traffic-reporter.ts';
+import type { Dialogue } from './dialogue.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import type { Place } from './open-instance.ts';
+import type { Wait } from './probe-ration.ts';
 import type { Rotation } from './rotation.ts';
 import type { ServiceLoad } from './service-load.ts';
 
@@ -21,6 +24,8 @@ const runLengths = { timeout: 3, broken: 3, error: 5 } as const;
 
 /** A shorter wait is never overdue: for a client that has given up, and for one that still waits. */
 const overdueMs = { abandoned: 250, stalled: 5_000 } as const;
+/** An overdue request that has waited for this long counts like one that has timed out, but goes on. */
+const hungMs = 60_000;
 
 export interface AttemptEnvironment extends TaskEnvironment {
   /** Probes an instance: resolves when it is not, or no longer, frozen. */
@@ -55,6 +60,8 @@ export class Attempt {
   #outcome: 'unknown' | 'good' | 'bad' = 'unknown';
   #hasResponse = false;
   #isStalled = false;
+  #isHung = false;
+  #dialogue: Dialogue | undefined;
 
   constructor(environment: AttemptEnvironment, choice: Choice) {
     const { service, load, host, nowMs } = choice;
@@ -77,6 +84,12 @@ export class Attempt {
     this.#isRequest = isRequest;
   }
 
+  /** It has become a joined connection. */
+  carries(dialogue: Dialogue): void {
+    this.#dialogue = dialogue;
+    if (!this.#isOver) this.load.dialogues.add(dialogue);
+  }
+
   connected(): void {
     if (this.load.isUnreachable) this.#recover();
   }
@@ -90,6 +103,7 @@ export class Attempt {
   /** An answer has begun that is no error. */
   succeeded(): void {
     this.#isGood = true;
+    this.load.ration.answered();
     this.#count(undefined, true);
     this.#recover();
   }
@@ -126,16 +140,17 @@ export class Attempt {
     this.#isOver = true;
     this.countAsRequest(false);
     this.#setStalled(false);
+    if (this.#dialogue !== undefined) this.load.dialogues.delete(this.#dialogue);
     this.load.open--;
     this.#choice.service.open--;
     if (this.#isGood) this.load.errors = 0;
   }
 
   /** The client waits. That may be normal, so the instance is only probed. */
-  doubted(): void {
+  doubted(wait: Wait): void {
     const { thawed, clock, log } = this.#environment;
     const { load } = this;
-    if (thawed !== undefined && load.doubt(clock.monotonicMs())) {
+    if (thawed !== undefined && load.doubt(wait, clock.monotonicMs())) {
       void thawed(this).then(() => load.reacted(clock.monotonicMs()));
     } else if (load.isNewlyFrozen(clock.monotonicMs())) {
       log.warn('an instance is frozen: using the others', this.#fields());
@@ -150,6 +165,10 @@ export class Attempt {
 
   /** A request has been without a response for so long, and its client still waits. */
   waiting(forMs: number): void {
+    if (forMs > hungMs && this.#outcome === 'bad' && !this.#isHung) {
+      this.#isHung = true;
+      this.failed('timeout', `no response within ${formatDuration(hungMs)}`);
+    }
     if (forMs < overdueMs.stalled || this.#isStalled) return;
     this.#setStalled(true);
     // If requests wait at every instance, they are long polls.

@@ -29,7 +29,9 @@ export class Attempts implements LegOwner, TimedLoop {
   readonly #journey: Journey;
   readonly #deadlines: Deadlines;
   #unaskedMs = 0;
-  readonly #tried: InstanceLoad[] = [];
+  #tried: InstanceLoad[] = [];
+  /** Those that were passed over while they might still have connected. Undefined after their second chance. */
+  #slow: InstanceLoad[] | undefined = [];
   /** Legs that have ended and may have been processed. */
   #deliveries = 0;
   /** The budget has been charged for the second delivery. */
@@ -117,6 +119,13 @@ export class Attempts implements LegOwner, TimedLoop {
     return this.#openNext(anyPriority);
   }
 
+  passOver(leg: Leg, cause: string): void {
+    const isAlone = this.legs.length === 1;
+    if (isAlone && (this.#work.repeat === 'never' || !this.#openNext(undefined, leg))) return;
+    if (isAlone && leg.attempt !== undefined) this.#slow?.push(leg.attempt.load);
+    this.lost(leg, 'timeout', cause);
+  }
+
   answered(leg: Leg): void {
     if (this.legs.length > 1) this.#abandon(this.legs.filter((other) => other !== leg));
     this.#journey.answered(leg);
@@ -140,7 +149,8 @@ export class Attempts implements LegOwner, TimedLoop {
     const mayRepeat = repeat === 'safe' || (repeat === 'idempotent' && loss !== 'timeout' && !leg.isHeard);
     const mayGoOn = !this.isAnswered && (isDelivered ? mayRepeat : repeat !== 'never');
     const isBlameless = loss === 'stale' || loss === 'declined';
-    if (!mayGoOn || !(isBlameless ? this.#openEqual(leg) : this.#openNext())) this.#giveUp(cause);
+    const open = (): boolean => (isBlameless ? this.#openEqual(leg) : this.#openNext()) || this.#openSlow();
+    if (!mayGoOn || !open()) this.#giveUp(cause);
   }
 
   /** The work is over. `problem`: why, if that is not normal. */
@@ -155,10 +165,10 @@ export class Attempts implements LegOwner, TimedLoop {
     if (!this.#journey.isSaved) this.#context.accessLog?.write(this.#journey.line(this.#work.record(), problem));
   }
 
-  /** Returns false if there is no instance that may get the work. */
-  #openNext(priorityMax?: number): boolean {
+  /** Returns false if there is no instance that may get the work. `replaced` has delivered nothing, and will end. */
+  #openNext(priorityMax?: number, replaced?: Leg): boolean {
     const { target, preferred } = this.#plan;
-    const deliveries = this.#deliveries + this.legs.length;
+    const deliveries = this.#deliveries + this.legs.length - Number(replaced !== undefined);
     if (deliveries >= deliveriesMax || this.#journey.legCount >= legsMax) return false;
     let leg: Leg;
     if ('service' in target) {
@@ -186,6 +196,15 @@ export class Attempts implements LegOwner, TimedLoop {
     if (this.#openNext(attempt?.instance.priority)) return true;
     if (!this.#hasReturned) this.#tried.pop();
     this.#hasReturned = true;
+    return this.#openNext();
+  }
+
+  /** All others have failed, so those that were only slow are the last candidates. */
+  #openSlow(): boolean {
+    const slow = this.#slow;
+    if (slow === undefined || slow.length === 0) return false;
+    this.#slow = undefined;
+    this.#tried = this.#tried.filter((load) => !slow.includes(load));
     return this.#openNext();
   }
 

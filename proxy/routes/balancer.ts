@@ -15,6 +15,7 @@ import type { HostUsage } from '../../registry/usage/host-usage.ts';
 import type { UseMark } from '../../registry/usage/use-mark.ts';
 import { Attempt, type AttemptEnvironment } from './attempt.ts';
 import { type Absence, absenceOf, type Destination, locate } from './destination.ts';
+import { atDialedPort } from './dialed-port.ts';
 import { speaksHttp } from './http-services.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import { priorityValueMax, Rotation, type Wish } from './rotation.ts';
@@ -56,6 +57,11 @@ export class Balancer {
   /** See `speaksHttp`. Call this when nothing is pending. */
   isHttp(destination: Destination): boolean {
     return speaksHttp(this.#resolve(destination));
+  }
+
+  /** See `atDialedPort`. Call this when nothing is pending. */
+  atPort(destination: Destination, dialedPort: () => number | undefined): Destination {
+    return atDialedPort(destination, this.#resolve(destination), dialedPort);
   }
 
   /** What counts a client of this destination. Undefined if nothing does. */
@@ -167,15 +173,25 @@ export class Balancer {
 
   /** What is still open at instances that are draining, or no longer registered. */
   leftOpen(): OpenTraffic[] {
+    const nowMs = this.#options.clock.monotonicMs();
     return [...this.#services.values()].flatMap((all) => {
       // An instance has a load for each of its ports.
       const bySlot = new Map<string, OpenTraffic>();
-      for (const { instance, open, requests } of all.loads()) {
+      for (const { dialogues, instance, open, requests } of all.loads()) {
         if (open === 0 || (this.statusOf(instance) ?? 'draining') !== 'draining') continue;
+        const phases = { waiting: 0, idle: 0, closed: 0 };
+        for (const dialogue of dialogues) phases[dialogue.phase(nowMs)]++;
+        if (phases.closed === open) continue;
         const { datacenter, service, slot } = instance;
-        const before = bySlot.get(slot) ?? { requests: 0, connections: 0 };
-        const connections = before.connections + open - requests;
-        bySlot.set(slot, { service, slot, datacenter, requests: before.requests + requests, connections });
+        const before = bySlot.get(slot);
+        bySlot.set(slot, {
+          service,
+          slot,
+          datacenter,
+          requests: (before?.requests ?? 0) + requests + phases.waiting,
+          waiting: (before?.waiting ?? 0) + phases.waiting,
+          connections: (before?.connections ?? 0) + open - requests - phases.waiting - phases.closed,
+        });
       }
       return [...bySlot.values()];
     });

@@ -50,7 +50,9 @@ export function locate(resolver: Resolver, destination: Destination, mayWait: bo
   const listing = resolver.list('routing', datacenter, mayWait);
   if (listing.kind !== 'found') return { resolution: listing };
   const execution = executionOf(resolver, { catalog: listing.catalog, datacenter, name });
-  const query = execution?.question;
+  const { question } = execution ?? {};
+  const { portName } = destination;
+  const query = question && portName ? { ...question, selector: atPortNamed(question.selector, portName) } : question;
   return { query, resolution: query && resolver.resolve(query, mayWait), near: execution?.near };
 }
 

@@ -5,9 +5,10 @@
 // that is away does not react either, so its instances count as frozen, too.
 
 import { connect, type Socket } from 'node:net';
+import { keepAlive } from '../../common/port/listener/kernel-tcp.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { toldTo, waitUntil } from '../../common/runtime/wait.ts';
-import { keepAliveMs, type Place } from './open-instance.ts';
+import type { Place } from './open-instance.ts';
 
 /** After this time, a client tries the instance again, in case it treats probes in its own way. */
 const probeMsMax = 10 * 60_000;
@@ -44,13 +45,13 @@ export class FrozenProbes {
   /** False if the host is away. */
   #hasReacted({ host, port }: Place, endMs: number): Promise<boolean> {
     return new Promise((resolve) => {
-      const options = { allowHalfOpen: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs };
-      const socket = connect({ host, port, ...options });
+      const socket = connect({ host, port, allowHalfOpen: true });
       this.#sockets.add(socket);
       let isAway = true;
       let timer = this.#clock.after(connectMs, () => socket.destroy());
       socket.once('connect', () => {
         isAway = false;
+        keepAlive(socket);
         timer.cancel();
         timer = this.#clock.after(endMs - this.#clock.monotonicMs(), () => socket.destroy());
       });

@@ -5,15 +5,13 @@
 import { backoffMs } from '../../common/runtime/backoff.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import type { Dialogue } from './dialogue.ts';
+import { doubtMs, ProbeRation, type Wait } from './probe-ration.ts';
 
 const pauseMinMs = 1_000;
 const pauseMaxMs = 30_000;
 /** How long the others wait at least for the attempt that tries an instance after its pause. */
 const trialMs = 3_000;
-/** How long an instance may be silent before it is probed, and a probe before it is evidence. */
-export const doubtMs = 1_000;
-/** No probe follows a reaction sooner, because some clients wait for hours. */
-const trustMs = 10_000;
 /** How long its slowest response is remembered. */
 const slowestForMs = 300_000;
 
@@ -24,6 +22,9 @@ export class InstanceLoad {
   open = 0;
   /** The part of `open` that will end by itself: HTTP requests and gRPC calls. */
   requests = 0;
+  /** One for each joined connection in `open`. */
+  readonly dialogues = new Set<Dialogue>();
+  readonly ration = new ProbeRation();
   /** Connections and requests since this proxy first used the instance. */
   total = 0;
   /** Failed attempts since then. */
@@ -54,7 +55,6 @@ export class InstanceLoad {
   #slowestMs = Number.POSITIVE_INFINITY;
   #slowestAtMs = Number.NEGATIVE_INFINITY;
   #isFreezeKnown = false;
-  #reactedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(instance: Instance) {
     this.instance = instance;
@@ -113,9 +113,11 @@ export class InstanceLoad {
   }
 
   /** A client waits for the instance. Returns whether the caller must start a probe. */
-  doubt(nowMs: number): boolean {
-    if (nowMs - this.heardAtMs < doubtMs || nowMs - this.#reactedAtMs < trustMs) return false;
-    const probedAtMs = this.#probedAtMs;
+  doubt({ isFirst, waitedMs }: Wait, nowMs: number): boolean {
+    const [probedAtMs, silentMs] = [this.#probedAtMs, nowMs - this.heardAtMs];
+    if (silentMs < doubtMs) return false;
+    const wait = { isFirst, waitedMs: Math.min(waitedMs, silentMs) };
+    if (probedAtMs === undefined && !this.ration.take(wait, nowMs)) return false;
     // A probe that the instance has ignored while it answered clients counts from now on.
     if (probedAtMs === undefined || this.heardAtMs >= probedAtMs) this.#probedAtMs = nowMs;
     return probedAtMs === undefined;
@@ -132,6 +134,6 @@ export class InstanceLoad {
   reacted(nowMs: number): void {
     this.#probedAtMs = undefined;
     this.#isFreezeKnown = false;
-    this.#reactedAtMs = nowMs;
+    this.ration.reacted(nowMs);
   }
 }

@@ -1,23 +1,28 @@
 // Connects two sockets so that neither side notices the proxy: bytes pass in both directions, each
-// as fast as its reader takes them; one side may end and still receive; a reset is passed on.
+// as fast as its reader takes them; one side may end and still receive; a reset is passed on. A side
+// gets an orderly end only if the other has ended. Every other end is a reset, also if we are killed.
 
 import type { Socket } from 'node:net';
+import { hasUnreadReset } from '../../common/port/listener/kernel-tcp.ts';
 import type { Attempts } from './attempts.ts';
+import type { Dialogue } from './dialogue.ts';
 import type { Leg } from './leg.ts';
+import { InstanceSocket } from './open-instance.ts';
 import type { SocketWriter } from './socket-writer.ts';
-import type { Failure } from './work.ts';
+import type { AttemptsContext, Failure } from './work.ts';
 
 /** Who accounts for a joined connection. */
-export interface JoinedOwner {
-  readonly leg: Pick<Leg, 'sent' | 'received'>;
+export interface JoinedOwner extends Pick<AttemptsContext, 'turns'> {
+  readonly leg: Pick<Leg, 'sent' | 'received' | 'joined'>;
   /** `finish` is called once both sockets have closed, with the first error, if any. */
   readonly attempts: Pick<Attempts, 'finish' | 'save'>;
 }
 
-export interface JoinedParts extends JoinedOwner {
+export interface JoinedParts extends Omit<JoinedOwner, 'turns'> {
   readonly client: SocketWriter;
   /** The chunks of its socket need only be valid during their `data` event. */
   readonly instance: SocketWriter;
+  readonly dialogue: Dialogue;
 }
 
 /** The joined connections of a process, by the sockets of their clients. */
@@ -26,25 +31,39 @@ export type JoinedTable = Map<Socket, JoinedSockets>;
 export class JoinedSockets {
   readonly client: SocketWriter;
   readonly instance: SocketWriter;
+  readonly dialogue: Dialogue;
   /** A connection of the last process gets another one when the proxy has started. */
   owner: JoinedOwner;
   readonly #table: JoinedTable | undefined;
   #problem: string | undefined;
   #open = 2;
 
-  /** It is in `table` until both sockets have closed. */
-  constructor({ attempts, client, instance, leg }: JoinedParts, table: JoinedTable | undefined) {
+  /** It is in `joined` until both sockets have closed. */
+  constructor(
+    { attempts, client, dialogue, instance, leg }: JoinedParts,
+    { clock, joined, turns }: Pick<AttemptsContext, 'clock' | 'joined' | 'turns'>,
+  ) {
     this.client = client;
     this.instance = instance;
-    this.owner = { attempts, leg };
-    this.#table = table?.set(client.socket, this);
+    this.dialogue = dialogue;
+    this.owner = { attempts, leg, turns };
+    this.#table = joined?.set(client.socket, this);
+    leg.joined(dialogue);
+    for (const writer of [client, instance]) writer.resetUnlessEnded();
+    instance.socket.once('end', () => dialogue.instanceEnded());
+    client.socket.on('drain', () => {
+      dialogue.isBlocked = false;
+    });
     this.#follow('client', client.socket, instance.socket, (chunk) => {
       this.owner.leg.sent(chunk.length);
+      dialogue.clientSent(chunk);
       return instance.write(chunk);
     });
     this.#follow('instance', instance.socket, client.socket, (chunk) => {
       this.owner.leg.received(chunk.length);
-      return client.writeBorrowed(chunk);
+      dialogue.instanceSent(clock.monotonicMs());
+      dialogue.isBlocked = !client.writeBorrowed(chunk);
+      return !dialogue.isBlocked;
     });
   }
 
@@ -59,40 +78,62 @@ export class JoinedSockets {
     if (!client.writableNeedDrain) instance.resume();
   }
 
+  /** The loop has given up. Only a connection that was idle for its limit ends in order. */
+  abort({ kind }: Failure): void {
+    const writers = [this.client, this.instance];
+    if (kind === 'idle' && writers.every(({ socket }) => socket.writableLength === 0)) {
+      for (const writer of writers) writer.allowOrderlyClose().socket.destroy();
+    } else {
+      resetSocket(this.client.socket);
+      cutSocket(this.instance.socket);
+    }
+  }
+
   #follow(side: string, from: Socket, to: Socket, pass: (chunk: Buffer) => boolean): void {
+    const resume = (): void => void (to.writableNeedDrain || from.resume());
+    const resumeInTurn = (): void => (this.owner.turns === undefined ? resume() : this.owner.turns.wait(resume));
     from.on('data', (chunk: Buffer) => {
-      if (!pass(chunk)) from.pause();
+      const hasTime = this.owner.turns?.spend(chunk.length) ?? true;
+      const hasRoom = pass(chunk);
+      if (!hasRoom || !hasTime) from.pause();
+      if (hasRoom && !hasTime) resumeInTurn();
     });
-    to.on('drain', () => from.resume());
+    to.on('drain', resumeInTurn);
     from.on('error', (error) => {
       this.#problem ??= `${side}: ${error.message}`;
     });
     const closed = (hadError: boolean): void => {
       if (hadError) resetSocket(to);
       // Closed by us: after a normal end, the other side closes by itself.
-      else if (!from.readableEnded || !from.writableFinished) to.destroy();
+      else if (!from.readableEnded || !from.writableFinished) cutSocket(to);
       if (--this.#open > 0) return;
       this.#table?.delete(this.client.socket);
       this.owner.attempts.finish(this.#problem);
     };
     if (from.destroyed) closed(false);
     else from.on('close', closed);
-    if (from.readableEnded) to.end();
-    else from.on('end', () => to.end());
+    const ended = (): void => void (wasReset(from) ? from.destroy(new Error('read ECONNRESET')) : to.end());
+    if (from.readableEnded) ended();
+    else from.prependOnceListener('end', ended);
     from.resume();
   }
 }
 
-/** Ends the connection of a joined client, after the loop has given up. */
-export function abortJoined(client: Socket, { kind }: Failure): void {
-  if (kind === 'idle') client.destroy();
-  else resetSocket(client);
+/** For a socket that has reported the end of its stream. */
+export function wasReset(socket: Socket): boolean {
+  return (socket instanceof InstanceSocket && socket.hasFailedByReset) || hasUnreadReset(socket);
 }
 
-/** Only plain TCP can be reset, and only before it has begun to end. */
+/** Only plain TCP can be reset, and only before it has begun to end. Otherwise it still writes what it has. */
 export function resetSocket(socket: Socket): void {
   if (socket.destroyed) return;
   if (socket.writableEnded) socket.destroySoon();
-  else if ('encrypted' in socket || socket.localPort === undefined) socket.destroy();
+  else if ('encrypted' in socket || socket.connecting || socket.localPort === undefined) socket.destroy();
   else socket.resetAndDestroy();
+}
+
+/** Like `resetSocket`, but it writes nothing more. */
+export function cutSocket(socket: Socket): void {
+  resetSocket(socket);
+  socket.destroy();
 }

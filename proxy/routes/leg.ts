@@ -2,8 +2,10 @@
 // reports here what happens on it. The leg passes that on to the balancer, and to the loop that
 // decides what follows (attempts.ts).
 
+import type { LinkState } from '../../common/port/listener/kernel-tcp.ts';
 import type { FaultKind } from '../../registry/model/proxy-reports.ts';
 import type { Attempt } from './attempt.ts';
+import type { Dialogue } from './dialogue.ts';
 import type { Place } from './open-instance.ts';
 
 /**
@@ -15,6 +17,12 @@ export type Loss = 'declined' | 'stale' | 'broken' | 'timeout';
 export interface LegOwner {
   answered(leg: Leg): void;
   lost(leg: Leg, loss: Loss, cause: string): void;
+}
+
+/** The connection that a leg uses. */
+export interface Link {
+  /** Undefined if the system does not tell. */
+  linkState(): LinkState | undefined;
 }
 
 export class Leg {
@@ -30,8 +38,13 @@ export class Leg {
   bytesReceived = 0;
   /** How long nothing has moved; the loop counts it. */
   silentMs = 0;
-  /** How long the client has waited since it sent something; undefined if it has an answer. */
+  /** How long the instance has sent nothing; the loop counts it. */
+  unheardMs = 0;
+  /** How long the client has waited since the instance last accepted its bytes; undefined if it has an answer. */
   waitedMs: number | undefined;
+  /** What the instance had accepted at the last look during this wait. */
+  bytesAccepted: number | undefined;
+  link: Link | undefined;
   /** Ends what the protocol does on this leg. */
   cancel: (() => void) | undefined;
   readonly #owner: LegOwner;
@@ -60,7 +73,9 @@ export class Leg {
   received(bytes: number): void {
     this.isHeard = true;
     this.silentMs = 0;
+    this.unheardMs = 0;
     this.waitedMs = undefined;
+    this.bytesAccepted = undefined;
     this.bytesReceived += bytes;
     this.attempt?.received(bytes);
   }
@@ -68,6 +83,13 @@ export class Leg {
   /** The client stays with this instance: other legs end, and there will be no more. */
   answered(): void {
     this.#owner.answered(this);
+  }
+
+  /** Bytes flow in both directions from now on, and the joined sockets end themselves. */
+  joined(dialogue: Dialogue): void {
+    this.cancel = undefined;
+    if (dialogue.isAsked) this.waitedMs ??= 0;
+    this.attempt?.carries(dialogue);
   }
 
   /** Reports the outcome. `error`: why the answer counts against the instance, if it does. */

@@ -1,11 +1,10 @@
 // Adapter: opens the connection to an instance, and refuses one that ends at Rollcall itself.
 
 import { Socket, type SocketConstructorOpts } from 'node:net';
+import { keepAlive, type LinkState, linkState } from '../../common/port/listener/kernel-tcp.ts';
+import { codeOf } from '../../common/runtime/error-text.ts';
 import { isOwnPort, isVirtual } from './own-ports.ts';
 import { readBuffer } from './socket-writer.ts';
-
-/** After this silence, the system checks that the other side of a connection still exists. */
-export const keepAliveMs = 30_000;
 
 export interface Place {
   readonly host: string;
@@ -18,7 +17,14 @@ type Written = (error?: Error | null) => void;
  * Reports a failed write only when everything has been read. A server that refuses an upload
  * answers and closes, and Node would drop the unread answer together with the socket.
  */
-class InstanceSocket extends Socket {
+export class InstanceSocket extends Socket {
+  /** A write has taken the error, so reading ends as if the instance had closed in order. */
+  hasFailedByReset = false;
+
+  linkState(): LinkState | undefined {
+    return linkState(this);
+  }
+
   override _write(chunk: unknown, encoding: BufferEncoding, done: Written): void {
     super._write(chunk, encoding, (error) => this.#written(error, done));
   }
@@ -28,6 +34,7 @@ class InstanceSocket extends Socket {
   }
 
   #written(error: Error | null | undefined, done: Written): void {
+    if (error) this.hasFailedByReset ||= codeOf(error) === 'ECONNRESET';
     if (error && this.readable) this.once('end', () => done(error));
     else done(error);
   }
@@ -41,8 +48,8 @@ export interface InstanceListener {
 }
 
 /** The socket is half-open. If it does not open, it emits `error`. */
-export function openInstance({ host, port }: Place, { opened, read }: InstanceListener): Socket {
-  const options = { ...readingWith(read), noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs };
+export function openInstance({ host, port }: Place, { opened, read }: InstanceListener): InstanceSocket {
+  const options = { ...readingWith(read), noDelay: true };
   const socket = new InstanceSocket(options);
   const refuseVirtual = (address: string): void => {
     if (isVirtual(address)) socket.destroy(new Error(`${address} is a virtual address, which no instance can have`));
@@ -59,6 +66,7 @@ export function openInstance({ host, port }: Place, { opened, read }: InstanceLi
     opened?.();
   };
   return socket.once('connect', () => {
+    keepAlive(socket);
     const isOwn = isOwnPort(socket);
     if (typeof isOwn === 'boolean') decide(isOwn);
     else isOwn.then(decide, (error: Error) => socket.destroy(error));
@@ -66,7 +74,7 @@ export function openInstance({ host, port }: Place, { opened, read }: InstanceLi
 }
 
 /** The same for a connection that an earlier process has opened. */
-export function adoptInstance(fd: number, read: InstanceListener['read']): Socket {
+export function adoptInstance(fd: number, read: InstanceListener['read']): InstanceSocket {
   return new InstanceSocket({ ...readingWith(read), fd, readable: true, writable: true });
 }
 

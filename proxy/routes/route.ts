@@ -11,13 +11,13 @@ import { nearestName } from '../../common/config/nearest.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 import { labelProblem, quoted } from '../../registry/model/dns-label.ts';
 import type { Destination } from './balancer.ts';
-import type { Limits } from './work.ts';
+import { directConnectMs, type Limits } from './work.ts';
 
 export interface Route extends Destination {
   readonly listen: HostPort;
   /** Tells the instance the client's address, in a PROXY protocol header. */
   readonly proxyProtocol: 'v2' | undefined;
-  /** How long to wait for a connection to one instance. */
+  /** How long to wait for a connection to one instance. 0: two seconds, but as long as TCP for the last candidate. */
   readonly connectTimeoutMs: number;
   /**
    * After this time without an answer, another instance gets the client's first bytes as well. 0:
@@ -36,8 +36,6 @@ export interface Route extends Destination {
 }
 
 const connectTimeoutMsDefault = 2_000;
-/** A server with a single thread may be busy for that long. */
-const frozenTimeoutMsDefault = 60_000;
 const connectionsMaxDefault = 10_000;
 /** Timers have 31 bits of milliseconds. */
 const timeoutMsMax = 2 ** 31 - 1;
@@ -46,9 +44,9 @@ const timeoutMsMax = 2 ** 31 - 1;
 export const routeDefaults = {
   tag: undefined,
   proxyProtocol: undefined,
-  connectTimeoutMs: connectTimeoutMsDefault,
+  connectTimeoutMs: 0,
   answerTimeoutMs: 0,
-  frozenTimeoutMs: frozenTimeoutMsDefault,
+  frozenTimeoutMs: 0,
   idleTimeoutMs: 0,
   unmatchedTimeoutMs: 0,
   connectionsMax: connectionsMaxDefault,
@@ -57,7 +55,8 @@ export const routeDefaults = {
 
 export function limitsOf(route: Pick<Route, Extract<keyof Route, `${string}TimeoutMs`>>): Limits {
   return {
-    connectMs: route.connectTimeoutMs,
+    connectMs: route.connectTimeoutMs || connectTimeoutMsDefault,
+    lastConnectMs: route.connectTimeoutMs || directConnectMs,
     hedgeMs: route.answerTimeoutMs,
     responseMs: 0,
     idleMs: route.idleTimeoutMs,

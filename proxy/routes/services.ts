@@ -12,9 +12,11 @@ import { Balancer } from './balancer.ts';
 import { Complaints } from './complaints.ts';
 import { FrozenProbes } from './frozen-probes.ts';
 import { registerInstanceMetrics } from './instance-metrics.ts';
+import { Vacancies } from './vacancies.ts';
 
 export interface Services {
   readonly balancer: Balancer;
+  readonly vacancies: Vacancies;
   /** Resolves when the registry has been read, or after `timeoutMs`. */
   loaded(timeoutMs: number): Promise<void>;
   close(): void;
@@ -29,7 +31,11 @@ export function followServices(
 ): Services {
   const { resolver, usage } = registry;
   const hosts = new HostAddresses({ isOwn: () => false, lookup: lookUpHost, clock, log, limitList });
-  const unfollow = registry.onChange(() => hosts.follow(resolver.hostNames));
+  const vacancies = new Vacancies(resolver);
+  const unfollow = registry.onChange(() => {
+    hosts.follow(resolver.hostNames);
+    vacancies.changed();
+  });
   hosts.follow(resolver.hostNames);
   const probes = new FrozenProbes(clock);
   const isAvailable = (instance: Instance): boolean => /^(passing|warning)$/.test(balancer.statusOf(instance) ?? '');
@@ -66,6 +72,7 @@ export function followServices(
   });
   return {
     balancer,
+    vacancies,
     loaded: (timeoutMs) => registry.loaded(timeoutMs),
     close() {
       for (const part of [probes, complaints, traffic]) part?.close();

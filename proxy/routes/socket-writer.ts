@@ -6,6 +6,8 @@
 // into one of a few that are used again.
 
 import type { Socket } from 'node:net';
+import { resetOnClose } from '../../common/port/listener/kernel-tcp.ts';
+import { descriptorOf } from '../../common/port/listener/socket-facts.ts';
 
 /** A slow client keeps two of these in memory at most. */
 const readBytesMax = 256 * 1024;
@@ -19,14 +21,33 @@ const spares: Buffer[] = [];
 
 export class SocketWriter {
   readonly socket: Socket;
+  /** Our side has opened the connection. */
+  readonly isDialed: boolean;
   /** What earlier processes have written to the socket. */
   readonly #bytesBefore: number;
   /** The chunks whose writes have not been confirmed, the oldest first. */
   readonly #held: (Buffer | string)[] = [];
+  #resetsOnClose = false;
 
-  constructor(socket: Socket, bytesBefore = 0) {
+  constructor(socket: Socket, { bytesBefore = 0, isDialed = false } = {}) {
     this.socket = socket;
+    this.isDialed = isDialed;
     this.#bytesBefore = bytesBefore;
+  }
+
+  /** From now on, the peer gets a reset if the socket closes before its `end` has reached the kernel. */
+  resetUnlessEnded(): void {
+    // TLS has an end of its own.
+    if (this.#resetsOnClose || this.socket.writableFinished || 'encrypted' in this.socket) return;
+    this.#resetsOnClose = true;
+    resetOnClose(descriptorOf(this.socket), true);
+    this.socket.prependOnceListener('finish', () => this.allowOrderlyClose());
+  }
+
+  allowOrderlyClose(): this {
+    if (this.#resetsOnClose) resetOnClose(descriptorOf(this.socket), false);
+    this.#resetsOnClose = false;
+    return this;
   }
 
   /** Since the connection began, including what still waits. */

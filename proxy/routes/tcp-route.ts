@@ -1,67 +1,78 @@
-// Adapter: the listening socket of one TCP route, and its connections. The socket may get another
-// route; the connections that are open then stay as they are.
+// One TCP route: its listener and its connections. The listener may get another route; the connections
+// that are open then stay as they are.
 
-import { createServer, type Server, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
 import type { LogFields, Logger } from '../../common/log.ts';
-import { bind, unbind } from '../../common/port/listener/bind.ts';
+import { keepAlive } from '../../common/port/listener/kernel-tcp.ts';
 import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import { causeOf } from './destination.ts';
-import { resetSocket } from './joined-sockets.ts';
-import { keepAliveMs } from './open-instance.ts';
+import { cutSocket, resetSocket } from './joined-sockets.ts';
 import { proxyHeaderFor } from './proxy-protocol.ts';
 import type { Route } from './route.ts';
 import { limitsOf } from './route.ts';
 import { RouteConnections } from './route-connections.ts';
+import { RouteListener } from './route-listener.ts';
 import { Tunnel } from './tunnel.ts';
+import type { Vacancies } from './vacancies.ts';
 import type { AttemptsContext, Failure } from './work.ts';
 
 export interface RouteContext extends AttemptsContext {
   readonly log: Logger;
   readonly limitList?: LimitList | undefined;
+  /** Without them, a client for which there is no instance is accepted and reset. */
+  readonly vacancies?: Vacancies | undefined;
 }
-
-/** A client's bytes wait in its socket until an instance has accepted the connection. */
-export const clientSocketOptions = {
-  allowHalfOpen: true,
-  pauseOnConnect: true,
-  noDelay: true,
-  keepAlive: true,
-  keepAliveInitialDelay: keepAliveMs,
-} as const;
 
 export class TcpRoute {
   readonly #context: RouteContext;
-  readonly #server: Server;
+  readonly #listener: RouteListener;
   readonly #fullLog: ThrottledLog;
   readonly #clients = new RouteConnections(() => this.route);
+  #route: Route;
   #unlist: (() => void) | undefined;
+  #unwatch: (() => void) | undefined;
   #closed: Promise<void> | undefined;
-  /** Why the latest connection found no instance; logged when it changes. */
+  /** Why the route has no instance; logged when it changes. */
   #absence: string | undefined;
-  route: Route;
-  address: HostPort;
-  /** Connections accepted, and those refused because there was no instance or no room. */
+  /** Connections accepted, and those that were then reset because there was no instance or no room. */
   total = 0;
   refused = 0;
 
   private constructor(route: Route, context: RouteContext) {
-    this.route = route;
-    this.address = route.listen;
+    const { clock, log } = context;
+    this.#route = route;
     this.#context = context;
-    this.#fullLog = new ThrottledLog(context.log, context.clock, { burst: 1, perSecond: 0.1 });
-    this.#server = createServer(clientSocketOptions);
-    this.#server.on('connection', (client) => this.#serve(client));
+    this.#fullLog = new ThrottledLog(log, clock, { burst: 1, perSecond: 0.1 });
+    this.#listener = new RouteListener(route.listen, { clock, log, serve: (client) => this.#serve(client) });
   }
 
   /** Rejects with Node's error if it cannot listen. */
   static async open(route: Route, context: RouteContext): Promise<TcpRoute> {
     const opened = new TcpRoute(route, context);
-    opened.address = await bind(opened.#server, route.listen);
-    opened.#server.on('error', (error) => context.log.warn('accepting a connection failed', { error: error.message }));
+    await opened.#listener.listen();
     opened.#unlist = context.limitList?.add(opened.#clients);
+    opened.route = route;
     return opened;
+  }
+
+  get route(): Route {
+    return this.#route;
+  }
+
+  set route(route: Route) {
+    this.#route = route;
+    this.#unwatch?.();
+    this.#listener.refuse(false);
+    this.#unwatch = this.#context.vacancies?.watch(route, (cause) => {
+      this.#listener.refuse(cause !== undefined);
+      this.#report(cause);
+    });
+  }
+
+  get address(): HostPort {
+    return this.#listener.address;
   }
 
   get connections(): number {
@@ -76,13 +87,16 @@ export class TcpRoute {
   /** Accepts no more connections. Resolves when those that are open have ended. */
   close(): Promise<void> {
     this.#unlist?.();
-    this.#closed ??= new Promise((resolve) => unbind(this.#server, this.address, resolve));
+    this.#unwatch?.();
+    this.#closed ??= this.#listener.close().then(async () => {
+      await Promise.all(Array.from(this.#clients.sockets(), (it) => new Promise((ended) => it.once('close', ended))));
+    });
     return this.#closed;
   }
 
   /** Ends the open connections. */
   closeConnections(): void {
-    for (const client of this.#clients.sockets()) client.destroy();
+    for (const client of this.#clients.sockets()) cutSocket(client);
   }
 
   #serve(client: Socket): void {
@@ -93,6 +107,7 @@ export class TcpRoute {
       return;
     }
     this.total++;
+    keepAlive(client);
     // The addresses of a closed socket are unknown.
     const { remoteAddress: address, remotePort: port = 0 } = client;
     const peer = formatHostPort({ host: address ?? '', port });
@@ -103,15 +118,10 @@ export class TcpRoute {
       route: formatHostPort(this.address),
       limits: limitsOf(route),
       preamble: route.proxyProtocol === 'v2' ? proxyHeaderFor(client) : undefined,
-      accept: () => this.#accepted(),
+      accept: () => this.#report(undefined),
       refuse: (failure) => this.#refuse(client, failure),
       record: () => ({ kind: 'tcp', listen: formatHostPort(this.address), client: peer }),
     }).start();
-  }
-
-  #accepted(): void {
-    if (this.#absence !== undefined) this.#context.log.info('a route has an instance again', this.#fields());
-    this.#absence = undefined;
   }
 
   #refuse(client: Socket, { absence, cause: limit, kind }: Failure): void {
@@ -121,10 +131,14 @@ export class TcpRoute {
       const fields = { route: formatHostPort(this.address), open: this.connections, limit };
       this.#fullLog.warn('too many connections: refused a new one', fields);
     }
-    const cause = absence && causeOf(absence);
-    if (cause === undefined || cause === this.#absence) return;
-    this.#context.log.warn('a route has no instance: closing its connections', { ...this.#fields(), cause });
+    if (absence !== undefined) this.#report(causeOf(absence));
+  }
+
+  #report(cause: string | undefined): void {
+    if (cause === this.#absence) return;
     this.#absence = cause;
+    if (cause === undefined) this.#context.log.info('a route has an instance again', this.#fields());
+    else this.#context.log.warn('a route has no instance: closing its connections', { ...this.#fields(), cause });
   }
 
   #fields(): LogFields {

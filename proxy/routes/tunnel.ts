@@ -6,8 +6,8 @@ import type { Socket } from 'node:net';
 import type { AccessRecord } from '../access-log.ts';
 import { Attempts } from './attempts.ts';
 import { ClientBytes, type Sink } from './client-bytes.ts';
-import type { JoinedTable } from './joined-sockets.ts';
-import { abortJoined, JoinedSockets } from './joined-sockets.ts';
+import { Dialogue } from './dialogue.ts';
+import { JoinedSockets } from './joined-sockets.ts';
 import type { Leg } from './leg.ts';
 import { openInstance } from './open-instance.ts';
 import { SocketWriter } from './socket-writer.ts';
@@ -16,6 +16,8 @@ import type { AttemptsContext, Failure, Plan, Repeat, Work } from './work.ts';
 export interface TunnelParts extends Plan {
   /** Paused, and half-open. */
   readonly client: Socket;
+  /** That of `client`, if something has been written to it. */
+  readonly writer?: SocketWriter;
   /** What an instance gets first. */
   readonly preamble: Buffer | undefined;
   /** Called before the client gets the first byte of an instance. */
@@ -35,20 +37,22 @@ export class Tunnel implements Work {
   readonly #attempts: Attempts;
   /** Undefined without an answer timeout. */
   readonly #firstBytes: ClientBytes | undefined;
-  readonly #joined: JoinedTable | undefined;
+  readonly #context: AttemptsContext;
   readonly #client: SocketWriter;
   #isJoined = false;
+  #sockets: JoinedSockets | undefined;
 
   constructor(context: AttemptsContext, parts: TunnelParts) {
     this.#parts = parts;
-    this.#joined = context.joined;
-    this.#client = new SocketWriter(parts.client);
+    this.#context = context;
+    this.#client = parts.writer ?? new SocketWriter(parts.client);
     this.#attempts = new Attempts(context, this, parts);
     this.#firstBytes = parts.limits.hedgeMs > 0 ? new ClientBytes(parts.client) : undefined;
   }
 
   start(): void {
     const { client } = this.#parts;
+    this.#client.resetUnlessEnded();
     client.once('close', () => {
       if (!this.#isJoined) this.#attempts.finish('client: left');
     });
@@ -63,7 +67,7 @@ export class Tunnel implements Work {
 
   open(leg: Leg): void {
     const { client, preamble } = this.#parts;
-    const instance: Socket = openInstance(leg, {
+    const instance = openInstance(leg, {
       opened: () => {
         leg.connected();
         if (preamble !== undefined) instance.write(preamble);
@@ -72,6 +76,7 @@ export class Tunnel implements Work {
       },
       read: (chunk) => instance.emit('data', chunk),
     });
+    leg.link = instance;
     leg.cancel = () => instance.destroy();
     instance.on('error', ({ message }) => {
       if (!this.#isJoined || !leg.isHeard) leg.lost('broken', message);
@@ -81,6 +86,7 @@ export class Tunnel implements Work {
       if (this.#isJoined) return;
       this.#join(leg, instance);
       leg.received(chunk.length);
+      this.#sockets!.dialogue.instanceSent(this.#context.clock.monotonicMs());
       if (!this.#client.writeBorrowed(chunk)) instance.pause();
     });
     instance.once('end', () => {
@@ -95,7 +101,8 @@ export class Tunnel implements Work {
   }
 
   abort(failure: Failure): void {
-    if (this.#isJoined || failure.kind === 'idle') abortJoined(this.#parts.client, failure);
+    if (this.#sockets !== undefined) this.#sockets.abort(failure);
+    else if (failure.kind === 'idle') this.#client.allowOrderlyClose().socket.destroy();
     else this.#parts.refuse(failure);
   }
 
@@ -139,7 +146,8 @@ export class Tunnel implements Work {
     leg.answered();
     this.#firstBytes?.forget();
     this.#parts.accept();
-    const sockets = { client: this.#client, instance: new SocketWriter(instance) };
-    new JoinedSockets({ ...sockets, leg, attempts: this.#attempts }, this.#joined);
+    const sockets = { client: this.#client, instance: new SocketWriter(instance, { isDialed: true }) };
+    const dialogue = new Dialogue({ isAsked: leg.bytesSent > 0 });
+    this.#sockets = new JoinedSockets({ ...sockets, dialogue, leg, attempts: this.#attempts }, this.#context);
   }
 }

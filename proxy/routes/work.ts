@@ -3,6 +3,7 @@
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { AccessLog, AccessRecord } from '../access-log.ts';
 import type { Absence, Balancer, Destination } from './balancer.ts';
+import type { BulkTurns } from './bulk-turns.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import type { JoinedTable } from './joined-sockets.ts';
 import type { Leg } from './leg.ts';
@@ -41,9 +42,15 @@ export interface Failure {
   readonly absence?: Absence | undefined;
 }
 
+/** Longer than Linux tries to connect by default, which is 127 s. */
+export const directConnectMs = 130_000;
+
 /** 0 means no limit. */
 export interface Limits {
+  /** Until another instance is tried. */
   readonly connectMs: number;
+  /** Until the last candidate is given up. Default: `connectMs`. */
+  readonly lastConnectMs?: number;
   /** Without an answer after this time, a second instance gets safe work as well. */
   readonly hedgeMs: number;
   /** Until the answer begins. */
@@ -62,6 +69,8 @@ export interface AttemptsContext {
   readonly accessLog: Pick<AccessLog, 'write'> | undefined;
   /** Absent if no connection outlives this process. */
   readonly joined?: JoinedTable | undefined;
+  /** Without them, bulk transfers take all the time that they can. */
+  readonly turns?: BulkTurns | undefined;
   /** Without them, no work is refused. */
   readonly shares?: SocketShares | undefined;
 }

@@ -17,9 +17,11 @@ export interface OpenTraffic {
   readonly slot: string;
   /** Only for an instance in another datacenter, and never stored. */
   readonly datacenter?: string | undefined;
-  /** HTTP requests and gRPC calls, which end by themselves. */
+  /** HTTP requests and gRPC calls, which end by themselves, and the connections in `waiting`. */
   readonly requests: number;
-  /** Connections of routes, tunnels and upgrades, which may stay forever. */
+  /** Connections whose clients wait for an answer. Absent if there are none, and in the records of older proxies. */
+  readonly waiting?: number | undefined;
+  /** The other connections of routes, tunnels and upgrades, which may stay forever. */
   readonly connections: number;
 }
 
@@ -124,11 +126,17 @@ function positionOf({ follows, open, revision }: Fields): ReadPosition | undefin
 /** The field `open` of a position. */
 export function openField(open: readonly OpenTraffic[]): Pick<ReadPosition, 'open'> {
   const first = open.toSorted((a, b) => b.requests - a.requests).slice(0, openMax);
-  const traffic = first.map(({ service, slot, requests, connections }) => ({ service, slot, requests, connections }));
+  const traffic = first.map(({ service, slot, requests, connections, waiting }) => {
+    return { service, slot, requests, connections, ...(waiting ? { waiting } : {}) };
+  });
   return traffic.length === 0 ? {} : { open: traffic };
 }
 
 function isOpenTraffic(value: unknown): value is OpenTraffic {
-  const { service, slot, requests, connections } = (value ?? {}) as Partial<Record<string, unknown>>;
-  return typeof service === 'string' && typeof slot === 'string' && [requests, connections].every(Number.isSafeInteger);
+  const { service, slot, requests, connections, waiting = 0 } = (value ?? {}) as Partial<Record<string, unknown>>;
+  return (
+    typeof service === 'string' &&
+    typeof slot === 'string' &&
+    [requests, connections, waiting].every(Number.isSafeInteger)
+  );
 }

@@ -86,8 +86,14 @@ export class AddressTable {
   /** The name that an address leads to. That is a use. */
   nameAt(address: string): VirtualName | undefined {
     const entry = this.#use(this.#byOffset.get(this.#offsetOf(address)));
-    if (entry !== undefined && !this.#names.has(entry)) this.#names.set(entry, nameOfKey(entry.key));
-    return entry && this.#names.get(entry);
+    return entry && this.#nameOf(entry);
+  }
+
+  /** Up to `countMax` addresses that were used today or yesterday, with their names. That counts as no use. */
+  lately(countMax: number): (readonly [address: string, name: VirtualName])[] {
+    const sinceDay = this.#days.earliest - 1;
+    const entries = [...this.#byOffset.values()].filter(({ isServed, usedDay }) => isServed && usedDay >= sinceDay);
+    return entries.slice(0, countMax).map((entry) => [this.#addressOf(entry), this.#nameOf(entry)]);
   }
 
   /** Resolves when the name has an address, and that is saved. Rejects if it gets none. */
@@ -101,6 +107,11 @@ export class AddressTable {
         this.#save(entry).finally(() => this.#saving.delete(entry)),
       );
     await this.#saving.get(entry);
+  }
+
+  #nameOf(entry: Entry): VirtualName {
+    if (!this.#names.has(entry)) this.#names.set(entry, nameOfKey(entry.key));
+    return this.#names.get(entry)!;
   }
 
   #newEntry(key: string, isOfTemplate: boolean): Entry {

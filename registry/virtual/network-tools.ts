@@ -3,7 +3,7 @@
 
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { lstat, mkdir, readdir } from 'node:fs/promises';
+import { chmod, lstat, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { virtualBridge } from '../../common/host/host-network.ts';
 import { DurableMap } from '../../common/runtime/durable-map.ts';
@@ -26,6 +26,7 @@ const packages: Readonly<Record<string, string>> = { ip: 'iproute2', nft: 'nftab
 const commandMsMax = 10_000;
 const outputBytesMax = 64 * 1024 * 1024;
 const ledgerFile = 'addresses.log';
+const claimBytesMax = 8 * 1024;
 
 /** Resolves with the output. Rejects with a message for users, whose code is ENOENT if the program is missing. */
 export function runTool({ argv: [program = '', ...args], input }: Command): Promise<string> {
@@ -86,8 +87,24 @@ export async function readSetup(): Promise<Setup | undefined> {
   return hasBridge() ? setupIn(await readLinks()) : undefined;
 }
 
-/** The ledger of this user. Its directory is in a place where everybody may write, so it is checked. */
-export async function openLedger(setup: Setup, random: Random): Promise<DurableMap> {
+/** Hosts of all users read it. It is beside the ledgers, and goes with them. */
+export async function claimSetup(setup: Setup, claim: string): Promise<string> {
+  const path = `${ledgerPrefix(setup)}claim`;
+  try {
+    await writeFile(path, claim, { flag: 'wx' });
+    await chmod(path, 0o644);
+    return claim;
+  } catch (error) {
+    if (codeOf(error) !== 'EEXIST') throw error;
+  }
+  const found = await lstat(path);
+  if (!found.isFile() || found.size === 0 || found.size > claimBytesMax)
+    throw new Error(`${path} is damaged; remove it`);
+  return readFile(path, 'utf8');
+}
+
+/** The directory of this user's ledger is in a place where everybody may write, so it is checked. */
+export async function prepareLedger(setup: Setup): Promise<void> {
   const user = process.getuid!();
   const directory = ledgerPrefix(setup) + user;
   await mkdir(directory, { mode: 0o700, recursive: true });
@@ -95,10 +112,13 @@ export async function openLedger(setup: Setup, random: Random): Promise<DurableM
   if (!found.isDirectory() || found.uid !== user || (found.mode & 0o077) !== 0) {
     throw new Error(`${directory} must be a directory of user ${user} alone; remove it`);
   }
-  return DurableMap.open({ path: join(directory, ledgerFile), disk: realDisk, random });
 }
 
-/** The directories of the ledgers of all users. */
+export function openLedger(setup: Setup, random: Random): Promise<DurableMap> {
+  return DurableMap.open({ path: join(ledgerPrefix(setup) + process.getuid!(), ledgerFile), disk: realDisk, random });
+}
+
+/** The directories of the ledgers of all users, and the claim. */
 export async function ledgerDirectories(setup: Setup): Promise<string[]> {
   const prefix = ledgerPrefix(setup);
   const names = await readdir(dirname(prefix)).catch(() => []);

@@ -1,7 +1,7 @@
 // The virtual addresses of one host, which its DNS responder gives out and its proxy serves. It finds
 // the set-up of the machine, opens the table, and waits for both if they are not there yet.
 
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { isLoopback } from '../../common/config/host-port.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Disk } from '../../common/runtime/disk.ts';
@@ -16,6 +16,7 @@ import { AddressTable } from './address-table.ts';
 import type { IpRoute, Link, Setup } from './machine-setup.ts';
 import { admission, overlapsOf, overlapText, setupIn } from './machine-setup.ts';
 import type { VirtualRange } from './range.ts';
+import { type Claimant, formatClaim, otherOwner } from './setup-claim.ts';
 import type { VirtualName } from './virtual-name.ts';
 
 /** How the machine is read. `network-tools.ts` is the real one. */
@@ -23,6 +24,10 @@ export interface VirtualMachine {
   hasBridge(): boolean;
   readLinks(): Promise<Link[]>;
   readRoutes(): Promise<IpRoute[]>;
+  /** Writes the claim unless there is one, and resolves with the one that counts. */
+  claim(setup: Setup, claim: string): Promise<string>;
+  /** Makes the place of the ledger unless it is there. */
+  prepareLedger(setup: Setup): Promise<void>;
   openLedger(setup: Setup, random: Random): Promise<DurableMap>;
 }
 
@@ -30,11 +35,16 @@ export interface VirtualOptions extends RoleEnvironment {
   readonly range: VirtualRange;
   /** Empty if the host has none. */
   readonly dataDir: string;
+  /** Where its DNS responder listens. */
+  readonly dnsPlace: string;
   readonly disk: Disk;
   readonly machine: VirtualMachine;
 }
 
 const tableFile = 'virtual-addresses.log';
+/** The one entry of that file that is no address. */
+const idKey = 'table';
+const latelyMax = 1_024;
 /** The set-up is read again after this time, and sooner if a query suggests that it has changed. */
 const setupAgeMs = { usual: 60_000, inDoubt: 250 } as const;
 const retry = { minMs: 200, maxMs: 5_000 } as const;
@@ -47,8 +57,12 @@ export class VirtualAddresses {
   setup: Setup | undefined;
   /** Another process has the proxy's port. It may be a host with another table, so this one gives out nothing. */
   isPortTaken = false;
+  /** The set-up belongs to another table. */
+  isOfOther = false;
   /** Called after each reading that has found a set-up. */
   onSetup: () => void = () => {};
+  /** Called when a client has looked up or dialed an address. */
+  onUse: (address: string, name: VirtualName) => void = () => {};
   readonly #options: VirtualOptions;
   readonly #reading: Task;
   readonly #saving: TaskStatus;
@@ -103,27 +117,40 @@ export class VirtualAddresses {
   /** The address of a name, if it has one. With `isUse`, it keeps the address for another 35 days. */
   addressOf(name: VirtualName, isUse: boolean): string | undefined {
     if (this.setup === undefined || this.isPortTaken) return undefined;
-    return isUse ? this.#table?.addressOf(name) : this.#table?.peek(name);
+    const address = isUse ? this.#table?.addressOf(name) : this.#table?.peek(name);
+    if (isUse && address !== undefined) this.nameAt(address);
+    return address;
   }
 
   /** Resolves with whether the name has an address now. Never rejects. */
   async allocate(name: VirtualName, options: { readonly isOfTemplate: boolean }): Promise<boolean> {
     if (this.setup === undefined || this.isPortTaken) return false;
-    const saved = this.#table!.allocate(name, options).then(
-      () => this.#saving.worked(),
-      (error: unknown) => {
-        this.#saving.failed(error);
-        // The ledger is gone with its set-up.
-        if (codeOf(error) === 'ENOENT') this.#reading.want();
-      },
-    );
+    const save = (): Promise<void> => this.#table!.allocate(name, options);
+    const saved = save()
+      .catch(async (error: unknown) => {
+        // The ledger is gone: with its set-up, or with the other files of a user who has logged out.
+        if (codeOf(error) === 'ENOENT') await this.#reading.runNow();
+        if (codeOf(error) !== 'ENOENT' || this.setup === undefined) throw error;
+        await save();
+      })
+      .then(
+        () => this.#saving.worked(),
+        (error: unknown) => this.#saving.failed(error),
+      );
     await this.#inTime(saved);
     return this.addressOf(name, false) !== undefined;
   }
 
   /** What a client that has dialed this address means. */
   nameAt(address: string): VirtualName | undefined {
-    return this.#table?.nameAt(address);
+    const name = this.#table?.nameAt(address);
+    if (name !== undefined) this.onUse(address, name);
+    return name;
+  }
+
+  /** Addresses that programs may have got from an earlier process. */
+  lately(): ReturnType<AddressTable['lately']> {
+    return this.#table?.lately(latelyMax) ?? [];
   }
 
   async close(): Promise<void> {
@@ -144,11 +171,36 @@ export class VirtualAddresses {
       this.setup = undefined;
       throw await this.#unprepared(links, setup);
     }
+    await this.#claim(setup);
+    await machine.prepareLedger(setup);
     if (setup.id !== this.#ledger?.id) await this.#openFiles(setup);
+    // This writes it again if it was deleted.
+    else await this.#ledger.file.check();
     this.#admits = admission(links, setup);
     this.setup = setup;
     this.onSetup();
     return setupAgeMs.usual;
+  }
+
+  /** Rejects if the set-up belongs to another table. */
+  async #claim(setup: Setup): Promise<void> {
+    const host = await this.#claimant();
+    const owner = otherOwner(await this.#options.machine.claim(setup, formatClaim(host)), host);
+    this.isOfOther = owner !== undefined;
+    if (owner === undefined) return;
+    this.setup = undefined;
+    this.onSetup();
+    const advice = 'to give it to this one, run "rollcall virtual setup --undo", set up again, and restart all clients';
+    throw Object.assign(new Error(`the set-up of this machine belongs to ${owner}; ${advice}`), { code: 'CLAIMED' });
+  }
+
+  async #claimant(): Promise<Claimant> {
+    const { dataDir, disk, dnsPlace: dns, random } = this.#options;
+    if (dataDir === '') return { dns };
+    this.#saved ??= await DurableMap.open({ path: join(dataDir, tableFile), disk, random });
+    // On a full disk, the directory alone identifies the table.
+    if (!this.#saved.entries.has(idKey)) await this.#saved.set(idKey, random.bits64().toString(16)).catch(() => {});
+    return { table: this.#saved.entries.get(idKey), dataDir: resolve(dataDir), dns };
   }
 
   async #unprepared(links: readonly Link[], other: Setup | undefined): Promise<Error> {
@@ -165,12 +217,11 @@ export class VirtualAddresses {
   }
 
   async #openFiles(setup: Setup): Promise<void> {
-    const { clock, dataDir, disk, log, machine, random, range } = this.#options;
-    if (dataDir !== '') this.#saved ??= await DurableMap.open({ path: join(dataDir, tableFile), disk, random });
+    const { clock, log, machine, random, range } = this.#options;
     const [before, file] = [this.#ledger, await machine.openLedger(setup, random)];
     const saved = this.#saved;
-    if (this.#table === undefined && saved !== undefined && saved.entries.size < file.entries.size) {
-      const lost = file.entries.size - saved.entries.size;
+    const lost = saved === undefined ? 0 : file.entries.size - saved.entries.size + Number(saved.entries.has(idKey));
+    if (this.#table === undefined && lost > 0) {
       log.warn('the table has lost virtual addresses: they fail until their names are looked up again', { lost });
     }
     this.#ledger = { id: setup.id, file };

@@ -8,10 +8,11 @@ import { closeSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { HostPort } from '../../config/host-port.ts';
 import type { Logger } from '../../log.ts';
-import type { CLibrary } from '../../runtime/c-library.ts';
+import { type CLibrary, loadCLibrary } from '../../runtime/c-library.ts';
 import { messageOf } from '../../runtime/error-text.ts';
 import type { StopSignal } from '../../runtime/role.ts';
 import { DeferredStore } from './deferred-store.ts';
+import { loadKernelTcp, resetDescriptor } from './kernel-tcp.ts';
 import type { Parcel } from './parcel-queue.ts';
 import { ParcelQueue, receiveParcels } from './parcel-queue.ts';
 import { openSocketStore, type SocketStore } from './socket-store.ts';
@@ -192,8 +193,14 @@ export class KeptSockets {
     for (const [name, fd] of this.#inherited) this.#discard(name, fd);
   }
 
-  /** The role does not start, so nobody should wait for it. */
-  dropAll(): void {
+  /** The role does not start, so nobody should wait for it. Connections that were left to it are reset. */
+  async dropAll(): Promise<void> {
+    const queue = this.#inherited.get(queueName);
+    const library = queue === undefined ? undefined : await loadCLibrary();
+    if (library !== undefined) {
+      await loadKernelTcp();
+      for (const { fds } of receiveParcels(library, queue!)) for (const fd of fds) resetDescriptor(fd);
+    }
     this.dropUnused();
     for (const name of this.#open) this.#tell(() => this.#store.remove(name));
     this.#open.clear();

@@ -3,7 +3,7 @@
 // of connections and how long one may stay silent. On a port with TLS, ALPN decides; for a client
 // without ALPN, the first bytes do.
 
-import { createServer, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { formatHostPort, type HostPort } from '../../config/host-port.ts';
@@ -16,6 +16,7 @@ import type { ServerTls } from '../../tls/server-tls.ts';
 import { startsTls, TlsAcceptor } from '../../tls/tls-acceptor.ts';
 import type { Occupant } from '../../wire/occupant.ts';
 import { type BindOptions, bind } from '../listener/bind.ts';
+import { createBurstServer } from '../listener/burst-server.ts';
 import { ConnectionTable } from '../listener/connection-table.ts';
 import { processDescriptors, withinDescriptors } from '../listener/descriptor-limit.ts';
 import { farewell } from '../listener/farewell.ts';
@@ -67,6 +68,8 @@ export interface ClientPortOptions extends ListenAddress, BindOptions, Sides {
   readonly connectionsMax?: number;
   /** The name of its account in the pool of descriptors. Default: one for each `option`. */
   readonly account?: string;
+  /** Sets the keepalive of an accepted socket, in place of Node's. */
+  readonly keepAlive?: (socket: Socket) => void;
 }
 
 export interface ClientPort {
@@ -99,16 +102,11 @@ const preface = Buffer.from('PRI ');
  */
 export async function listen(options: ClientPortOptions): Promise<ClientPort> {
   const sniffer = new Sniffer(options);
-  // Half-open, because a client may end its side and still wait for the response (`printf …
-  //
-  // nc`).
-  const server = createServer({
-    allowHalfOpen: true,
-    noDelay: true,
-    keepAlive: true,
-    keepAliveInitialDelay: keepAliveMs,
+  // Half-open, because a client may end its side and still wait for the response (`printf … | nc`).
+  const server = createBurstServer({ keepAlive: !options.keepAlive, keepAliveInitialDelay: keepAliveMs }, (socket) => {
+    options.keepAlive?.(socket);
+    sniffer.admit(socket);
   });
-  server.on('connection', (socket) => sniffer.admit(socket));
   const place = await bind(server, options).catch((error: NodeJS.ErrnoException) => {
     throw new StartError(listenFailure(error, options, options.option), { cause: error });
   });

@@ -1,0 +1,93 @@
+// Adapter: makes the kernel refuse connections to the virtual addresses whose names have no available
+// instance. Such an address gets a sign: a listener on loopback, for which a rule of the set-up looks
+// (registry/virtual/DESIGN.md). Only addresses in use are followed.
+
+import { createServer, type Server } from 'node:net';
+import { withinDescriptors } from '../common/port/listener/descriptor-limit.ts';
+import type { Clock, Timer } from '../common/runtime/clock.ts';
+import type { ThrottledLog } from '../common/throttled-log.ts';
+import { signAddressOf } from '../registry/virtual/machine-setup.ts';
+import type { Destination } from './routes/destination.ts';
+import type { Vacancies } from './routes/vacancies.ts';
+
+/** Beyond either limit, and after this time without a use, a connection is accepted and then reset. */
+const followedMax = 2_048;
+const descriptorsPerSign = 24;
+const unusedMsMax = 24 * 3_600_000;
+const sweepMs = 10 * 60_000;
+
+export interface ClosedParts {
+  readonly vacancies: Vacancies;
+  readonly clock: Clock;
+  readonly warnings: ThrottledLog;
+  /** That of the proxy. */
+  readonly port: number;
+}
+
+interface Followed {
+  readonly name: Destination;
+  readonly unwatch: () => void;
+  usedAtMs: number;
+}
+
+export class ClosedAddresses {
+  readonly #parts: ClosedParts;
+  /** By address, the longest unused first. */
+  readonly #followed = new Map<string, Followed>();
+  readonly #signs = new Map<string, Server>();
+  readonly #signsMax = withinDescriptors(followedMax * descriptorsPerSign) / descriptorsPerSign;
+  readonly #sweeper: Timer;
+
+  constructor(parts: ClosedParts) {
+    this.#parts = parts;
+    this.#sweeper = parts.clock.every(sweepMs, () => this.#forgetBefore(parts.clock.monotonicMs() - unusedMsMax));
+  }
+
+  /** A client has looked the address up, or has dialed it. */
+  used(address: string, name: Destination): void {
+    const { clock, vacancies } = this.#parts;
+    const [known, usedAtMs] = [this.#followed.get(address), clock.monotonicMs()];
+    if (known?.name === name) {
+      if (usedAtMs - known.usedAtMs < sweepMs) return;
+      this.#followed.delete(address);
+      this.#followed.set(address, { ...known, usedAtMs });
+      return;
+    }
+    this.#forget(address);
+    if (this.#followed.size >= followedMax) this.#forget(this.#followed.keys().next().value!);
+    const unwatch = vacancies.watch(name, (cause) => (cause ? this.#putSign(address) : this.#takeSign(address)));
+    this.#followed.set(address, { name, unwatch, usedAtMs });
+  }
+
+  close(): void {
+    this.#sweeper.cancel();
+    this.#forgetBefore(Number.POSITIVE_INFINITY);
+  }
+
+  #forgetBefore(beforeMs: number): void {
+    for (const [address, { usedAtMs }] of this.#followed) if (usedAtMs < beforeMs) this.#forget(address);
+  }
+
+  #forget(address: string): void {
+    this.#followed.get(address)?.unwatch();
+    this.#followed.delete(address);
+    this.#takeSign(address);
+  }
+
+  #putSign(address: string): void {
+    if (this.#signs.has(address)) return;
+    if (this.#signs.size >= this.#signsMax) this.#forget(this.#signs.keys().next().value!);
+    const sign = createServer((client) => client.on('error', () => {}).resetAndDestroy());
+    sign.on('error', ({ message: error }) => {
+      this.#parts.warnings.warn('cannot refuse the connections to a virtual address', { address, error });
+    });
+    // It may be taken away before it listens.
+    sign.on('listening', () => this.#signs.get(address) === sign || sign.close());
+    this.#signs.set(address, sign.listen({ host: signAddressOf(address), port: this.#parts.port, backlog: 1 }));
+  }
+
+  #takeSign(address: string): void {
+    this.#signs.get(address)?.close();
+    this.#signs.delete(address);
+  }
+}
