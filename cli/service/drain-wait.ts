@@ -30,7 +30,14 @@ const listingPatienceMs = 1_000;
 
 export type Progress = DrainProgress & Pick<BridgeProgress, 'listings'>;
 
-export type OpenKind = 'requests' | 'connections';
+/** `waiting`: connections whose clients wait for an answer. `connections`: the others. */
+export type OpenKind = 'requests' | 'waiting' | 'connections';
+
+const words: Readonly<Record<OpenKind, readonly [one: string, many: string]>> = {
+  requests: ['request', 'requests'],
+  waiting: ['connection that waits for an answer', 'connections that wait for an answer'],
+  connections: ['connection', 'connections'],
+};
 
 export interface Patience {
   /** It limits the wait for confirmations and open traffic, not that for the TTL. */
@@ -99,9 +106,10 @@ async function poll(
 /** `2 requests at web/web-1 through proxy on host-a`; empty if there are none. */
 export function openText({ open }: DrainProgress, ...kinds: readonly OpenKind[]): string {
   const texts = kinds.flatMap((kind) =>
-    open.flatMap(({ [kind]: count, service, slot, reader }) =>
-      count === 0 ? [] : `${count} ${count === 1 ? kind.slice(0, -1) : kind} at ${service}/${slot} through ${reader}`,
-    ),
+    open.flatMap(({ connections, reader, requests, service, slot, waiting = 0 }) => {
+      const count = { requests: requests - waiting, waiting, connections }[kind];
+      return count === 0 ? [] : `${count} ${words[kind][count === 1 ? 0 : 1]} at ${service}/${slot} through ${reader}`;
+    }),
   );
   return listed(texts);
 }

@@ -28,7 +28,8 @@ import { kubernetesLine, listingLines } from './other-registries.ts';
 
 const options = {
   undo: flag('return the instance again'),
-  connections: flag('also wait for the connections of routes, virtual addresses, tunnels and WebSockets'),
+  connections: flag('also wait for idle connections of routes, virtual addresses, tunnels and WebSockets'),
+  'requests-only': flag('wait for no connection, even if its client seems to wait for an answer'),
   timeout: {
     kind: 'duration',
     default: '30s',
@@ -41,8 +42,8 @@ const options = {
 
 const details =
   'Returns when every DNS responder and proxy has confirmed that it no longer returns the instance, the TTL of\n' +
-  'older answers has passed, and the HTTP requests and gRPC calls that proxies had there are over. After --timeout,\n' +
-  'it names what is missing and exits with 1. Other connections stay, and are named, unless --connections waits for them.\n' +
+  'older answers has passed, and no client of a proxy waits for an answer there, in any protocol. After --timeout,\n' +
+  'it names what is missing and exits with 1. Idle connections stay, and are named, unless --connections waits for them.\n' +
   'It also waits for the other datacenters, and names those that it cannot read. During a move from Consul, it exits\n' +
   'with 1 while Consul returns the instance, and says how to end that.\n';
 
@@ -160,6 +161,7 @@ async function undoProcess(session: Session, instance: Instance, request: DrainR
 interface DrainRequest {
   readonly timeout: number;
   readonly connections?: boolean;
+  readonly requestsOnly?: boolean;
   /** For messages. */
   readonly what: string;
   readonly command: string;
@@ -174,7 +176,9 @@ async function undo(session: Session, marks: readonly Marked[], { command, what 
 
 async function drain(session: Session, instances: readonly Marked[], request: DrainRequest): Promise<void> {
   const { timeout, what, command } = request;
-  const kinds: readonly OpenKind[] = request.connections ? ['requests', 'connections'] : ['requests'];
+  if (request.connections && request.requestsOnly) throw usageError('give --connections or --requests-only, not both');
+  const allKinds: readonly OpenKind[] = ['requests', 'waiting', 'connections'];
+  const kinds = allKinds.slice(0, request.connections ? 3 : request.requestsOnly ? 1 : 2);
   const revision = await markDrained(session, instances, { isDrained: true, command });
   const progress = await awaitDrain(session, { instances, revision }, { timeoutMs: timeout, kinds });
   const { confirmed: count, missing } = progress;
@@ -193,7 +197,9 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
   const requests = openText(progress, ...kinds);
   if (requests !== '') {
     const rest = 'the drain stays in force, and the same command waits again';
-    throw new ExitError(exitCodes.error, `still in progress: ${requests}; ${rest}`);
+    const isDoubtful = kinds.at(-1) === 'waiting' && openText(progress, 'waiting') !== '';
+    const advice = isDoubtful ? '; if such connections never become idle, use --requests-only' : '';
+    throw new ExitError(exitCodes.error, `still in progress: ${requests}; ${rest}${advice}`);
   }
   if (progress.listings.length > 0) {
     for (const line of listingLines(progress.listings)) session.out.complain(line);
@@ -205,6 +211,6 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
   if (ofKubernetes !== undefined) session.out.complain(ofKubernetes);
   const readers = count === 1 ? '1 DNS responder or proxy has' : `${count} DNS responders and proxies have`;
   session.out.write(`drained ${what}: ${readers} confirmed it\n`);
-  const connections = openText(progress, 'connections');
+  const connections = openText(progress, 'waiting', 'connections');
   if (connections !== '') session.out.write(`still open: ${connections}\n`);
 }
