@@ -5,9 +5,9 @@ import type { commonOptions } from '../common/config/common-options.ts';
 import type { Environment } from '../common/config/environment.ts';
 import { environmentNames, loadOptions } from '../common/config/load-options.ts';
 import type { OptionTable, OptionValues } from '../common/config/option.ts';
-import type { Logger } from '../common/log.ts';
+import { type Logger, silentLogger } from '../common/log.ts';
 import { LogFeed } from '../common/log-feed.ts';
-import { keepSockets, keepSocketsOnRequest } from '../common/port/listener/kept-sockets.ts';
+import { keepSockets, keepSocketsOnRequest, keepsSockets } from '../common/port/listener/kept-sockets.ts';
 import { ProxyInstead } from '../common/port/serve/proxy-mode.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { LimitList } from '../common/runtime/limit-list.ts';
@@ -34,7 +34,20 @@ interface LeaveValues {
   readonly leaveExitCode: number;
 }
 
+/** Clients of the last process wait this long for a start that neither succeeds nor fails. */
+const inheritedMsMax = 20_000;
+
 export async function runRole(name: ServingName, argv: readonly string[], context: RunContext): Promise<number> {
+  try {
+    return await run(name, argv, context);
+  } catch (error) {
+    // The settings are wrong, so the next start will fail too, and the clients of the last process would wait for ever.
+    if (!keepsSockets()) await (await keepSockets(context.shell.env, silentLogger))?.dropAll();
+    throw error;
+  }
+}
+
+async function run(name: ServingName, argv: readonly string[], context: RunContext): Promise<number> {
   const { shell } = context;
   const hasAgent = name === 'agent' || name === 'host';
   // Loading the role takes a moment, in which a signal would end the process at once.
@@ -69,12 +82,15 @@ export async function runRole(name: ServingName, argv: readonly string[], contex
     module
       .start(loaded.values as never, environment)
       .catch((error: unknown) => startProxyInstead(error, withoutOwn(shell.env, table, prefixes), environment));
+  const patience = sockets && context.clock.after(inheritedMsMax, () => sockets.dropUnused());
   const exitCode = await supervise({
     start: () =>
-      start().catch((error: unknown) => {
-        sockets?.dropAll();
-        throw error;
-      }),
+      start()
+        .finally(() => patience?.cancel())
+        .catch(async (error: unknown) => {
+          await sockets?.dropAll();
+          throw error;
+        }),
     announce: (role) => {
       sockets?.dropUnused();
       allocateYoung();
