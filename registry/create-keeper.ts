@@ -12,18 +12,29 @@ import { ListAddresses } from './keeper/list-addresses.ts';
 import { ListLabels } from './keeper/list-labels.ts';
 import { ListNames } from './keeper/list-names.ts';
 import type { Probes } from './keeper/probe-queue.ts';
+import { ProbeRation } from './keeper/probe-ration.ts';
 import { failsCheck } from './keeper/repeat-check.ts';
-import { tcpReach } from './keeper/tcp-reach.ts';
+import { type ProbePort, probePort, reachOf } from './keeper/tcp-reach.ts';
 import { ListVacancies, type VacancyListener } from './usage/list-vacancies.ts';
 import { TroubleEntries } from './usage/trouble-entries.ts';
 import { TroubleFeed } from './usage/trouble-feed.ts';
 import { UsageCache } from './usage/usage-cache.ts';
 import { type Alarms, VacancyEntries } from './usage/vacancy-entries.ts';
 
+/** `Probes` before the ration. */
+export interface RawProbes extends Pick<Probes, 'failsCheck'> {
+  readonly reach: ProbePort;
+}
+
 export function createKeeper(
   options: Omit<KeeperOptions, 'duties'> & Pick<VacancyListener, 'onVacant'>,
-  probes: Probes = { reach: tcpReach, failsCheck: (address, check) => failsCheck(address, check, options.clock) },
+  raw: RawProbes = { reach: probePort, failsCheck: (address, check) => failsCheck(address, check, options.clock) },
 ): Keeper {
+  // One ration for all holds, all terms and the time without a keeper.
+  const ration = new ProbeRation(raw.reach, options.clock);
+  const probes: Probes = { ...raw, reach: (address, port) => ration.reach(address, port) };
+  // The members of the cluster do not count empty connections, so their probes need no ration.
+  const memberProbes: Probes = { ...raw, reach: (host, port) => raw.reach(host, port).then(reachOf) };
   const duties = (context: TermContext): readonly Duty[] => [
     new HoldInstances({ ...context, ...probes }),
     new ForgetDrains(context),
@@ -32,7 +43,7 @@ export function createKeeper(
     new ListLabels(context),
     new ListAddresses(context),
     new ForgetUsage(context),
-    ...reportingDuties(context, probes, options.onVacant),
+    ...reportingDuties(context, memberProbes, options.onVacant),
   ];
   return new Keeper({ ...options, duties, probes });
 }

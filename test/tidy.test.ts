@@ -184,6 +184,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/snapshot/bbolt/file-access.ts', 'bbolt files'],
   ['common/client/dial.ts', 'connections to endpoints'],
   ['registry/keeper/tcp-reach.ts', 'connections to instances'],
+  ['registry/keeper/quiet-socket.ts', 'connections to instances'],
   ['registry/keeper/repeat-check.ts', 'connections to instances'],
   ['registry/follow/registry-copy.ts', 'a file'],
   ['common/client/srv-lookup.ts', 'name lookups'],
