@@ -34,7 +34,7 @@ const quickAck = 12;
 const infoAt = { state: 0, retransmitted: 100, segmentsOut: 136, end: 140 } as const;
 const synSent = 2;
 /** Less than the kernel's delay, because its timers are coarse. */
-const ackDelayMs = 150;
+const ackDelayMs = 180;
 const inProgress = getSystemErrorName(-constants.errno.EINPROGRESS);
 
 export function quietSockets({ call, check }: CLibrary): OpenQuietSocket {

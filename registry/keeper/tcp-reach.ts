@@ -23,7 +23,9 @@ export type ProbePort = (host: string, port: number) => Promise<ProbeResult>;
 const secondAttemptMs = 400;
 export const reachTimeoutMs = 1_000;
 /** The pause between two looks at a socket doubles, because most servers answer at once or never. */
-const pollMs = { min: 1, max: 16 } as const;
+const pollMs = { min: 1, max: 32 } as const;
+/** Hundreds of starts in one turn of the event loop would delay the resets until the ACKs have left. */
+const startsPerTurnMax = 16;
 /** How many addresses of a host name are tried. */
 const addressesMax = 8;
 const ownProblems = new Set(['EMFILE', 'ENFILE', 'ENOBUFS', 'ENOMEM', 'EACCES', 'EPERM', 'EADDRNOTAVAIL']);
@@ -31,8 +33,9 @@ const ownProblems = new Set(['EMFILE', 'ENFILE', 'ENOBUFS', 'ENOMEM', 'EACCES', 
 const resets = new Set(['ECONNRESET', 'EPIPE']);
 
 let opener: Promise<OpenQuietSocket | undefined> | undefined;
+let startsInTurn = 0;
 
-/** Resolves after `reachTimeoutMs` at the latest. The first call loads the C library before that time starts. */
+/** Resolves at most `reachTimeoutMs` after the probe has started. The first call loads the C library. */
 export async function probePort(host: string, port: number): Promise<ProbeResult> {
   opener ??= loadCLibrary().then((library) => library && quietSockets(library));
   const open = await opener;
@@ -76,6 +79,7 @@ export function plainProbe(host: string, port: number): Promise<ProbeResult> {
 }
 
 async function quietProbe(open: OpenQuietSocket, host: string, port: number): Promise<ProbeResult> {
+  await turnToStart();
   const startMs = performance.now();
   const addresses = isIP(host) === 0 ? await addressesOf(host || 'localhost') : [host];
   if (typeof addresses === 'string') return addresses;
@@ -106,6 +110,14 @@ async function quietProbe(open: OpenQuietSocket, host: string, port: number): Pr
   results.push(...Array.from(waiting, finish));
   if (results.includes('seen')) return 'seen';
   return results.includes('alive') ? 'alive' : results[0]!;
+}
+
+async function turnToStart(): Promise<void> {
+  while (startsInTurn >= startsPerTurnMax) await new Promise((resolve) => setImmediate(resolve));
+  if (startsInTurn++ > 0) return;
+  setImmediate(() => {
+    startsInTurn = 0;
+  });
 }
 
 function finish(socket: QuietSocket): ProbeResult {
