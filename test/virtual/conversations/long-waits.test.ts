@@ -1,11 +1,15 @@
 // Generated conversations with pauses of minutes and hours, directly and through the proxy, on the
 // simulated clock. disturbed.integration.test.ts has lost packets and restarts.
 
-import test from 'ava';
+import { loadCLibrary } from '../../../common/runtime/c-library.ts';
+import { testUnless } from '../../harness/tools.ts';
 import { disagreements, report } from './comparison.ts';
 import { generate, hours } from './generator.ts';
 import { chosenSeeds, inBatches, replayHint } from './seeds.ts';
 import { SimulatedStage } from './simulated-stage.ts';
+
+/** Without the C library, the proxy cannot tell every reset from an orderly end. */
+const test = testUnless((await loadCLibrary()) === undefined ? 'needs koffi on Linux' : undefined);
 
 const batchSize = 50;
 /** By default, fail2ban bans after 5 failures in ten minutes, and MariaDB after 100 in a row. */

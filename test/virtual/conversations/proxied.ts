@@ -1,6 +1,7 @@
 // The proxy's real code in this process, in front of one instance: a route with the default settings,
 // which virtual addresses have too. No other file of this directory knows the parts of the proxy.
 
+import { loadKernelTcp } from '../../../common/port/listener/kernel-tcp.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { FrozenProbes } from '../../../proxy/routes/frozen-probes.ts';
 import { TcpRoute } from '../../../proxy/routes/tcp-route.ts';
@@ -16,6 +17,7 @@ export interface Proxied {
 }
 
 export async function startProxy(instance: Address, clock: Clock): Promise<Proxied> {
+  await loadKernelTcp();
   const probes = new FrozenProbes(clock);
   const registry = new Registry(1, clock, (place) => probes.thawed(place));
   registry.set({ 'web/0': { address: instance.host, port: instance.port } });
