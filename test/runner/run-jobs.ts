@@ -104,8 +104,9 @@ async function repeatFailed(
   let refusal: string | undefined;
   if (failing.length > repeatsMax) refusal = `more than ${repeatsMax} files have failed`;
   else if (!failing.every(mayRepeat)) refusal = 'the run fails in any case';
+  const endSeconds = process.uptime() + Number(repeatSeconds);
   for (const [path, first] of failing.filter(mayRepeat)) {
-    const withinMs = (Number(repeatSeconds) - process.uptime()) * 1000;
+    const withinMs = (endSeconds - process.uptime()) * 1000;
     if (!(withinMs > 0)) refusal ??= 'no time is left';
     if (refusal !== undefined) {
       notes.push(`not repeated, because ${refusal}: ${path}`);

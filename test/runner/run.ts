@@ -9,7 +9,7 @@
 //
 //     ROLLCALL_TEST_COUNTS           a file to which the counts and the failures are appended
 //     ROLLCALL_TEST_SKIPS            a file of patterns: a skipped test that matches none fails
-//     ROLLCALL_TEST_REPEAT_SECONDS   failed long files run once more, until this time after the start
+//     ROLLCALL_TEST_REPEAT_SECONDS   failed long files run once more, for this long in all
 //     ROLLCALL_TEST_STAGE            files that have passed under this name are left out
 //     ROLLCALL_TEST_SHARD            only this part of the files runs, such as 2/4
 
