@@ -80,7 +80,8 @@ export async function openServicePorts(
   for (const limit of [shares.sockets, shares.httpRequests]) limitList?.add(limit);
   const { balancer, vacancies } = services;
   const turns = new BulkTurns(clock);
-  const context = { balancer, vacancies, clock, limitList, log, accessLog, joined: handover?.joined, shares, turns };
+  const { connecting, joined } = handover ?? {};
+  const context = { balancer, vacancies, clock, limitList, log, accessLog, connecting, joined, shares, turns };
   const table = new RouteTable(context);
   let sides: HttpSides | undefined;
   const httpSides = (): HttpSides => (sides ??= new HttpSides({ ...context, metrics, values }, environment));

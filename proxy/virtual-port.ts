@@ -165,7 +165,7 @@ export class VirtualPort {
       target: destination,
       limits,
       preamble: undefined,
-      accept: () => {},
+      isPassable: true,
       refuse: ({ absence, cause }) => {
         this.#refuse(client, {
           address: dialed,

@@ -13,6 +13,8 @@ import { SocketWriter } from '../routes/socket-writer.ts';
 
 /** A release that changes the meaning of a field uses another number. Other releases then end the connection. */
 export const parcelFormat = 1;
+/** For a client without an instance. Releases that know only the first format would take it for one that has ended. */
+export const tunnelFormat = 2;
 
 export interface ConnectionLabel extends Omit<Departure, 'writers'> {
   readonly format: number;
@@ -45,7 +47,7 @@ export function pack({ writers, ...rest }: Departure): ConnectionParcel | undefi
   }
   // The next process may be of a release that would leave the option on, and so lose the last bytes.
   for (const writer of writers) writer.allowOrderlyClose();
-  return { label: { ...rest, format: parcelFormat, bytesTaken }, buffers, fds };
+  return { label: { ...rest, format: rest.tunnel ? tunnelFormat : parcelFormat, bytesTaken }, buffers, fds };
 }
 
 /** Node does not say how much of a write it has done, so the kernel is asked. */

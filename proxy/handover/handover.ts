@@ -21,9 +21,10 @@ import { JoinedSockets, resetSocket } from '../routes/joined-sockets.ts';
 import type { SavedWork } from '../routes/journey.ts';
 import { InstanceSocket } from '../routes/open-instance.ts';
 import type { SocketWriter } from '../routes/socket-writer.ts';
+import { Tunnel } from '../routes/tunnel.ts';
 import type { AttemptsContext, Work } from '../routes/work.ts';
 import type { ConnectionParcel } from './connection-parcel.ts';
-import { pack, parcelFormat, unpackClient, unpackJoined } from './connection-parcel.ts';
+import { pack, parcelFormat, tunnelFormat, unpackClient, unpackJoined } from './connection-parcel.ts';
 import { StartShare } from './start-share.ts';
 
 /** The label of the parcel without sockets. */
@@ -38,6 +39,7 @@ const endingMs = 3_600_000;
 
 export class Handover {
   readonly joined: JoinedTable = new Map();
+  readonly connecting = new Set<Tunnel>();
   /** See `ProcessLabel`. That of the last process, until this one sets its own. */
   readerKey: string | undefined;
   /** Whether the last process has left something that needs the registry, even if no setting does. */
@@ -48,8 +50,8 @@ export class Handover {
   readonly #share: StartShare;
   /** Sockets that close after their last bytes. */
   readonly #ending = new Set<SocketWriter>();
-  /** Exchanges that wait for the proxy to start. */
-  #exchanges: ConnectionParcel[] = [];
+  /** Exchanges and tunnels that wait for the proxy to start. */
+  readonly #waiting: ConnectionParcel[] = [];
   #hasPassed = false;
 
   /** Undefined if no connection can outlive this process. */
@@ -67,7 +69,7 @@ export class Handover {
     this.#log = log;
     const connections = passage.received.filter((parcel) => this.#receive(parcel)).length;
     if (connections > 0) log.info('took over the connections of the last process', { connections });
-    this.isNeeded = this.joined.size + this.#exchanges.length > 0 || this.readerKey !== undefined;
+    this.isNeeded = this.joined.size + this.#waiting.length > 0 || this.readerKey !== undefined;
     passage.onExit(() => this.pass([]));
   }
 
@@ -80,7 +82,11 @@ export class Handover {
   async attach(context: AttemptsContext, sides: () => HttpSides): Promise<void> {
     this.#share.end();
     const works = Array.from(this.joined.values(), (joined) => resumeJoined(joined, context));
-    for (const parcel of this.#exchanges.splice(0)) {
+    for (const parcel of this.#waiting.splice(0)) {
+      if (parcel.label.tunnel !== undefined) {
+        beginAgain(parcel, context);
+        continue;
+      }
       const [exchange, work] = [parcel.label.exchange!, parcel.label.work!];
       sides().resume(unpackClient(parcel), parcel.fds[1]!, { exchange, work });
       works.push(work);
@@ -93,11 +99,12 @@ export class Handover {
     if (this.#hasPassed || !this.isDue) return;
     this.#hasPassed = true;
     const ending = Array.from(this.#ending, (writer) => ({ writers: [writer] }));
-    const departures = [...Array.from(this.joined.values(), departureOf), ...ending, ...others].filter(
+    const connecting = [...this.connecting].map((tunnel) => tunnel.depart());
+    const departures = [...Array.from(this.joined.values(), departureOf), ...connecting, ...ending, ...others].filter(
       ({ writers }) => writers.length > 0,
     );
     const parcels = departures.map((departure) => pack(departure));
-    const packed = [...this.#exchanges, ...parcels.filter((parcel) => parcel !== undefined)];
+    const packed = [...this.#waiting, ...parcels.filter((parcel) => parcel !== undefined)];
     const label: ProcessLabel = { format: parcelFormat, readerKey: this.readerKey };
     const counts = { connections: packed.length, ended: parcels.filter((parcel) => parcel === undefined).length };
     try {
@@ -118,15 +125,15 @@ export class Handover {
   #receive(received: Parcel): boolean {
     const { fds } = received;
     const { format, readerKey } = received.label as ProcessLabel;
-    if (format !== parcelFormat) {
+    if (format !== parcelFormat && format !== tunnelFormat) {
       for (const fd of fds) resetDescriptor(fd);
       if (fds.length === 0) this.#log.warn('ended the connections of the last process: its release has another format');
       return false;
     }
     const parcel = received as ConnectionParcel;
     if (fds.length === 0) this.readerKey = readerKey;
+    else if ((parcel.label.exchange ?? parcel.label.tunnel) !== undefined) this.#waiting.push(parcel);
     else if (fds.length === 1) this.#end(unpackClient(parcel));
-    else if (parcel.label.exchange !== undefined) this.#exchanges.push(parcel);
     else {
       const attempts = { finish: () => {}, save: () => parcel.label.work! };
       const parts = {
@@ -155,6 +162,23 @@ export class Handover {
 function departureOf({ client, dialogue, instance, owner }: JoinedSockets): Departure {
   const writers = [client, instance].filter(({ socket }) => !socket.destroyed);
   return { writers, work: writers.length === 2 ? owner.attempts.save() : undefined, dialogue: dialogue.save() };
+}
+
+/** Finds an instance for a client whose connection the last process was still opening. */
+function beginAgain(parcel: ConnectionParcel, context: AttemptsContext): void {
+  const { preamble, record, ...plan } = parcel.label.tunnel!;
+  const writer = unpackClient(parcel);
+  const client = writer.socket.pause();
+  client.unshift(parcel.buffers[1]);
+  new Tunnel(context, {
+    ...plan,
+    client,
+    writer,
+    isPassable: true,
+    preamble: preamble === undefined ? undefined : Buffer.from(preamble, 'base64'),
+    refuse: () => resetSocket(client),
+    record: () => record,
+  }).start();
 }
 
 /** Gives a joined connection of the last process its time limits, its share of the load, and its line in the log. */

@@ -8,6 +8,7 @@ import type { SavedDialogue } from '../routes/dialogue.ts';
 import type { InstanceLoad } from '../routes/instance-load.ts';
 import type { SavedWork } from '../routes/journey.ts';
 import type { SocketWriter } from '../routes/socket-writer.ts';
+import type { SavedTunnel } from '../routes/tunnel.ts';
 import type { MessageError, RawHeaders } from './header-fields.ts';
 import type { ReaderPosition } from './message-reader.ts';
 import type { RequestHead } from './request-fields.ts';
@@ -44,11 +45,13 @@ export interface DepartingExchange {
   readonly exchange: SavedExchange;
 }
 
-/** A connection that is ready for the next process. With one socket, it only needs its last bytes written. */
+/** A connection that is ready for the next process. With one socket and no `tunnel`, it only needs its last bytes written. */
 export interface Departure {
   /** The client's, and the instance's. */
   readonly writers: readonly SocketWriter[];
   readonly work?: SavedWork | undefined;
+  /** Only for a client that has no instance yet. */
+  readonly tunnel?: SavedTunnel;
   /** Only if the sockets are joined. */
   readonly dialogue?: SavedDialogue;
   /** Absent if the sockets are joined. */

@@ -81,7 +81,7 @@ export class HttpProxy {
       target: peer.destination!,
       limits: { ...limits, hedgeMs: 0 },
       preamble: preambleFor(peer),
-      accept: () => {},
+      isPassable: true,
       refuse: () => resetSocket(peer.socket),
       record: () => ({ kind: 'tcp', client: peer.address }),
     }).start();

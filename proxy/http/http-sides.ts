@@ -31,7 +31,7 @@ export interface HttpSidesParts extends AttemptsParts {
   readonly metrics: MetricsRegistry;
 }
 
-type AttemptsParts = Pick<HttpContext, 'accessLog' | 'balancer' | 'joined' | 'shares' | 'turns'>;
+type AttemptsParts = Pick<HttpContext, 'accessLog' | 'balancer' | 'connecting' | 'joined' | 'shares' | 'turns'>;
 
 const connectMsDefault = 1_000;
 
@@ -44,7 +44,7 @@ export class HttpSides implements Sides {
   #http2Closed: Promise<void> | undefined;
 
   constructor(
-    { accessLog, balancer, joined, metrics, shares, turns, values }: HttpSidesParts,
+    { accessLog, balancer, connecting, joined, metrics, shares, turns, values }: HttpSidesParts,
     { clock, random }: RoleEnvironment,
   ) {
     const rules = { domains: values.domain, allowedHosts: values.httpAllowHost };
@@ -65,6 +65,7 @@ export class HttpSides implements Sides {
       balancer,
       clock,
       accessLog,
+      connecting,
       joined,
       shares,
       turns,

@@ -118,6 +118,7 @@ export class TcpRoute {
       route: formatHostPort(this.address),
       limits: limitsOf(route),
       preamble: route.proxyProtocol === 'v2' ? proxyHeaderFor(client) : undefined,
+      isPassable: true,
       accept: () => this.#report(undefined),
       refuse: (failure) => this.#refuse(client, failure),
       record: () => ({ kind: 'tcp', listen: formatHostPort(this.address), client: peer }),

@@ -21,11 +21,20 @@ export interface TunnelParts extends Plan {
   /** What an instance gets first. */
   readonly preamble: Buffer | undefined;
   /** Called before the client gets the first byte of an instance. */
-  accept(): void;
+  accept?(): void;
+  /** The next process can begin again, because `accept` and `refuse` say nothing to the client. */
+  readonly isPassable?: boolean;
   /** Called instead of `accept`; must end the client's connection. */
   refuse(failure: Failure): void;
   ended?(service: string): void;
   record(): AccessRecord;
+}
+
+/** A client that no instance has accepted yet, as the next process gets it. Later releases read it, so fields may only be added. */
+export interface SavedTunnel extends Pick<Plan, 'address' | 'limits' | 'target'> {
+  /** In base64. */
+  readonly preamble?: string | undefined;
+  readonly record: AccessRecord;
 }
 
 const noAnswer = 'closed the connection without an answer';
@@ -57,7 +66,16 @@ export class Tunnel implements Work {
       if (!this.#isJoined) this.#attempts.finish('client: left');
     });
     if (this.#firstBytes !== undefined) client.on('data', this.#keep).on('end', this.#keepEnd).resume();
+    else if (this.#parts.isPassable) this.#context.connecting?.add(this);
     this.#attempts.start();
+  }
+
+  /** Ends it in this process, except for the client's socket. Only for one in `connecting`. */
+  depart(): { readonly writers: readonly SocketWriter[]; readonly tunnel: SavedTunnel } {
+    const { address, limits, preamble, target } = this.#parts;
+    this.#attempts.finish('left to the next process');
+    const tunnel = { address, limits, target, preamble: preamble?.toString('base64'), record: this.record() };
+    return { writers: [this.#client], tunnel };
   }
 
   get repeat(): Repeat {
@@ -107,6 +125,7 @@ export class Tunnel implements Work {
   }
 
   ended(service: string): void {
+    this.#context.connecting?.delete(this);
     this.#parts.ended?.(service);
   }
 
@@ -142,10 +161,11 @@ export class Tunnel implements Work {
   #join(leg: Leg, instance: Socket): void {
     const { client } = this.#parts;
     this.#isJoined = true;
+    this.#context.connecting?.delete(this);
     client.off('data', this.#keep).off('end', this.#keepEnd);
     leg.answered();
     this.#firstBytes?.forget();
-    this.#parts.accept();
+    this.#parts.accept?.();
     const sockets = { client: this.#client, instance: new SocketWriter(instance, { isDialed: true }) };
     const dialogue = new Dialogue({ isAsked: leg.bytesSent > 0 });
     this.#sockets = new JoinedSockets({ ...sockets, dialogue, leg, attempts: this.#attempts }, this.#context);

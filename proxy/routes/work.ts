@@ -9,6 +9,7 @@ import type { JoinedTable } from './joined-sockets.ts';
 import type { Leg } from './leg.ts';
 import type { Place } from './open-instance.ts';
 import type { SocketShares, SocketUser } from './socket-shares.ts';
+import type { Tunnel } from './tunnel.ts';
 
 /** Instances of a service, or one host that is none. */
 export type Target = Destination | Place;
@@ -69,6 +70,8 @@ export interface AttemptsContext {
   readonly accessLog: Pick<AccessLog, 'write'> | undefined;
   /** Absent if no connection outlives this process. */
   readonly joined?: JoinedTable | undefined;
+  /** Tunnels that the next process can begin again. Absent like `joined`. */
+  readonly connecting?: Set<Tunnel> | undefined;
   /** Without them, bulk transfers take all the time that they can. */
   readonly turns?: BulkTurns | undefined;
   /** Without them, no work is refused. */

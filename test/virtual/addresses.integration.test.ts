@@ -48,7 +48,7 @@ test('an address outlasts its instances, a kill and an outage, and fails after t
   const address = await world.addressOf('db.virtual');
   await world.rollcall('del', '/rollcall/services/db/a');
   await eventually('the end of the name', async () => (await resolve(machine, 'db.virtual'))[0] === 'ENOTFOUND');
-  t.is(await dial(machine, address), 'ECONNRESET');
+  t.is(await dial(machine, address), 'ECONNREFUSED');
   await host.restart('SIGKILL');
   await world.serve('db/b');
   await eventually('the new instance', async () => (await dial(machine, address)) === 'db/b');

@@ -46,9 +46,10 @@ withClients(
   await machine.shell(`pgbench -iq ${target}`);
   const load = machine.start(['pgbench', '-c4', '-T8', '-P1', ...target.split(' ')]);
   await eventually('transactions', () => load.stderr.includes('progress'));
-  for (const _ of [1, 2]) await world.host.restart();
-  t.like(await load.ended, { code: 0 });
+  await world.host.restart();
   t.regex(world.host.process.output(), /took over the connections/);
+  await world.host.restart();
+  t.like(await load.ended, { code: 0 });
 });
 
 withClients('redis-server', 'redis-cli')(

@@ -1,7 +1,6 @@
 // Probes of real sockets. On a busy machine a server may see a probe, so these tests compare what
 // the server got with what the probes reported.
 
-import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import test, { type ExecutionContext } from 'ava';
@@ -10,6 +9,7 @@ import { quietSockets } from '../../../registry/keeper/quiet-socket.ts';
 import { type ProbeResult, plainProbe, probePort, tcpReach } from '../../../registry/keeper/tcp-reach.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { testUnless } from '../../harness/tools.ts';
 
 const library = await loadCLibrary();
@@ -23,12 +23,12 @@ async function countingServer(t: ExecutionContext, host = '127.0.0.1') {
     accepted++;
     socket.on('error', () => {}).once('data', () => socket.end(String(--accepted)));
   });
-  await once(server.listen(0, host), 'listening');
+  await nextEvent(server.listen(0, host), 'listening');
   t.teardown(() => server.close());
   const { port } = server.address() as AddressInfo;
   /** The server accepts in order, so its answer includes all earlier connections. */
   const count = async (): Promise<number> => {
-    const [answer] = await once(connect({ host, port }).end('?'), 'data');
+    const [answer] = await nextEvent(connect({ host, port }).end('?'), 'data');
     return Number(String(answer));
   };
   return { port, count };
