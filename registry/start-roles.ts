@@ -27,7 +27,15 @@ import { registerRegistryMetrics } from './resolve/registry-metrics.ts';
 import { registerSiteMetrics } from './resolve/site-metrics.ts';
 import { homeOf } from './sites/site-options.ts';
 import { registerVacancyMetric } from './usage/vacancy-metric.ts';
-import { claimSetup, hasBridge, openLedger, prepareLedger, readLinks, readRoutes } from './virtual/network-tools.ts';
+import {
+  claimSetup,
+  disclaimSetup,
+  hasBridge,
+  openLedger,
+  prepareLedger,
+  readLinks,
+  readRoutes,
+} from './virtual/network-tools.ts';
 import type { VirtualRange } from './virtual/range.ts';
 import { VirtualAddresses } from './virtual/virtual-addresses.ts';
 
@@ -117,7 +125,15 @@ export async function startRoles({
     const files = {
       dataDir: values.dataDir,
       disk: realDisk,
-      machine: { claim: claimSetup, hasBridge, openLedger, prepareLedger, readLinks, readRoutes },
+      machine: {
+        claim: claimSetup,
+        disclaim: disclaimSetup,
+        hasBridge,
+        openLedger,
+        prepareLedger,
+        readLinks,
+        readRoutes,
+      },
     };
     const virtual = closers.own(range && (await VirtualAddresses.open({ ...options, ...files, dnsPlace, range })));
     const prepared: PreparedRole[] = [];

@@ -2,7 +2,7 @@
 // MariaDB blocks a machine after 100 in a row, and fail2ban after 5 in ten minutes. So each false alarm
 // makes us ten times as patient. Pure.
 //
-// Worked example: a query of 25 minutes causes probes after 1 s, 10 s, 100 s and 1,000 s. Later queries
+// Worked example: a query of 25 minutes causes probes after 1 s, 11 s, 110 s and 1,100 s. Later queries
 // cause none unless they take hours, and a new client that gets no answer still causes one at once.
 
 export interface Wait {

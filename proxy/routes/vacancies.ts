@@ -49,8 +49,9 @@ export class Vacancies {
     if (watch.dependsOn !== undefined && this.#versionsOf(watch.dependsOn) === watch.versions) return;
     const { resolution } = locate(this.#resolver, watch.destination, false);
     const known = resolution?.kind === 'found' || resolution?.kind === 'absent' ? resolution : undefined;
-    watch.dependsOn = known?.dependsOn;
-    if (known !== undefined) watch.versions = this.#versionsOf(known.dependsOn);
+    // An empty selection keeps its version when the first instance appears.
+    watch.dependsOn = known?.kind === 'found' ? known.dependsOn : undefined;
+    if (watch.dependsOn !== undefined) watch.versions = this.#versionsOf(watch.dependsOn);
     const absence = known === resolution ? absenceOf(known) : undefined;
     const cause = typeof absence === 'string' && absence !== 'unreachable' ? absence : undefined;
     if (cause === watch.cause) return;

@@ -3,7 +3,7 @@
 
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { chmod, lstat, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { chmod, lstat, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { virtualBridge } from '../../common/host/host-network.ts';
 import { DurableMap } from '../../common/runtime/durable-map.ts';
@@ -89,7 +89,7 @@ export async function readSetup(): Promise<Setup | undefined> {
 
 /** Hosts of all users read it. It is beside the ledgers, and goes with them. */
 export async function claimSetup(setup: Setup, claim: string): Promise<string> {
-  const path = `${ledgerPrefix(setup)}claim`;
+  const path = claimPath(setup);
   try {
     await writeFile(path, claim, { flag: 'wx' });
     await chmod(path, 0o644);
@@ -101,6 +101,14 @@ export async function claimSetup(setup: Setup, claim: string): Promise<string> {
   if (!found.isFile() || found.size === 0 || found.size > claimBytesMax)
     throw new Error(`${path} is damaged; remove it`);
   return readFile(path, 'utf8');
+}
+
+export function disclaimSetup(setup: Setup): Promise<void> {
+  return rm(claimPath(setup), { force: true });
+}
+
+function claimPath(setup: Setup): string {
+  return `${ledgerPrefix(setup)}claim`;
 }
 
 /** The directory of this user's ledger is in a place where everybody may write, so it is checked. */

@@ -26,6 +26,7 @@ export interface VirtualMachine {
   readRoutes(): Promise<IpRoute[]>;
   /** Writes the claim unless there is one, and resolves with the one that counts. */
   claim(setup: Setup, claim: string): Promise<string>;
+  disclaim(setup: Setup): Promise<void>;
   /** Makes the place of the ledger unless it is there. */
   prepareLedger(setup: Setup): Promise<void>;
   openLedger(setup: Setup, random: Random): Promise<DurableMap>;
@@ -57,8 +58,6 @@ export class VirtualAddresses {
   setup: Setup | undefined;
   /** Another process has the proxy's port. It may be a host with another table, so this one gives out nothing. */
   isPortTaken = false;
-  /** The set-up belongs to another table. */
-  isOfOther = false;
   /** Called after each reading that has found a set-up. */
   onSetup: () => void = () => {};
   /** Called when a client has looked up or dialed an address. */
@@ -68,6 +67,8 @@ export class VirtualAddresses {
   readonly #saving: TaskStatus;
   #saved: DurableMap | undefined;
   #ledger: { readonly id: string; readonly file: DurableMap } | undefined;
+  /** Whose a set-up was found to be. A claim that is deleted changes nothing while this process runs. */
+  #claim: { readonly id: string; readonly otherOwner: string | undefined } | undefined;
   #table: AddressTable | undefined;
   #admits: (client: string) => boolean = isLoopback;
   #readAtMs = 0;
@@ -94,6 +95,11 @@ export class VirtualAddresses {
       throw new StartError(`--virtual-range: ${failure.error}`);
     }
     return opened;
+  }
+
+  /** Whether the set-up belongs to another table. */
+  get isOfOther(): boolean {
+    return this.#claim?.otherOwner !== undefined;
   }
 
   /** Whether this client may learn addresses. With a promise, ask again when it resolves. */
@@ -156,6 +162,10 @@ export class VirtualAddresses {
   async close(): Promise<void> {
     await this.#reading.stop();
     this.#saving.unlist();
+    // A host that has given out no address, as after a failed start, leaves the set-up to the next one.
+    const { setup } = this;
+    const isUnused = this.#ledger?.file.entries.size === 0;
+    if (setup) await (isUnused ? this.#options.machine.disclaim(setup) : this.#claimSetup(setup)).catch(() => {});
     // This writes the table again if somebody has deleted it.
     await this.#saved?.check();
     await Promise.all([this.#saved?.close(), this.#ledger?.file.close()]);
@@ -171,7 +181,7 @@ export class VirtualAddresses {
       this.setup = undefined;
       throw await this.#unprepared(links, setup);
     }
-    await this.#claim(setup);
+    await this.#claimSetup(setup);
     await machine.prepareLedger(setup);
     if (setup.id !== this.#ledger?.id) await this.#openFiles(setup);
     // This writes it again if it was deleted.
@@ -183,10 +193,13 @@ export class VirtualAddresses {
   }
 
   /** Rejects if the set-up belongs to another table. */
-  async #claim(setup: Setup): Promise<void> {
-    const host = await this.#claimant();
-    const owner = otherOwner(await this.#options.machine.claim(setup, formatClaim(host)), host);
-    this.isOfOther = owner !== undefined;
+  async #claimSetup(setup: Setup): Promise<void> {
+    if (this.#claim?.id !== setup.id || !this.isOfOther) {
+      const host = await this.#claimant();
+      const claim = await this.#options.machine.claim(setup, formatClaim(host));
+      if (this.#claim?.id !== setup.id) this.#claim = { id: setup.id, otherOwner: otherOwner(claim, host) };
+    }
+    const owner = this.#claim?.otherOwner;
     if (owner === undefined) return;
     this.setup = undefined;
     this.onSetup();

@@ -53,15 +53,15 @@ export class Unit {
     });
   }
 
-  /** Does not wait for the process to be ready. */
-  spawn(): Running {
+  /** Does not wait for the process to be ready. `flags` are for this start only. */
+  spawn(...flags: readonly string[]): Running {
     this.#receive();
     const env = {
       NOTIFY_SOCKET: this.#path,
       LISTEN_FDS: String(this.#stored.length),
       LISTEN_FDNAMES: this.#stored.map(({ name }) => name).join(':'),
     };
-    const argv = ['sh', '-c', 'LISTEN_PID=$$ exec "$@"', 'sh', ...this.argv];
+    const argv = ['sh', '-c', 'LISTEN_PID=$$ exec "$@"', 'sh', ...this.argv, ...flags];
     this.process = spawnProgram(
       this.#scope,
       argv,

@@ -1,0 +1,172 @@
+// The default time limits on a simulated clock. The test plays the protocol and the kernel.
+
+import test from 'ava';
+import { Attempts } from '../../../proxy/routes/attempts.ts';
+import type { Leg } from '../../../proxy/routes/leg.ts';
+import { limitsOf } from '../../../proxy/routes/route.ts';
+import type { Failure, Repeat } from '../../../proxy/routes/work.ts';
+import { type Registered, Registry } from './registry.ts';
+import { routeOf } from './routed.ts';
+
+const minuteMs = 60_000;
+const ranked = { 'web/a': { priority: 1 }, 'web/b': { priority: 2 } };
+
+/** `isFrozen`: probes get no reaction. */
+function world(instances: Record<string, Registered>, isFrozen = false) {
+  const probesAtMs: number[] = [];
+  const registry: Registry = new Registry(1, undefined, () => {
+    probesAtMs.push(registry.clock.monotonicMs());
+    return isFrozen ? new Promise(() => {}) : Promise.resolve();
+  });
+  registry.set(instances);
+  const { balancer, clock } = registry;
+  const start = (settings = '', repeat: Repeat = 'unprocessed') => {
+    const client = { legs: [] as Leg[], failure: undefined as Failure | undefined, accepted: 0, awaySinceMs: Infinity };
+    const linkState = () => ({
+      awayMs: Math.max(0, clock.monotonicMs() - client.awaySinceMs),
+      bytesAccepted: client.accepted,
+    });
+    const work = {
+      isRequest: repeat === 'safe',
+      isClientsTurn: false,
+      repeat,
+      open: (leg: Leg) => void client.legs.push(Object.assign(leg, { link: { linkState } })),
+      abort: (failure: Failure) => void Object.assign(client, { failure }),
+      ended() {},
+      record: () => ({}),
+    };
+    const route = routeOf(`0=web?${settings}`);
+    new Attempts({ balancer, clock, accessLog: undefined }, work, { target: route, limits: limitsOf(route) }).start();
+    return client;
+  };
+  /** A connection whose instance has greeted it. */
+  const join = (settings = '') => {
+    const client = start(settings);
+    const leg = client.legs[0]!;
+    leg.connected();
+    leg.answered();
+    leg.received(1);
+    leg.judged(undefined);
+    return Object.assign(client, { leg });
+  };
+  return { clock, join, probesAtMs, registry, start };
+}
+
+const idsOf = (legs: readonly Leg[]): string => legs.map(({ attempt }) => attempt!.instance.id).join('');
+
+test('the last candidate gets as long as TCP gives it, unless the route has a limit', async (t) => {
+  const { clock, start } = world(ranked);
+  const [patient, limited] = [start(), start('connect-timeout=3s')];
+  await clock.runFor(127_000);
+  t.deepEqual([idsOf(patient.legs), patient.failure], ['ab', undefined]);
+  t.is(limited.failure?.cause, 'no connection within 3s');
+  await clock.runFor(3 * minuteMs);
+  t.is(patient.failure?.kind, 'no instance');
+});
+
+test('an instance that was only slow is the last candidate when the others refuse', async (t) => {
+  const { clock, start } = world(ranked);
+  const client = start();
+  await clock.runFor(3_000);
+  client.legs[1]!.lost('broken', 'refused');
+  await clock.runFor(minuteMs);
+  t.deepEqual([idsOf(client.legs), client.failure], ['aba', undefined]);
+});
+
+test('a client of a slow last candidate takes a new instance, and fails when the candidate is down', async (t) => {
+  const { clock, registry, start } = world({ 'web/a': {} });
+  const client = start();
+  await clock.runFor(10_000);
+  registry.set(ranked);
+  await clock.runFor(5_000);
+  t.is(idsOf(client.legs), 'ab');
+  registry.set({});
+  await clock.runFor(1_000);
+  t.is(client.failure?.kind, 'no instance');
+});
+
+test('a busy server loses no client by default, even if it fails its checks', async (t) => {
+  const { clock, join, registry } = world({ 'web/a': {} }, true);
+  const client = join();
+  client.leg.sent(1);
+  registry.set({ 'web/a': { status: 'critical' } });
+  await clock.runFor(60 * minuteMs);
+  t.is(client.failure, undefined);
+});
+
+test('bytes that the instance accepts keep a connection within its frozen-timeout', async (t) => {
+  const { clock, join, probesAtMs } = world({ 'web/a': {} }, true);
+  const client = join('frozen-timeout=5s');
+  client.leg.sent(1_000_000);
+  for (let second = 0; second < 100; second++) {
+    client.accepted += 10;
+    await clock.runFor(1_000);
+  }
+  t.deepEqual([client.failure, probesAtMs], [undefined, []]);
+  await clock.runFor(10_000);
+  t.is(client.failure?.cause, 'instance: frozen for 5s');
+});
+
+test('a machine that is away loses its connections only when the registry says so', async (t) => {
+  const ended = async (before: object, after: Record<string, Registered>, isWaiting: boolean): Promise<number> => {
+    const { clock, join, registry } = world({ 'web/a': before }, true);
+    const client = join();
+    if (isWaiting) client.leg.sent(1);
+    client.awaySinceMs = clock.monotonicMs();
+    registry.set(after);
+    for (let minutes = 1; minutes <= 14; minutes++) {
+      await clock.runFor(minutes === 1 ? 70_000 : minuteMs);
+      if (client.failure !== undefined) return minutes;
+    }
+    return Infinity;
+  };
+  for (const isWaiting of [false, true]) {
+    t.is(await ended({}, { 'web/a': {} }, isWaiting), Infinity);
+    t.is(await ended({}, { 'web/a': { status: 'critical' } }, isWaiting), 1);
+    t.is(await ended({}, {}, isWaiting), 1);
+    t.is(await ended({ node: 'far' }, {}, isWaiting), isWaiting ? 1 : 5, 'its lease may have expired in the same loss');
+  }
+});
+
+test('a deregistered instance keeps its connections while its machine answers', async (t) => {
+  const { clock, join, registry } = world({ 'web/a': {} });
+  const client = join();
+  client.leg.sent(1);
+  registry.set({});
+  await clock.runFor(60 * minuteMs);
+  t.is(client.failure, undefined);
+});
+
+test('a safe request at an instance that stays frozen goes to another one as well', async (t) => {
+  for (const isFrozen of [false, true]) {
+    const { clock, start } = world(ranked, isFrozen);
+    const client = start('', 'safe');
+    client.legs[0]!.connected();
+    client.legs[0]!.sent(1);
+    await clock.runFor(62_000);
+    t.deepEqual([idsOf(client.legs), client.failure], [isFrozen ? 'ab' : 'a', undefined]);
+  }
+});
+
+test('a day of slow queries on one connection causes a handful of probes', async (t) => {
+  const { clock, join, probesAtMs } = world({ 'web/a': {} });
+  const { leg } = join();
+  for (let query = 0; query < 58; query++) {
+    leg.sent(1);
+    await clock.runFor(25 * minuteMs);
+    leg.received(1);
+  }
+  t.true(probesAtMs.length <= 4, `${probesAtMs}`);
+});
+
+test('after slow queries, a new client that gets no answer still causes a probe at once', async (t) => {
+  const { clock, join, probesAtMs, start } = world({ 'web/a': {} });
+  join().leg.sent(1);
+  await clock.runFor(5 * minuteMs);
+  const before = probesAtMs.length;
+  const [leg] = start().legs;
+  leg!.connected();
+  leg!.sent(1);
+  await clock.runFor(2_000);
+  t.is(probesAtMs.length, before + 1);
+});

@@ -1,0 +1,188 @@
+// What a program can tell about its server directly, it can tell through a virtual name of a real host.
+
+import ava from 'ava';
+import { eventually } from '../harness/eventually.ts';
+import { type IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
+import type { Scope } from '../harness/rollcall.ts';
+import { testUnless } from '../harness/tools.ts';
+import { dial, domain, range, resolve, rollcall, VirtualWorld } from './virtual-world.ts';
+
+const test = testUnless(missingIsolation('curl', 'python3')).serial;
+
+/** All tests share it, and use services of their own. */
+let shared: ReturnType<typeof startWorld> | undefined;
+const teardowns: (() => void | Promise<void>)[] = [];
+ava.after.always(async () => {
+  for (const end of teardowns.reverse()) await end();
+});
+
+async function startWorld(t: Scope) {
+  const world = await VirtualWorld.create(t);
+  const container = await world.machine.attach('docker0', '172.17.0');
+  await world.setUp('--interface=docker0');
+  await world.host.start();
+  return { world, machine: world.machine, places: [world.machine, container] };
+}
+
+function sharedWorld() {
+  shared ??= startWorld({ teardown: (end) => teardowns.push(end) });
+  return shared;
+}
+
+async function startProgram(place: IsolatedMachine, program: string) {
+  const running = place.start([process.execPath, '-e', program]);
+  await running.waitFor('ready');
+  return running;
+}
+
+/** It prints what it gets, and how the connection has ended. */
+function subscriber(address: string): string {
+  return `const socket = net.connect(9, '${address}', () => console.log('ready')).on('data', (it) => console.log('got ' + it));
+    socket.on('error', ({ code }) => console.log('ended ' + code)).on('end', () => console.log('ended in order'))`;
+}
+
+/** It sends its clients `news N` at the Nth SIGUSR2. */
+function publisher(port: number): string {
+  return `const all = []; let count = 0;
+    net.createServer((it) => all.push(it.resume().on('error', ({ code }) => console.log('ended ' + code))) && it.write('hello'))
+      .listen(${port}, () => console.log('ready'));
+    process.on('SIGUSR2', () => { count++; for (const it of all) it.write('news ' + count) })`;
+}
+
+test('connecting fails while no instance is available, also after a restart', async (t) => {
+  const { places, world } = await sharedWorld();
+  const port = world.nextPort();
+  await world.greeter('db', port);
+  const address = await world.register('db/a', { port, status: 'critical' }).then(() => world.addressOf('db.virtual'));
+  for (const place of places) t.is(await dial(place, address), 'ECONNREFUSED');
+  await world.host.restart();
+  await eventually('the refusal', async () => (await dial(world.machine, address)) === 'ECONNREFUSED');
+  await world.register('db/a', { port });
+  for (const place of places) await eventually('the instance', async () => (await dial(place, address)) === 'db');
+});
+
+test('the number of a named port leads to that port, and only UDP gets no address', async (t) => {
+  const { machine, places, world } = await sharedWorld();
+  const [plain, secure] = [world.nextPort(), world.nextPort()];
+  await Promise.all([world.greeter('plain', plain), world.greeter('secure', secure)]);
+  const ports = [
+    { name: 'plain', port: plain, isDefault: true },
+    { name: 'secure', port: secure },
+    { name: 'stats', port: 8125, protocol: 'udp' },
+  ];
+  await world.register('mq/a', { port: plain, ports });
+  await machine.shell(`curl -sf -d '{"Name":"broker","Service":{"Service":"mq"}}' 127.0.0.1:8500/v1/query`);
+  for (const [at, name] of ['mq.virtual', 'broker.query.virtual'].entries()) {
+    const address = await world.addressOf(name);
+    const answers = await Promise.all([plain, secure, 8125].map((port) => dial(places[at]!, address, port)));
+    t.deepEqual(answers, ['plain', 'secure', 'plain']);
+  }
+  t.is(await dial(machine, await world.addressOf('mq.virtual.secure.port'), plain), 'secure');
+  t.deepEqual(await resolve(machine, 'mq.virtual.stats.port'), ['ENODATA']);
+});
+
+test('a gateway can call a service, a loop ends, and odd requests arrive as they were sent', async (t) => {
+  const { machine, world } = await sharedWorld();
+  const [gate, raw] = [world.nextPort(), world.nextPort()];
+  await startProgram(
+    machine,
+    `http.createServer((request, response) => http.get({ host: request.url.slice(1), path: request.url, headers: request.headers },
+       (answer) => answer.pipe(response.writeHead(answer.statusCode)))).listen(${gate});
+     net.createServer((it) => it.once('data', (head) => it.end('HTTP/1.0 200 OK\\r\\n\\r\\n' + head))).listen(${raw}, () => console.log('ready'))`,
+  );
+  await world.register('gate/a', { port: gate, protocol: 'http' });
+  await world.register('raw/a', { port: raw, protocol: 'http' });
+  const [gateAt, rawAt] = [await world.addressOf('gate.virtual'), await world.addressOf('raw.virtual')];
+  const curl = (args: string) => machine.shell(`no_proxy= NO_PROXY= http_proxy= curl -sS ${args}`);
+  const passed = await curl(`${gateAt}/${rawAt}`);
+  t.regex(passed, /^GET \/198/);
+  t.notRegex(passed, /^via:/im, 'nginx would not compress its answer');
+  t.regex(await curl(`-w '%{http_code}' ${gateAt}/${gateAt}`), /508$/);
+  const odd = [
+    '-U a:b -x @ http://shop.test/a',
+    '-X CONNECT --request-target shop.test:443 -H Host:shop.test @',
+    "-X BAN -H 'Host: a b' @",
+    "-X OPTIONS -H 'Max-Forwards: 0' -H Host:a @",
+  ];
+  for (const args of odd) {
+    t.is(await curl(args.replace('@', `${rawAt}:${raw}`)), await curl(args.replace('@', `127.0.0.1:${raw}`)), args);
+  }
+});
+
+test('quiet connections outlast two flushes of the tracked connections, and a kill resets them', async (t) => {
+  const { machine, places, world } = await sharedWorld();
+  const port = world.nextPort();
+  const server = await startProgram(machine, publisher(port));
+  const address = await world.register('news/a', { port }).then(() => world.addressOf('news.virtual'));
+  const clients = await Promise.all(places.map((place) => startProgram(place, subscriber(address))));
+  for (const client of clients) await client.waitFor('got hello');
+  const flush = `import socket, struct; kernel = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, 12)
+kernel.send(struct.pack('IHHII4x', 20, 0x102, 5, 1, 0)); exit(struct.unpack_from('i', kernel.recv(99), 16)[0])`;
+  for (const count of [1, 2]) {
+    t.like(await machine.run(['python3', '-c', flush]), { code: 0 });
+    server.kill('SIGUSR2');
+    for (const client of clients) await client.waitFor(`got news ${count}`);
+  }
+  await world.host.restart('SIGKILL');
+  for (const end of [server, ...clients]) await end.waitFor('ended ECONNRESET');
+});
+
+test('a drain waits for a client that waits, whatever its protocol, and not for a closed connection', async (t) => {
+  const { machine, world } = await sharedWorld();
+  const port = world.nextPort();
+  const server = await startProgram(
+    machine,
+    `net.createServer((it) => { it.once('data', () => console.log('asked')); process.on('SIGUSR2', () => it.end('done')) })
+       .listen(${port}, () => console.log('ready'))`,
+  );
+  const address = await world.register('slow/a', { port }).then(() => world.addressOf('slow.virtual'));
+  const stay = `const socket = net.connect({ port: 9, host: '${address}', allowHalfOpen: true }, () => console.log('ready'));
+    socket.write('?'); socket.pipe(process.stdout); setInterval(() => {}, 1000)`;
+  await startProgram(machine, stay);
+  await server.waitFor('asked');
+  const drain = (...flags: string[]) => world.rollcall('service', 'drain', 'slow', 'a', ...flags);
+  t.regex(
+    (await drain('--requests-only', '--timeout=1m')).stdout,
+    /^still open: 1 connection that waits for an answer/m,
+  );
+  t.like(await drain('--timeout=0s'), { code: 1 });
+  server.kill('SIGUSR2');
+  t.like(await drain('--connections', '--timeout=1m'), { code: 0 });
+});
+
+test('a name gets an address after the ledger was deleted, and another table gets none', async (t) => {
+  const { machine, world } = await sharedWorld();
+  await world.serve('old/a');
+  const address = await world.addressOf('old.virtual');
+  await machine.shell('rm -r /dev/shm/rollcall-virtual.*');
+  await world.serve('new/a');
+  t.is(await dial(machine, await world.addressOf('new.virtual')), 'new/a');
+
+  await world.host.stop();
+  const flags = [`--virtual-range=${range}`, '--dns-listen=127.0.0.1:53', `--data-dir=${world.directory}/other`];
+  const other = machine.start([...rollcall, 'host', ...flags]);
+  await other.waitFor('ready');
+  t.regex(other.output(), /the set-up of this machine belongs to the host with --data-dir/);
+  t.deepEqual(await resolve(machine, 'old.virtual'), ['ESERVFAIL']);
+  t.is(await dial(machine, address), 'ECONNREFUSED');
+  await other.end('SIGINT');
+  await machine.shell(`mv ${world.dataDir} ${world.directory}/moved`);
+  const moved = machine.start([...rollcall, 'host', ...flags.slice(0, 2), `--data-dir=${world.directory}/moved`]);
+  await moved.waitFor('ready');
+  t.is(await dial(machine, `old.virtual.${domain}`), 'old/a');
+});
+
+test('a start with a wrong setting resets open connections, and refuses new ones', async (t) => {
+  const world = await VirtualWorld.create(t);
+  const { host, machine } = world;
+  await startProgram(machine, publisher(7001));
+  await Promise.all([world.register('news/a', { port: 7001 }), world.setUp()]);
+  await host.start();
+  const address = await world.addressOf('news.virtual');
+  const client = await startProgram(machine, subscriber(address));
+  await client.waitFor('got hello');
+  await host.process.end('SIGTERM');
+  t.like(await host.spawn('--dns-ttl=5x').ended, { code: 2 });
+  await client.waitFor('ended ECONNRESET');
+  await eventually('the refusal', async () => (await dial(machine, address)) === 'ECONNREFUSED');
+});
