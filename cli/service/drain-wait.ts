@@ -30,12 +30,13 @@ const listingPatienceMs = 1_000;
 
 export type Progress = DrainProgress & Pick<BridgeProgress, 'listings'>;
 
-/** `waiting`: connections whose clients wait for an answer. `connections`: the others. */
-export type OpenKind = 'requests' | 'waiting' | 'connections';
+/** `waiting`: connections whose clients wait for an answer. `connections`: the others, of which `unsure` may wait. */
+export type OpenKind = 'requests' | 'waiting' | 'unsure' | 'connections';
 
 const words: Readonly<Record<OpenKind, readonly [one: string, many: string]>> = {
   requests: ['request', 'requests'],
   waiting: ['connection that waits for an answer', 'connections that wait for an answer'],
+  unsure: ['connection that may wait for an answer', 'connections that may wait for an answer'],
   connections: ['connection', 'connections'],
 };
 
@@ -106,8 +107,8 @@ async function poll(
 /** `2 requests at web/web-1 through proxy on host-a`; empty if there are none. */
 export function openText({ open }: DrainProgress, ...kinds: readonly OpenKind[]): string {
   const texts = kinds.flatMap((kind) =>
-    open.flatMap(({ connections, reader, requests, service, slot, waiting = 0 }) => {
-      const count = { requests: requests - waiting, waiting, connections }[kind];
+    open.flatMap(({ connections, reader, requests, service, slot, unsure = 0, waiting = 0 }) => {
+      const count = { requests: requests - waiting, waiting, unsure, connections }[kind];
       return count === 0 ? [] : `${count} ${words[kind][count === 1 ? 0 : 1]} at ${service}/${slot} through ${reader}`;
     }),
   );

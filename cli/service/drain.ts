@@ -180,7 +180,9 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
   const allKinds: readonly OpenKind[] = ['requests', 'waiting', 'connections'];
   const kinds = allKinds.slice(0, request.connections ? 3 : request.requestsOnly ? 1 : 2);
   const revision = await markDrained(session, instances, { isDrained: true, command });
-  const progress = await awaitDrain(session, { instances, revision }, { timeoutMs: timeout, kinds });
+  // They are given all the time that there is, but may as well be idle, so they do not fail the drain.
+  const awaited = kinds.at(-1) === 'waiting' ? [...kinds, 'unsure' as const] : kinds;
+  const progress = await awaitDrain(session, { instances, revision }, { timeoutMs: timeout, kinds: awaited });
   const { confirmed: count, missing } = progress;
   if (missing.length > 0) {
     const rest = 'the drain stays in force, and the same command waits again; restart what does not answer';

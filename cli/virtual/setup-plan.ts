@@ -29,7 +29,8 @@ function signRules({ port, range: { gateway } }: Setup): string[] {
   return [
     chain('sign', undefined, [
       'ip daddr set ct original ip daddr & 0.255.255.255 | 127.0.0.0',
-      `meta l4proto tcp socket wildcard 0 ip daddr set ${gateway} reject with tcp reset`,
+      // With br_netfilter, the reset goes straight to the bridge, so it must not need a translation.
+      'meta l4proto tcp socket wildcard 0 ip daddr set ct original ip daddr tcp dport set ct original proto-dst reject with tcp reset',
       `ip daddr set ${gateway}`,
     ]),
     chain('closed', 'filter hook input priority -20', [
@@ -83,7 +84,7 @@ export function rulesOf(setup: Setup, isBasic = false): string {
     chain('input', 'filter hook input priority -10', [
       // A program that listens on all addresses of the machine is not the proxy.
       `ip daddr ${gateway} meta l4proto tcp socket wildcard 1 reject with tcp reset`,
-      `ip daddr ${gateway} ct status dnat accept`,
+      `ip daddr ${gateway} ct status snat,dnat accept`,
       `ip daddr ${gateway} iifname != "lo" meta l4proto tcp reject with tcp reset`,
       `ip daddr ${gateway} iifname != "lo" drop`,
     ]),

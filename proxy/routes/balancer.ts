@@ -179,7 +179,7 @@ export class Balancer {
       const bySlot = new Map<string, OpenTraffic>();
       for (const { dialogues, instance, open, requests } of all.loads()) {
         if (open === 0 || (this.statusOf(instance) ?? 'draining') !== 'draining') continue;
-        const phases = { waiting: 0, idle: 0, closed: 0 };
+        const phases = { waiting: 0, unsure: 0, idle: 0, closed: 0 };
         for (const dialogue of dialogues) phases[dialogue.phase(nowMs)]++;
         if (phases.closed === open) continue;
         const { datacenter, service, slot } = instance;
@@ -190,6 +190,7 @@ export class Balancer {
           datacenter,
           requests: (before?.requests ?? 0) + requests + phases.waiting,
           waiting: (before?.waiting ?? 0) + phases.waiting,
+          unsure: (before?.unsure ?? 0) + phases.unsure,
           connections: (before?.connections ?? 0) + open - requests - phases.waiting - phases.closed,
         });
       }

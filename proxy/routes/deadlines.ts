@@ -130,7 +130,7 @@ export class Deadlines {
     const awayMs = leg.link?.linkState()?.awayMs ?? frozenForMs;
     const standing = awayMs < awayMsMax ? 'offered' : this.#standingOf(leg);
     if (standing !== 'missing') return standing === 'down';
-    return leg.waitedMs !== undefined || awayMs >= idleAwayMsMax;
+    return (leg.waitedMs ?? 0) >= awayMsMax || awayMs >= idleAwayMsMax;
   }
 
   #standingOf({ attempt }: Leg): Standing {

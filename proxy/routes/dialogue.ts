@@ -9,7 +9,15 @@ const briefMs = 200;
 const pong = 0x8a;
 const pongBytesMax = 131;
 
-export type Phase = 'waiting' | 'idle' | 'closed';
+/**
+ * In TLS 1.3 and HTTP/2, the server finishes its handshake after the client's first request, with tickets and
+ * settings. That looks like a short answer, and leaves us unsure for so long.
+ */
+const handshake = { answersMax: 3, bytesMax: 1_500, unsureMs: 10 * 60_000 } as const;
+/** The first two bytes of a client of TLS and of HTTP/2. */
+const overlapping: readonly string[] = ['\x16\x03', 'PR'];
+
+export type Phase = 'waiting' | 'unsure' | 'idle' | 'closed';
 
 /** What the next process gets. Later releases read this form, so fields may only be added. */
 export interface SavedDialogue {
@@ -24,7 +32,10 @@ export class Dialogue {
   isBlocked = false;
   /** The protocol was HTTP before. What the instance sends by itself is then known to be no answer. */
   readonly #isUpgraded: boolean;
+  /** Whether it has such a handshake. Undefined until the client has sent something. */
+  #overlaps: boolean | undefined;
   #answers = 0;
+  #answerBytes = 0;
   #hasEnded = false;
   #beganMs = 0;
   #heardMs = Number.NEGATIVE_INFINITY;
@@ -39,16 +50,19 @@ export class Dialogue {
   }
 
   clientSent(chunk: Buffer): void {
+    this.#overlaps ??= this.#answers === 0 && overlapping.includes(chunk.toString('latin1', 0, 2));
     this.isAsked ||= !(this.#isUpgraded && chunk[0] === pong && chunk.length <= pongBytesMax);
   }
 
-  instanceSent(nowMs: number): void {
+  instanceSent(bytes: number, nowMs: number): void {
     if (this.isAsked || nowMs - this.#heardMs >= answerPauseMs) {
       this.#answers++;
+      this.#answerBytes = 0;
       this.#beganMs = nowMs;
     }
     this.isAsked = false;
     this.#heardMs = nowMs;
+    this.#answerBytes += bytes;
   }
 
   /** It may still read, so bytes that the client sends from now on count. */
@@ -62,6 +76,8 @@ export class Dialogue {
     if (this.#hasEnded) return 'closed';
     const mayGoOn = this.#answers === 1 || this.#heardMs - this.#beganMs >= briefMs;
     const isFlowing = this.isBlocked || (mayGoOn && nowMs - this.#heardMs < answerPauseMs);
-    return isFlowing && !this.#isUpgraded ? 'waiting' : 'idle';
+    if (isFlowing && !this.#isUpgraded) return 'waiting';
+    const isEarly = this.#overlaps && this.#answers <= handshake.answersMax && this.#answerBytes <= handshake.bytesMax;
+    return isEarly && nowMs - this.#heardMs < handshake.unsureMs ? 'unsure' : 'idle';
   }
 }

@@ -23,6 +23,8 @@ export interface OpenTraffic {
   readonly waiting?: number | undefined;
   /** The other connections of routes, tunnels and upgrades, which may stay forever. */
   readonly connections: number;
+  /** Those of `connections` whose clients may be waiting too. Absent like `waiting`. */
+  readonly unsure?: number | undefined;
 }
 
 /** How far a reader is with one cluster. */
@@ -126,8 +128,8 @@ function positionOf({ follows, open, revision }: Fields): ReadPosition | undefin
 /** The field `open` of a position. */
 export function openField(open: readonly OpenTraffic[]): Pick<ReadPosition, 'open'> {
   const first = open.toSorted((a, b) => b.requests - a.requests).slice(0, openMax);
-  const traffic = first.map(({ service, slot, requests, connections, waiting }) => {
-    return { service, slot, requests, connections, ...(waiting ? { waiting } : {}) };
+  const traffic = first.map(({ service, slot, requests, connections, waiting, unsure }) => {
+    return { service, slot, requests, connections, ...(waiting ? { waiting } : {}), ...(unsure ? { unsure } : {}) };
   });
   return traffic.length === 0 ? {} : { open: traffic };
 }
