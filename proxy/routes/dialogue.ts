@@ -11,11 +11,17 @@ const pongBytesMax = 131;
 
 /**
  * In TLS 1.3 and HTTP/2, the server finishes its handshake after the client's first request, with tickets and
- * settings. That looks like a short answer, and leaves us unsure for so long.
+ * settings. That looks like a short answer.
  */
-const handshake = { answersMax: 3, bytesMax: 1_500, unsureMs: 10 * 60_000 } as const;
+const handshake = { answersMax: 3, bytesMax: 1_500 } as const;
+/** An answer that may be unfinished is taken to be whole after this time. */
+const unsureMs = 10 * 60_000;
 /** The first two bytes of a client of TLS and of HTTP/2. */
 const overlapping: readonly string[] = ['\x16\x03', 'PR'];
+
+const firstOfHttp = 'H'.charCodeAt(0);
+const startBytesMax = 1_024;
+const lastChunk: readonly number[] = [...Buffer.from('0\r\n\r\n')];
 
 export type Phase = 'waiting' | 'unsure' | 'idle' | 'closed';
 
@@ -36,6 +42,9 @@ export class Dialogue {
   #overlaps: boolean | undefined;
   #answers = 0;
   #answerBytes = 0;
+  /** The beginning of the latest answer, if that may be HTTP/1, and whether its latest bytes would end a chunked body. */
+  #start = '';
+  #endsChunks = false;
   #hasEnded = false;
   #beganMs = 0;
   #heardMs = Number.NEGATIVE_INFINITY;
@@ -54,15 +63,17 @@ export class Dialogue {
     this.isAsked ||= !(this.#isUpgraded && chunk[0] === pong && chunk.length <= pongBytesMax);
   }
 
-  instanceSent(bytes: number, nowMs: number): void {
+  instanceSent(chunk: Buffer, nowMs: number): void {
     if (this.isAsked || nowMs - this.#heardMs >= answerPauseMs) {
       this.#answers++;
       this.#answerBytes = 0;
+      this.#start = chunk[0] === firstOfHttp ? chunk.toString('latin1', 0, startBytesMax) : '';
       this.#beganMs = nowMs;
     }
     this.isAsked = false;
     this.#heardMs = nowMs;
-    this.#answerBytes += bytes;
+    this.#answerBytes += chunk.length;
+    this.#endsChunks = lastChunk.every((byte, at) => chunk[chunk.length - lastChunk.length + at] === byte);
   }
 
   /** It may still read, so bytes that the client sends from now on count. */
@@ -78,6 +89,16 @@ export class Dialogue {
     const isFlowing = this.isBlocked || (mayGoOn && nowMs - this.#heardMs < answerPauseMs);
     if (isFlowing && !this.#isUpgraded) return 'waiting';
     const isEarly = this.#overlaps && this.#answers <= handshake.answersMax && this.#answerBytes <= handshake.bytesMax;
-    return isEarly && nowMs - this.#heardMs < handshake.unsureMs ? 'unsure' : 'idle';
+    return (isEarly || this.#isPartOfHttp) && nowMs - this.#heardMs < unsureMs ? 'unsure' : 'idle';
+  }
+
+  /** The response to HEAD looks like this too. */
+  get #isPartOfHttp(): boolean {
+    const headBytes = this.#start.indexOf('\r\n\r\n') + 4;
+    const head = this.#start.slice(0, headBytes).toLowerCase();
+    if (this.#isUpgraded || !/^http\/1\.. [2-5]/.test(head)) return false;
+    if (head.includes('\ntransfer-encoding:')) return !this.#endsChunks;
+    const length = /\ncontent-length: *(\d+)/.exec(head)?.[1];
+    return length === undefined ? !/^.{9}[23]04/.test(head) : this.#answerBytes < headBytes + Number(length);
   }
 }

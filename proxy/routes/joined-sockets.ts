@@ -61,7 +61,7 @@ export class JoinedSockets {
     });
     this.#follow('instance', instance.socket, client.socket, (chunk) => {
       this.owner.leg.received(chunk.length);
-      dialogue.instanceSent(chunk.length, clock.monotonicMs());
+      dialogue.instanceSent(chunk, clock.monotonicMs());
       dialogue.isBlocked = !client.writeBorrowed(chunk);
       return !dialogue.isBlocked;
     });

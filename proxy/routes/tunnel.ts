@@ -104,7 +104,7 @@ export class Tunnel implements Work {
       if (this.#isJoined) return;
       this.#join(leg, instance);
       leg.received(chunk.length);
-      this.#sockets!.dialogue.instanceSent(chunk.length, this.#context.clock.monotonicMs());
+      this.#sockets!.dialogue.instanceSent(chunk, this.#context.clock.monotonicMs());
       if (!this.#client.writeBorrowed(chunk)) instance.pause();
     });
     instance.once('end', () => {

@@ -1,12 +1,12 @@
 import test from 'ava';
 import { Dialogue } from '../../../proxy/routes/dialogue.ts';
 
-const question = Buffer.from('?');
+const [question, answer] = [Buffer.from('?'), Buffer.from('!')];
 
 /** One that has had a question and its answer long ago. */
 function used(): Dialogue {
   const dialogue = new Dialogue({ isAsked: true });
-  dialogue.instanceSent(1, -60_000);
+  dialogue.instanceSent(answer, -60_000);
   return dialogue;
 }
 
@@ -15,14 +15,14 @@ test('a client waits from its question until the answer', (t) => {
   const dialogue = used();
   dialogue.clientSent(question);
   t.is(dialogue.phase(3_600_000), 'waiting');
-  dialogue.instanceSent(1, 3_600_000);
+  dialogue.instanceSent(answer, 3_600_000);
   t.is(dialogue.phase(3_600_000), 'idle');
 });
 
 test('an answer that still arrives, or that waits for its reader, is not over', (t) => {
   const dialogue = used();
   dialogue.clientSent(question);
-  for (const nowMs of [0, 1_000, 4_000]) dialogue.instanceSent(1, nowMs);
+  for (const nowMs of [0, 1_000, 4_000]) dialogue.instanceSent(answer, nowMs);
   t.deepEqual([dialogue.phase(8_000), dialogue.phase(9_000)], ['waiting', 'idle']);
   dialogue.isBlocked = true;
   t.is(dialogue.phase(60_000), 'waiting');
@@ -30,9 +30,9 @@ test('an answer that still arrives, or that waits for its reader, is not over', 
 
 test('the first answer may pause after its beginning, and a rare heartbeat is no answer', (t) => {
   const dialogue = new Dialogue({ isAsked: true });
-  dialogue.instanceSent(1, 0);
+  dialogue.instanceSent(answer, 0);
   t.is(dialogue.phase(2_000), 'waiting');
-  dialogue.instanceSent(1, 30_000);
+  dialogue.instanceSent(answer, 30_000);
   t.is(dialogue.phase(30_000), 'idle');
 });
 
@@ -46,7 +46,7 @@ test('a connection that the instance has closed counts only if the client goes o
 
 test('a WebSocket does not wait because of pongs or pushed messages, also in the next process', (t) => {
   const dialogue = new Dialogue(new Dialogue({ isUpgraded: true }).save());
-  for (const nowMs of [0, 1_000]) dialogue.instanceSent(1, nowMs);
+  for (const nowMs of [0, 1_000]) dialogue.instanceSent(answer, nowMs);
   dialogue.clientSent(Buffer.from([0x8a, 0x80, 1, 2, 3, 4]));
   t.is(dialogue.phase(1_000), 'idle');
   dialogue.clientSent(question);
@@ -58,7 +58,7 @@ test('the end of a TLS handshake may not be the answer, but a long or a later an
     const dialogue = new Dialogue();
     for (const bytes of answers) {
       dialogue.clientSent(Buffer.from([0x16, 3, 1]));
-      dialogue.instanceSent(bytes, 0);
+      dialogue.instanceSent(Buffer.alloc(bytes), 0);
     }
     return [dialogue.phase(60_000), dialogue.phase(3_600_000)].join();
   };
@@ -66,4 +66,15 @@ test('the end of a TLS handshake may not be the answer, but a long or a later an
     [after(3_000, 600), after(3_000, 9_000), after(3_000, 600, 50, 50)],
     ['unsure,idle', 'idle,idle', 'idle,idle'],
   );
+});
+
+test('an HTTP response that pauses before its end may go on', (t) => {
+  const phaseAfter = (text: string) => {
+    const dialogue = new Dialogue({ isAsked: true });
+    dialogue.instanceSent(Buffer.from(`HTTP/1.1 ${text.replaceAll('\n', '\r\n')}`), 0);
+    return dialogue.phase(60_000);
+  };
+  const [counted, chunked] = ['200 OK\nContent-Length: 2\n\na', '200 OK\nTransfer-Encoding: chunked\n\n1\na\n'];
+  for (const text of [counted, chunked, '200 OK\n\na']) t.is(phaseAfter(text), 'unsure', text);
+  for (const text of [`${counted}b`, `${chunked}0\n\n`, '204 No Content\n\n']) t.is(phaseAfter(text), 'idle', text);
 });
