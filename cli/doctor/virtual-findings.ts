@@ -19,6 +19,7 @@ export function virtualFindings(way: TestedWay): Finding[] {
     ...nameFindings(way),
     ...connectionFindings(way),
     ...containerFindings(way),
+    ...ruleFindings(way),
   ];
   return found.length > 0 ? found : [ok(subject, `${name} resolves, and ${setup.range} leads to the proxy`)];
 }
@@ -28,6 +29,13 @@ function spaceFindings({ setup: { range }, taken }: TestedWay): Finding[] {
   const text = `${taken} of the ${range.capacity} addresses in ${range} are taken`;
   const advice = 'a new name gets SERVFAIL when none is left that was unused for 35 days; set up a larger range';
   return [(taken < range.capacity ? warning : problem)(subject, text, advice)];
+}
+
+function ruleFindings({ rules }: TestedWay): Finding[] {
+  const ours = rules?.nft.split(/^table /m).find((table) => table.startsWith('ip rollcall {'));
+  if (ours === undefined || ours.includes('chain sign {')) return [];
+  const text = 'the set-up lacks some rules, so a name without an instance accepts connections';
+  return [warning(subject, text, 'run "rollcall virtual setup" again; if that warns too, upgrade nftables')];
 }
 
 function nameFindings({ found, name, setup: { range } }: TestedWay): Finding[] {
@@ -52,7 +60,13 @@ function connectionFindings({ outcome, rules, setup }: TestedWay): Finding[] {
     return closed.map((chain) => problem(subject, `${way} fails: ${dropText(chain)}`, openingOf(chain, setup)));
   if (outcome === 'ECONNREFUSED') {
     const text = `nothing listens on ${range.gateway}:${port}, so ${way} is refused`;
-    return [problem(subject, text, `start the host with --virtual-range ${range}; if it runs, its log says why`)];
+    return [
+      problem(
+        subject,
+        text,
+        `start the host with --virtual-range ${range}; if it runs, its log says why, for example that the set-up belongs to another host`,
+      ),
+    ];
   }
   if (outcome === 'foreign') {
     const advice = `the host may be frozen, or another program has the port: ss -ltnp 'sport = ${port}'`;

@@ -117,7 +117,7 @@ export class InstanceLoad {
     const [probedAtMs, silentMs] = [this.#probedAtMs, nowMs - this.heardAtMs];
     if (silentMs < doubtMs) return false;
     const wait = { isFirst, waitedMs: Math.min(waitedMs, silentMs) };
-    if (probedAtMs === undefined && !this.ration.take(wait, nowMs)) return false;
+    if (probedAtMs === undefined && !this.ration.take(wait, nowMs, this.#slowestMs)) return false;
     // A probe that the instance has ignored while it answered clients counts from now on.
     if (probedAtMs === undefined || this.heardAtMs >= probedAtMs) this.#probedAtMs = nowMs;
     return probedAtMs === undefined;

@@ -16,7 +16,8 @@ export const doubtMs = 1_000;
 const patienceFactor = 10;
 /** No probe follows a reaction sooner. */
 const trustMs = 10_000;
-const alarms = { max: 4, withinMs: 10 * 60_000 } as const;
+/** Beyond the free ones, only an unusual wait is worth a false alarm. */
+const alarms = { free: 2, max: 4, withinMs: 10 * 60_000 } as const;
 /** After this time without a probe, the patience ends, if the instance has answered a new client. */
 const forgetMs = 30 * 60_000;
 /** Probes that find it frozen are no false alarms, until there were this many without a new client between them. */
@@ -30,12 +31,18 @@ export class ProbeRation {
   #alarmsAtMs: readonly number[] = [];
   #inRow = 0;
 
-  /** Returns whether this wait is worth a probe, which the caller must then start. */
-  take(wait: Wait, nowMs: number): boolean {
+  /**
+   * Returns whether this wait is worth a probe, which the caller must then start. `slowestMs`: the
+   * longest that the instance has lately needed for a first answer.
+   */
+  take(wait: Wait, nowMs: number, slowestMs = Number.POSITIVE_INFINITY): boolean {
     const sinceMs = nowMs - this.#reactedAtMs;
     if (sinceMs >= forgetMs && this.#inRow === 0) this.#patienceMs = { first: 0, later: 0 };
-    if (sinceMs < trustMs || wait.waitedMs < this.#patienceMs[kindOf(wait)]) return false;
-    if (nowMs - (this.#alarmsAtMs[alarms.max - 1] ?? Number.NEGATIVE_INFINITY) < alarms.withinMs) return false;
+    const recent = this.#alarmsAtMs.filter((atMs) => nowMs - atMs < alarms.withinMs).length;
+    // Each new client of a frozen instance is stuck, so there is less patience while the count is at zero.
+    const isUrgent = wait.isFirst && this.#inRow === 0 && (recent < alarms.free || wait.waitedMs > 2 * slowestMs);
+    const isWorth = isUrgent || wait.waitedMs >= this.#patienceMs[kindOf(wait)];
+    if (!isWorth || sinceMs < trustMs || recent >= alarms.max) return false;
     this.#latest = { ...wait, atMs: nowMs };
     this.#inRow++;
     return true;

@@ -6,7 +6,7 @@ import { parseRange } from '../../registry/virtual/range.ts';
 import { execute, rollcallBin } from '../harness/rollcall.ts';
 
 const range = parseRange('198.18.0.0/28') as VirtualRange;
-const ours = 'table ip rollcall {\n}\n';
+const ours = 'table ip rollcall {\n\tchain sign {\n\t}\n}\n';
 
 function report(way: Partial<TestedWay>): string {
   const findings = virtualFindings({
@@ -31,6 +31,13 @@ test('a range that fills up is a warning, and a full one a problem', (t) => {
   t.deepEqual(
     [12, 13, 14].map((taken) => report({ taken }).split(':')[0]),
     ['ok', 'warning', 'problem'],
+  );
+});
+
+test('the set-up of an older release is a warning', (t) => {
+  t.regex(
+    report({ rules: { nft: 'table ip rollcall {\n}\n', iptables: '' } }),
+    /^warning: the set-up lacks some rules/,
   );
 });
 
