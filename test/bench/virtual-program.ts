@@ -104,8 +104,6 @@ async function measureTable(host: Unit): Promise<void> {
 
 async function measure(): Promise<void> {
   const directory = temporaryDirectory(cleanup);
-  // The load would run out of ports, which Linux reuses early only on loopback.
-  writeFileSync('/proc/sys/net/ipv4/tcp_tw_reuse', '1');
   const [core, ports] = [await startCore(run), await startInstances(run)];
   const echo = `net.createServer((socket) => socket.on('error', () => {}).pipe(socket)).listen({ port: ${echoPort}, backlog: 4096 }, () => console.log('ready'))`;
   await spawnProgram(cleanup, [process.execPath, '-e', echo]).waitFor('ready');
