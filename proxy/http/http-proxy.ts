@@ -113,6 +113,7 @@ export class HttpProxy {
       refuse(failure) {
         const refusal = refusalOfFailure(failure, target);
         status = refusal.status;
+        writer.allowOrderlyClose();
         client.resume().end(refusalText(refusal), () => client.destroy());
       },
       ended: (service) => metrics.finished(service, status),

@@ -12,6 +12,8 @@ const pauseMinMs = 1_000;
 const pauseMaxMs = 30_000;
 /** How long the others wait at least for the attempt that tries an instance after its pause. */
 const trialMs = 3_000;
+/** So many new clients without an answer to anybody are unusual. */
+const pileMin = 4;
 /** How long its slowest response is remembered. */
 const slowestForMs = 300_000;
 
@@ -55,6 +57,9 @@ export class InstanceLoad {
   #slowestMs = Number.POSITIVE_INFINITY;
   #slowestAtMs = Number.NEGATIVE_INFINITY;
   #isFreezeKnown = false;
+  /** How many attempts have begun since it last sent something, and when the first of them did. */
+  #pile = 0;
+  #pileSinceMs = Number.NEGATIVE_INFINITY;
 
   constructor(instance: Instance) {
     this.instance = instance;
@@ -85,6 +90,8 @@ export class InstanceLoad {
 
   /** After the pause, one attempt tries the instance, and the others wait for its outcome. */
   began(nowMs: number): void {
+    if (this.heardAtMs > this.#pileSinceMs) [this.#pile, this.#pileSinceMs] = [0, nowMs];
+    this.#pile++;
     if (this.#pauses > 0 && this.pauseLeftMs(nowMs) === 0) {
       this.#pausedUntilMs = nowMs + Math.max(trialMs, this.#pauseMs);
     }
@@ -117,7 +124,9 @@ export class InstanceLoad {
     const [probedAtMs, silentMs] = [this.#probedAtMs, nowMs - this.heardAtMs];
     if (silentMs < doubtMs) return false;
     const wait = { isFirst, waitedMs: Math.min(waitedMs, silentMs) };
-    if (probedAtMs === undefined && !this.ration.take(wait, nowMs, this.#slowestMs)) return false;
+    const isPiling = this.heardAtMs <= this.#pileSinceMs && this.#pile >= pileMin;
+    const isUnusual = isPiling || wait.waitedMs > 2 * this.#slowestMs;
+    if (probedAtMs === undefined && !this.ration.take(wait, nowMs, isUnusual)) return false;
     // A probe that the instance has ignored while it answered clients counts from now on.
     if (probedAtMs === undefined || this.heardAtMs >= probedAtMs) this.#probedAtMs = nowMs;
     return probedAtMs === undefined;

@@ -32,15 +32,15 @@ export class ProbeRation {
   #inRow = 0;
 
   /**
-   * Returns whether this wait is worth a probe, which the caller must then start. `slowestMs`: the
-   * longest that the instance has lately needed for a first answer.
+   * Returns whether this wait is worth a probe, which the caller must then start. `isUnusual`: the
+   * instance has lately been much quicker, or several new clients are stuck.
    */
-  take(wait: Wait, nowMs: number, slowestMs = Number.POSITIVE_INFINITY): boolean {
+  take(wait: Wait, nowMs: number, isUnusual = false): boolean {
     const sinceMs = nowMs - this.#reactedAtMs;
     if (sinceMs >= forgetMs && this.#inRow === 0) this.#patienceMs = { first: 0, later: 0 };
     const recent = this.#alarmsAtMs.filter((atMs) => nowMs - atMs < alarms.withinMs).length;
     // Each new client of a frozen instance is stuck, so there is less patience while the count is at zero.
-    const isUrgent = wait.isFirst && this.#inRow === 0 && (recent < alarms.free || wait.waitedMs > 2 * slowestMs);
+    const isUrgent = wait.isFirst && this.#inRow === 0 && (recent < alarms.free || isUnusual);
     const isWorth = isUrgent || wait.waitedMs >= this.#patienceMs[kindOf(wait)];
     if (!isWorth || sinceMs < trustMs || recent >= alarms.max) return false;
     this.#latest = { ...wait, atMs: nowMs };

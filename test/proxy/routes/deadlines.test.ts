@@ -170,3 +170,24 @@ test('after slow queries, a new client that gets no answer still causes a probe 
   await clock.runFor(2_000);
   t.is(probesAtMs.length, before + 1);
 });
+
+test('after many slow requests, new clients that pile up still cause a probe', async (t) => {
+  const { clock, probesAtMs, start } = world({ 'web/a': {} });
+  const ask = (): Leg => {
+    const [leg] = start().legs;
+    leg!.connected();
+    leg!.sent(1);
+    return leg!;
+  };
+  for (let count = 0; count < 5; count++) {
+    const leg = ask();
+    await clock.runFor(9_000);
+    leg.received(1);
+    leg.judged(undefined);
+    await clock.runFor(9_000);
+  }
+  t.is(probesAtMs.length, 2);
+  for (let count = 0; count < 4; count++) ask();
+  await clock.runFor(2_000);
+  t.is(probesAtMs.length, 3);
+});

@@ -48,14 +48,14 @@ test('an instance that really freezes again and again is probed each time', (t) 
   }
 });
 
-test('slow requests leave probes for a wait that is much longer than theirs', (t) => {
+test('slow requests leave probes for an unusual wait', (t) => {
   const ration = new ProbeRation();
   const probed = [0, 20_000, 40_000, 60_000].map((nowMs) => {
-    const isProbed = ration.take({ waitedMs: 1_250, isFirst: true }, nowMs, 2_500);
+    const isProbed = ration.take({ waitedMs: 1_250, isFirst: true }, nowMs);
     if (isProbed) ration.reacted(nowMs);
     ration.answered();
     return isProbed;
   });
   t.deepEqual(probed, [true, true, false, false]);
-  t.true(ration.take({ waitedMs: 5_250, isFirst: true }, 80_000, 2_500));
+  t.true(ration.take({ waitedMs: 5_250, isFirst: true }, 80_000, true));
 });
