@@ -65,5 +65,7 @@ withKernel('a vacant route refuses, keeps its port and its connections, and open
     t.like((await nextEvent(other, 'error'))[0], { code: 'EADDRINUSE' });
     await set({ 'db/a': instance });
   }
-  t.is(String((await nextEvent(early.end('early'), 'data'))[0]), 'a:early');
+  const answered = nextEvent(early, 'data');
+  early.end('early');
+  t.is(String((await answered)[0]), 'a:early');
 });
