@@ -207,9 +207,9 @@ test('after a crash, no process resumes from the state of an earlier one', async
   const client = await host.connect(host.routePort);
   await echo(client, 'before');
   await host.unit.restart();
-  const ended = nextEvent(client, 'end');
+  const ended = nextEvent(client, 'error');
   await host.unit.restart('SIGKILL');
-  await ended;
+  t.like((await ended)[0], { code: 'ECONNRESET' });
   t.notRegex(host.unit.process.output(), /took over/);
   t.is(await echo(await host.connect(host.routePort), 'new'), 'new');
 });
@@ -222,9 +222,9 @@ for (const how of ['a stop', 'a restart without a store of descriptors']) {
     await host.unit.start();
     const client = await host.connect(host.routePort);
     await echo(client, 'before');
-    const ended = nextEvent(client, 'end');
+    const ended = nextEvent(client, 'error');
     await host.unit.process.end(how === 'a stop' ? 'SIGINT' : 'SIGTERM');
-    await ended;
+    t.like((await ended)[0], { code: 'ECONNRESET' });
     t.notRegex(host.unit.process.output(), /left the open connections/);
     t.is((await host.rollcall('get', '--prefix', '/rollcall/answering/')).stdout, '');
   });
