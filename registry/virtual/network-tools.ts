@@ -95,6 +95,8 @@ export async function claimSetup(setup: Setup, claim: string): Promise<string> {
     await chmod(path, 0o644);
     return claim;
   } catch (error) {
+    // A full file system leaves an empty claim, which would keep every host out.
+    if (codeOf(error) === 'ENOSPC') await disclaimSetup(setup);
     if (codeOf(error) !== 'EEXIST') throw error;
   }
   const found = await lstat(path);

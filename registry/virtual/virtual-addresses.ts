@@ -163,6 +163,7 @@ export class VirtualAddresses {
     await this.#reading.stop();
     this.#saving.unlist();
     // A host that has given out no address, as after a failed start, leaves the set-up to the next one.
+    // Any other host writes a deleted claim again. If either fails, the files below must still be closed.
     const { setup } = this;
     const isUnused = this.#ledger?.file.entries.size === 0;
     if (setup) await (isUnused ? this.#options.machine.disclaim(setup) : this.#claimSetup(setup)).catch(() => {});
