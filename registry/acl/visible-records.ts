@@ -83,6 +83,7 @@ export const recordRules: ReadonlyMap<string, Rule> = new Map([
   [kinds.vacantPrefix(), onlyIf((sees, label, value) => seesService(sees, textOf(parseFields(value).name) || label))],
   [kinds.retiredPrefix(), onlyIf(seesService)],
   [kinds.policiesPrefix(), onlyIf((sees, label) => label === everyService || sees(toReadAnySpelling(label)))],
+  [kinds.rulesPrefix(), onlyIf((sees, label) => label === everyService || sees(toReadAnySpelling(label)))],
   // The link is a credential for the other cluster.
   [kinds.datacentersPrefix(), rewritten(() => ({ link: undefined }))],
   [kinds.keeperKey(), rewritten((sees, { name }) => ({ name: seesNode(sees) ? name : 'a host' }))],

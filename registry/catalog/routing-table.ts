@@ -1,13 +1,15 @@
-// The other datacenters, the policies of services and the prepared queries, as the catalog has read them. Pure.
+// The other datacenters, the policies and rules of services and the prepared queries, as the catalog has
+// read them. Pure.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { type DatacenterRecord, parseDatacenter } from '../model/datacenter-record.ts';
 import { quoted } from '../model/dns-label.ts';
-import { datacentersPrefix, policiesPrefix, queriesPrefix } from '../model/key-kinds.ts';
+import { datacentersPrefix, policiesPrefix, queriesPrefix, rulesPrefix } from '../model/key-kinds.ts';
 import { hasPrefix, type Reading } from '../model/key-layout.ts';
 import { everyService, policyName, routingPrefix } from '../model/routing-keys.ts';
 import { parsePolicy, type ServicePolicy } from '../model/service-policy.ts';
 import { QueryTable } from './query-table.ts';
+import { RulesTable } from './rules-table.ts';
 import type { Revisions } from './selection.ts';
 
 /** A key and its value, for the saved copy. */
@@ -25,6 +27,7 @@ export class RoutingTable {
   /** Increases with every change. */
   version = 0;
   readonly queries: QueryTable;
+  readonly rules = new RulesTable();
   readonly #prefix: string;
   readonly #octets: Buffer;
   readonly #rows = new Map<string, Row>();
@@ -74,6 +77,7 @@ export class RoutingTable {
   delete(key: string): void {
     if (!this.#rows.delete(key)) return;
     this.#forget(key);
+    this.rules.delete(this.#rulesName(key) ?? '');
     this.version++;
   }
 
@@ -84,8 +88,12 @@ export class RoutingTable {
     }
   }
 
+  /** Rules that are unreadable are saved as they still apply. */
   rows(): RoutingRow[] {
-    return Array.from(this.#rows, ([key, { value }]) => [key, value]);
+    return Array.from(this.#rows, ([key, { reading, value }]) => {
+      const kept = reading === readable ? undefined : this.rules.own.get(this.#rulesName(key) ?? '');
+      return [key, kept === undefined ? value : JSON.stringify(kept)];
+    });
   }
 
   restore(rows: readonly RoutingRow[]): void {
@@ -94,6 +102,8 @@ export class RoutingTable {
 
   /** Returns the problem, if there is one. Other keys are those of a newer version. */
   #read(key: string, value: string): string | undefined {
+    const ruled = this.#rulesName(key);
+    if (ruled !== undefined) return this.rules.put(ruled, value);
     const datacenter = below(datacentersPrefix(this.#prefix), key);
     if (datacenter !== undefined) {
       const parsed = parseDatacenter(value, datacenter);
@@ -106,6 +116,10 @@ export class RoutingTable {
     const parsed = parsePolicy(value);
     this.#policies.set(service, 'problem' in parsed ? undefined : parsed.value);
     return 'problem' in parsed ? `${parsed.problem}; the policy is not applied` : undefined;
+  }
+
+  #rulesName(key: string): string | undefined {
+    return below(rulesPrefix(this.#prefix), key);
   }
 
   #forget(key: string): void {

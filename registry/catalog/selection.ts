@@ -5,6 +5,7 @@
 import { isIP } from 'node:net';
 import { slotMark } from '../model/dns-label.ts';
 import { type Instance, isServing } from '../model/instance.ts';
+import type { Split } from '../model/split.ts';
 
 /**
  * Content that may change; equal versions mean equal content, so answers built from it can be
@@ -50,6 +51,8 @@ export interface Selection extends Versioned {
    */
   readonly marks: Int32Array;
   readonly traits: Traits;
+  /** How clients are divided among them, if not by weights alone. Only the resolver sets it. */
+  readonly split?: Split | undefined;
 }
 
 /** Counts the serving instances with unusual properties. */
@@ -174,8 +177,9 @@ class ServingList {
 export const emptySelection: Selection = new Group();
 
 /** The content of `group` with the version of `by`. */
-export function versioned(group: Selection, by: Versioned): Selection {
+export function versioned(group: Selection, by: Versioned, split: Split | undefined = group.split): Selection {
   return {
+    split,
     size: group.size,
     members: () => group.members(),
     serving: group.serving,
@@ -189,10 +193,10 @@ export function versioned(group: Selection, by: Versioned): Selection {
 
 /**
  * A selection with these members of a larger one as they are now. It has the version of the larger
- * one.
+ * one, and its split.
  */
-export function partOf(whole: Versioned, members: Iterable<InstanceEntry>): Selection {
+export function partOf(whole: Pick<Selection, 'split' | 'version'>, members: Iterable<InstanceEntry>): Selection {
   const part = new Group();
   for (const member of members) part.replace(undefined, member);
-  return versioned(part, whole);
+  return versioned(part, whole, whole.split);
 }

@@ -53,6 +53,8 @@ export interface Instance extends ConsulDetails, HoldTerms, Locality, NamedPorts
   readonly port: number;
   /** Lower case: `tcp`, `udp`, or an application protocol such as `http`, which counts as TCP. */
   readonly protocol: string;
+  /** Its registration names `tcp`, which is otherwise only the default, and gives way to the service's rule. */
+  readonly namesTcp?: true;
   readonly tags: readonly string[];
   readonly meta: Readonly<Record<string, string>>;
   /** RFC 2782 weight, 0 to 65535: its share among instances of equal priority. */
@@ -84,6 +86,8 @@ export interface Instance extends ConsulDetails, HoldTerms, Locality, NamedPorts
   readonly isTwinInMaintenance?: true;
   /** It has a warning, and the policy of its service returns it. Never stored with it. */
   readonly isAdmitted?: true;
+  /** The split of its service hides it from the name that was asked for. Never stored with it. */
+  readonly isHidden?: true;
   /** Only if it is in another one (remote-reading.ts). Never stored with it. */
   readonly datacenter?: string;
   /** Where it is within that datacenter, if address and port are those for clients outside. */
@@ -117,7 +121,8 @@ export const checkOutputCharsMax = 4096;
 
 /** Whether the instance may get new work. */
 export function isServing(instance: Instance): boolean {
-  const { isAdmitted, servesWarning, status } = instance;
+  const { isAdmitted, isHidden, servesWarning, status } = instance;
+  if (isHidden) return false;
   return status === 'passing' || isAdmitted === true || (status === 'warning' && servesWarning === true);
 }
 

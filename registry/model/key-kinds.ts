@@ -234,6 +234,9 @@ export const datacentersPrefix = declare('routing/datacenters/NAME', 'JSON', ['o
 export const policiesPrefix = declare('routing/policies/SERVICE', 'JSON', ['operator'], 'data', {
   content: 'where the clients of a service are sent',
 });
+export const rulesPrefix = declare('routing/rules/SERVICE', 'JSON', ['operator'], 'data', {
+  content: 'the [traffic rules](traffic-rules.md) of a service, with its split',
+});
 export const authorityKey = declare('/rollcall-join/authority', 'JSON', ['core'], 'state', {
   content: 'the CAs of the cluster, which joined hosts may read',
 })();

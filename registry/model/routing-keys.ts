@@ -1,5 +1,5 @@
-// The keys with which operators say where clients are sent: other datacenters, the policies of
-// services, and prepared queries. They are within the range that readers watch, but not in one that a
+// The keys with which operators say where clients are sent: other datacenters, the policies and rules
+// of services, and prepared queries. They are within the range that readers watch, but not in one that a
 // keeper may write.
 
 import { dnsLabel, serviceOctetsMax } from './dns-label.ts';

@@ -6,7 +6,7 @@ import type { ServiceEntry } from '../catalog/service-entry.ts';
 import { checkStatuses, type Instance, type InstanceStatus, isServing } from '../model/instance.ts';
 import { shownNodeOf } from '../model/node.ts';
 import type { ServiceQuestion } from '../model/prepared-query.ts';
-import type { Selector } from '../resolve/selector.ts';
+import { everySplit, type Selector } from '../resolve/selector.ts';
 
 /** The catalog has `a/b` under this name. */
 export const catalogName = ({ Service }: ServiceQuestion): string => Service.replaceAll('/', '-');
@@ -18,6 +18,7 @@ export function selectorOf(question: ServiceQuestion): Selector {
   return {
     key: `query ${JSON.stringify(question)}`,
     needsNodes,
+    follows: question.Tags.every((tag) => tag.startsWith('!')) ? everySplit : undefined,
     select(entry, catalog) {
       const versions = `${entry.version} ${needsNodes && catalog.changes.ofPart('nodes')}`;
       const known = made.get(entry);

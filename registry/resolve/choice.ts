@@ -7,7 +7,8 @@ import type { Obstacle, ServiceNeed, Source } from '../catalog/source.ts';
 import { isInZone } from '../model/locality.ts';
 import { gradeOf, rankTiers, type Tier } from '../model/nearest-tier.ts';
 import type { ServicePolicy } from '../model/service-policy.ts';
-import { admitsWarnings, type Selector, withWarnings } from './selector.ts';
+import type { Split } from '../model/split.ts';
+import { admitsWarnings, type Selector, withSplit, withWarnings } from './selector.ts';
 
 /** A datacenter, or the client's zone in its own, and what it is asked for. */
 export interface Place {
@@ -25,11 +26,13 @@ export interface PlaceState {
   readonly label: string;
   readonly isRead: boolean;
   readonly entry: ServiceEntry | undefined;
+  /** From the rules of the client's own cluster, wherever the place is. */
+  readonly split: Split;
 }
 
-export function stateOf(place: Place, label: string): PlaceState {
+export function stateOf(place: Place, label: string, split: Split): PlaceState {
   const isRead = obstacleAt(place) === undefined;
-  return { place, label, isRead, entry: isRead ? place.source.catalog.service(label) : undefined };
+  return { place, label, split, isRead, entry: isRead ? place.source.catalog.service(label) : undefined };
 }
 
 function obstacleAt({ need, needsNodes, source }: Place): Obstacle | undefined {
@@ -53,7 +56,7 @@ export class SelectedTier implements Tier {
   readonly #inDatacenter: Selection;
   #inZone: Selection | undefined;
 
-  constructor({ entry, label, place }: PlaceState, selector: Selector, hasWarnings: boolean) {
+  constructor({ entry, label, place, split }: PlaceState, selector: Selector, hasWarnings: boolean) {
     const { isHome, source, zone } = place;
     const selected = entry === undefined ? emptySelection : selector.select(entry, source.catalog);
     this.label = label;
@@ -65,7 +68,9 @@ export class SelectedTier implements Tier {
     this.isStale = !isHome && source.freshness !== 'live';
     this.ageMs = this.isStale ? source.lostForMs : 0;
     this.whole = entry?.whole() ?? emptySelection;
-    this.#inDatacenter = hasWarnings ? withWarnings(selected) : selected;
+    const admitted = hasWarnings ? withWarnings(selected) : selected;
+    const isSplit = split.length > 0 && admitted.size > 0 && selector.follows?.(split);
+    this.#inDatacenter = isSplit ? withSplit(admitted, split) : admitted;
     const { serving } = this.#inDatacenter;
     this.passing =
       zone === undefined

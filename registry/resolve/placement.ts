@@ -7,6 +7,7 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Versioned } from '../catalog/selection.ts';
 import { tierName } from '../model/nearest-tier.ts';
 import type { ServicePolicy } from '../model/service-policy.ts';
+import type { Split } from '../model/split.ts';
 import { Choice, type Place, type PlaceState, stateOf } from './choice.ts';
 import { type Selector, wholeService } from './selector.ts';
 
@@ -16,6 +17,7 @@ const choicesMax = 64;
 export interface PlacementOptions {
   readonly label: string;
   readonly policy: ServicePolicy;
+  readonly split: () => Split;
   /** The nearest first. */
   readonly places: readonly Place[];
   /** Returns a greater number at each call. */
@@ -80,6 +82,11 @@ export class Placement implements Versioned {
     return choice;
   }
 
+  /** Whether its choices were made under another split. */
+  get hasOldSplit(): boolean {
+    return this.#states[0]!.split !== this.options.split();
+  }
+
   review(isTimed = false): void {
     this.#decide();
     this.options.onReview(isTimed);
@@ -92,11 +99,11 @@ export class Placement implements Versioned {
   }
 
   #decide(): void {
-    const { clock, label, nextVersion, places } = this.options;
+    const { clock, label, nextVersion, places, split } = this.options;
     const nowMs = clock.monotonicMs();
     const choices = [this.whole, ...this.#choices.values()];
     this.version = nextVersion();
-    this.#states = places.map((place) => stateOf(place, label));
+    this.#states = places.map((place) => stateOf(place, label, split()));
     for (const choice of choices) choice.review(this.#states, nowMs);
     const dueMs = Math.min(...choices.map((choice) => choice.dueMs));
     this.#timer?.cancel();

@@ -75,7 +75,7 @@ export class Placements {
     return unsubscribe;
   }
 
-  /** Policies or datacenters have changed. */
+  /** Policies, rules or datacenters have changed. */
   reconsider(): void {
     // Connecting takes several round trips, which no client should wait for.
     for (const policy of this.#options.sources.home.catalog.routing.policies.values()) {
@@ -87,9 +87,10 @@ export class Placements {
       const now = this.policyOf(label);
       const sources = this.placesOf(service, label, now).map(({ source }) => source);
       const hasSamePlaces = sources.length === places.length && places.every((it, at) => it.source === sources[at]);
-      if (hasSamePlaces && formatPolicy(now) === formatPolicy(policy)) continue;
-      this.#drop(label);
-      this.#open(service, label).review();
+      if (!hasSamePlaces || formatPolicy(now) !== formatPolicy(policy)) {
+        this.#drop(label);
+        this.#open(service, label).review();
+      } else if (placement.hasOldSplit) placement.review();
     }
   }
 
@@ -126,6 +127,7 @@ export class Placements {
       ...this.#options,
       label,
       policy,
+      split: () => this.#options.sources.home.catalog.routing.rules.splitOf(label),
       places: this.placesOf(service, label, policy),
       nextVersion: () => this.nextVersion(),
       onReview: (isTimed) => {

@@ -5,6 +5,7 @@
 
 import type { Timer } from '../../common/runtime/clock.ts';
 import { HostNameSets } from '../catalog/host-names.ts';
+import type { RulesTable } from '../catalog/rules-table.ts';
 import type { Versioned } from '../catalog/selection.ts';
 import type { Need, Source, Topic } from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';
@@ -49,7 +50,7 @@ interface Watch {
 }
 
 export class Resolver implements Versioned {
-  /** Increases when any answer may have changed: with a policy, a datacenter, or its freshness. */
+  /** Increases when any answer may have changed: with a policy, a rule, a datacenter, or its freshness. */
   version = 0;
   readonly home: Home;
   /** Empty if it is not known. */
@@ -76,6 +77,11 @@ export class Resolver implements Versioned {
   /** The state of our own datacenter, for operators. Answers do not follow from it. */
   get status(): Pick<Source, 'name' | 'catalog' | 'freshness' | 'lostForMs' | 'problem' | 'ageMs' | 'confirm'> {
     return this.#own;
+  }
+
+  /** The traffic rules of our own cluster, which also apply to the instances of others. */
+  get rules(): Pick<RulesTable, 'of' | 'own' | 'splitOf'> {
+    return this.#own.catalog.routing.rules;
   }
 
   /** The names of the other datacenters, in order. */
@@ -118,7 +124,7 @@ export class Resolver implements Versioned {
       if (source === undefined) return this.#withoutSource(datacenter, mayWait);
       places = [{ source, zone: undefined, isHome: source === this.#own, need: { service } }];
     }
-    const states = places.map((place) => stateOf(place, label));
+    const states = places.map((place) => stateOf(place, label, this.rules.splitOf(label)));
     return resolutionOf(new Choice(selector, policy).review(states, 0), mayWait);
   }
 
@@ -221,7 +227,8 @@ export class Resolver implements Versioned {
     const fallback = { service, exists: first.catalog.service(label) !== undefined, isFallback: true };
     const states = sources.map((source) => {
       const need = source === first ? { service } : fallback;
-      return stateOf({ source, zone: undefined, isHome: source === this.#own, need, needsNodes }, label);
+      const place = { source, zone: undefined, isHome: source === this.#own, need, needsNodes };
+      return stateOf(place, label, this.rules.splitOf(label));
     });
     const choice = new Choice(selector, policyDefaults).review(states, 0);
     const isOwnMatter = choice.tier === choice.tiers[0] && choice.isEnough && !needsNodes;

@@ -1,12 +1,13 @@
-// Which instances of a service a client asks for, and which of them the policy for warnings lets it
-// have. Pure.
+// Which instances of a service a client asks for, and which of them the policy for warnings and the
+// split let it have. Pure.
 
 import type { Catalog } from '../catalog/catalog.ts';
-import { emptySelection, partOf, type Selection } from '../catalog/selection.ts';
+import { emptySelection, type InstanceEntry, partOf, type Selection, versioned } from '../catalog/selection.ts';
 import type { ServiceEntry } from '../catalog/service-entry.ts';
 import { dnsLabel } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
 import type { ServicePolicy } from '../model/service-policy.ts';
+import { isHiddenBy, type Split } from '../model/split.ts';
 
 export interface Selector {
   /** Equal for selectors that select the same. */
@@ -17,10 +18,18 @@ export interface Selector {
   readonly isPinned?: true;
   /** It looks at the nodes of the catalog. */
   readonly needsNodes?: boolean;
+  /** Whether the split of the service applies. Absent for a name with a tag or an instance. */
+  readonly follows?: ((split: Split) => boolean) | undefined;
   select(entry: ServiceEntry, catalog: Catalog): Selection;
 }
 
-export const wholeService: Selector = { key: '', select: (entry) => entry.whole() };
+export const everySplit = (): boolean => true;
+
+/** The plain name of a service. */
+export const wholeService: Selector = { key: '', follows: everySplit, select: (entry) => entry.whole() };
+
+/** For lists, which also have the instances that a split hides. */
+export const everyInstance: Selector = { key: 'all', select: wholeService.select };
 
 /** `name`: as for `ServiceEntry.byTag`. */
 export function byTagName(name: string): Selector {
@@ -47,6 +56,7 @@ export function atPort(selector: Selector, label: string | undefined): Selector 
   return {
     key: `port ${label} ${selector.key}`,
     ...(selector.isPinned ? { isPinned: true } : {}),
+    follows: selector.follows,
     select(entry, catalog) {
       const view = entry.atPort(label);
       return view === undefined ? emptySelection : selector.select(view, catalog);
@@ -92,6 +102,23 @@ export function withWarnings(all: Selection): Selection {
   );
   const selection = partOf(all, members);
   admitted.set(all, { version: all.version, selection });
+  return selection;
+}
+
+const divided = new WeakMap<Selection, { readonly version: number; readonly selection: Selection }>();
+
+/**
+ * The selection under a split. Hidden instances stay members that do not serve, so their name still
+ * exists. It is made once for each version.
+ */
+export function withSplit(all: Selection, split: Split): Selection {
+  const known = divided.get(all);
+  if (known?.version === all.version && known.selection.split === split) return known.selection;
+  const marked = (member: InstanceEntry): InstanceEntry =>
+    isHiddenBy(split, member.instance) ? { ...member, instance: { ...member.instance, isHidden: true } } : member;
+  const hides = split.some(({ percent }) => percent === 0);
+  const selection = versioned(hides ? partOf(all, Array.from(all.members(), marked)) : all, all, split);
+  divided.set(all, { version: all.version, selection });
   return selection;
 }
 

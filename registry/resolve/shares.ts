@@ -1,0 +1,44 @@
+// Gives each instance its share of the clients, for the proxy, DNS and the commands. The caller has
+// already chosen the candidates, by place, priority and its own failures. Pure.
+//
+// With the split canary=10 beta=20, and no instance of beta:
+//
+//     instance  tag     weight  share
+//     a         canary  1       10/80
+//     b         -       3       70/80 * 3/4
+//     c         -       1       70/80 * 1/4
+
+import { grouped } from '../../common/runtime/grouped.ts';
+import { type Instance, weightOf } from '../model/instance.ts';
+import { remainderOf, type Split, tagShareOf } from '../model/split.ts';
+
+/** RFC 2782: weight 0 means a very small chance compared with others. */
+const weightMin = 0.0001;
+
+/** The candidates that belong to one tag of a split. */
+export interface Portion<T> {
+  /** Empty for the instances that have none of the tags. */
+  readonly tag: string;
+  /** From 0 to 1. With 0, its members are a reserve. */
+  readonly share: number;
+  readonly members: readonly T[];
+  /** One for each member. They add up to `share`. */
+  readonly shares: readonly number[];
+}
+
+/** Leaves out the candidates that the split hides. The shares of the others add up to 1. */
+export function sharesOf<T extends { readonly instance: Instance }>(
+  candidates: readonly T[],
+  split: Split,
+): Portion<T>[] {
+  const parts = [...grouped(candidates, ({ instance }) => tagShareOf(instance, split))]
+    .filter(([listed]) => listed?.percent !== 0)
+    .map(([listed, members]) => ({ members, ...(listed ?? { tag: '', percent: remainderOf(split) }) }));
+  const percentSum = parts.reduce((sum, { percent }) => sum + percent, 0);
+  return parts.map(({ members, percent, tag }) => {
+    const share = percentSum === 0 ? 1 : percent / percentSum;
+    const weights = members.map(({ instance }) => weightOf(instance) || weightMin);
+    const weightSum = weights.reduce((sum, weight) => sum + weight, 0);
+    return { tag, share, members, shares: weights.map((weight) => (share * weight) / weightSum) };
+  });
+}
