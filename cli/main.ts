@@ -92,8 +92,11 @@ function exitCodeOf(error: unknown): number | undefined {
  * longer names.
  */
 function matching(words: readonly string[]): readonly Verb[] {
-  // `v` meant `version` before there was `virtual`.
-  const wanted = words.join(' ').replace(/^v$/, 'version');
+  // `v` meant `version` before there was `virtual`, and `service s` meant `show` before there was `split`.
+  const wanted = words
+    .join(' ')
+    .replace(/^v$/, 'version')
+    .replace(/^service s$/, 'service show');
   const inGroup = verbs.filter(({ name }) => name === wanted || name.startsWith(`${wanted} `));
   return inGroup.length > 0 ? inGroup : verbs.filter(({ name }) => name.startsWith(wanted));
 }
@@ -190,7 +193,7 @@ async function run(verb: Verb, argv: readonly string[], environment: SessionEnvi
     verb.run({ ...invocation, session, advice: machineAdvice(settings) });
   const explained = (error: unknown): unknown => withSettingsHint(error, settings);
   try {
-    if (readingVerbs.includes(verb))
+    if (readingVerbs.includes(verb) || verb.onlyReads?.(invocation))
       return await readAnyWay({ environment, explained, given: origins, host, run: runIn, session });
     return await runIn(session).catch((error: unknown) => Promise.reject(explained(error)));
   } finally {

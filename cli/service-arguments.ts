@@ -1,5 +1,6 @@
 // Shared by the `service` verbs: their usage errors, and service names.
 
+import { everyService } from '../registry/model/routing-keys.ts';
 import { ExitError } from './exit-error.ts';
 
 /** These verbs are ours, not etcdctl's: wrong usage exits with 2, as everywhere in rollcall. */
@@ -16,4 +17,12 @@ export function serviceNameOf(args: readonly string[], verb: string): string {
   }
   if (name.includes('/')) throw usageError(`"${name}" is not a service name: it contains a slash`);
   return name;
+}
+
+/** The same, or `*` for all services. */
+export function serviceOrAllOf(args: readonly string[], verb: string): string {
+  if (args.length > 1) throw usageError(`${verb} takes one name; write '*' in quotes`);
+  const name = serviceNameOf(args, verb);
+  if (name === everyService || !name.includes(everyService)) return name;
+  throw usageError(`"${name}" is not a service name: '*' stands only alone, for all services`);
 }

@@ -17,6 +17,8 @@ export interface Invocation<T extends OptionTable = OptionTable> {
   readonly advice: MachineAdvice;
 }
 
+type ReadingTest = (invocation: Pick<Invocation, 'args' | 'given'>) => boolean;
+
 export interface Verb {
   readonly name: string;
   /** The text after the name: `[flags] KEY [RANGE_END]`. */
@@ -33,6 +35,8 @@ export interface Verb {
   readonly usesRegistry?: boolean;
   /** It is about this machine alone, so it looks for no cluster and asks for no password. */
   readonly isOffline?: boolean;
+  /** Whether it counts as one of `readingVerbs` with these arguments. */
+  readonly onlyReads?: ReadingTest;
   /** Resolves with the exit code; throws ExitError. */
   run(invocation: Invocation): Promise<number>;
 }
@@ -45,6 +49,7 @@ export function defineVerb<const T extends OptionTable>(verb: {
   readonly details?: string;
   readonly options: T;
   readonly words?: readonly string[];
+  readonly onlyReads?: ReadingTest;
   readonly run: (invocation: Invocation<T>) => Promise<number>;
 }): Verb {
   const options = Object.entries(verb.options).map(([name, option]) => [name, { ...option, flagOnly: true }] as const);

@@ -12,6 +12,8 @@ import { authPasswords } from './join/auth-passwords.ts';
 import { certRotate } from './join/cert-rotate.ts';
 import { joinTokenCreate, joinTokenList, joinTokenRevoke } from './join/join-token.ts';
 import { joinTokenPrepare } from './join/prepare-tokens.ts';
+import { serviceRules } from './rules/rules.ts';
+import { serviceSplit } from './rules/split.ts';
 import { serviceCallers } from './service/callers.ts';
 import { serviceDeregister } from './service/deregister.ts';
 import { nodeDrain, serviceDrain } from './service/drain.ts';
@@ -87,6 +89,8 @@ export const registryVerbs: readonly Verb[] = [
   serviceHistory,
   serviceWatch,
   servicePolicy,
+  serviceRules,
+  serviceSplit,
   datacenterAdd,
   datacenterList,
   datacenterRemove,

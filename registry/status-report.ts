@@ -127,6 +127,7 @@ export class StatusReport {
     const complaints = this.#answering.flatMap((role) => role.complaints?.() ?? []);
     return {
       ...home.position,
+      knowsRules: true,
       ...(problems.length > 0 && { problems }),
       ...(complaints.length > 0 && { complaints }),
       ...openIn(undefined),

@@ -2,7 +2,8 @@
 // that change keys use registry-read.ts alone, because we never write to other layouts.
 
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
-import { dnsLabel } from '../../registry/model/dns-label.ts';
+import { dnsLabel, labelOfService } from '../../registry/model/dns-label.ts';
+import type { Instance } from '../../registry/model/instance.ts';
 import { type RegistryContent, readRegistry, readRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 
@@ -25,4 +26,12 @@ export async function readAllLayouts(session: Session, service?: string): Promis
     }
   }
   return { instances, unreadable };
+}
+
+export async function readAnySpelling(session: Session, service: string): Promise<readonly Instance[]> {
+  const { instances } = await readAllLayouts(session, service);
+  if (instances.length > 0) return instances.map(({ instance }) => instance);
+  // As in DNS, the spelling of a name does not matter.
+  const all = (await readAllLayouts(session)).instances.map(({ instance }) => instance);
+  return all.filter((instance) => labelOfService(instance.service) === labelOfService(service));
 }

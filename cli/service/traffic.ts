@@ -15,7 +15,7 @@ import { serviceNameOf } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb } from '../verb.ts';
-import { readAllLayouts } from './all-layouts.ts';
+import { readAnySpelling } from './all-layouts.ts';
 import { similarServices } from './known-names.ts';
 import { readUsage } from './usage-read.ts';
 
@@ -43,7 +43,7 @@ export const serviceTraffic = defineVerb({
     const { client, clock, random } = session;
     const label = labelOfService(service);
     const hosts = proxyingHosts(await readUsage(session)).get(label)?.size ?? 0;
-    let instances = await instancesOf(session, service);
+    let instances = await readAnySpelling(session, service);
     if (instances.length === 0 && hosts === 0) {
       throw new ExitError(
         exitCodes.error,
@@ -71,7 +71,7 @@ export const serviceTraffic = defineVerb({
         if (isOnce) break;
         await wait(look.periodMs);
         // While the cluster is away, the look says so.
-        instances = await instancesOf(session, service).catch(() => instances);
+        instances = await readAnySpelling(session, service).catch(() => instances);
       }
     } finally {
       await look.close();
@@ -79,14 +79,6 @@ export const serviceTraffic = defineVerb({
     return 0;
   },
 });
-
-async function instancesOf(session: Session, service: string): Promise<readonly Instance[]> {
-  const { instances } = await readAllLayouts(session, service);
-  if (instances.length > 0) return instances.map(({ instance }) => instance);
-  // As in DNS, the spelling of a name does not matter.
-  const all = (await readAllLayouts(session)).instances.map(({ instance }) => instance);
-  return all.filter((instance) => labelOfService(instance.service) === labelOfService(service));
-}
 
 interface Table {
   readonly service: string;

@@ -6,7 +6,7 @@ import type { Instance } from '../../registry/model/instance.ts';
 import type { TierPlace } from '../../registry/model/nearest-tier.ts';
 import type { ServicePolicy } from '../../registry/model/service-policy.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
-import { byTag } from '../../registry/resolve/selector.ts';
+import { byTag, type Selector } from '../../registry/resolve/selector.ts';
 import type { Session } from '../session.ts';
 import { withResolver } from './command-resolver.ts';
 
@@ -34,12 +34,12 @@ export interface PlacedInstances {
 }
 
 /** Reads the other datacenters of the policy even if this one has enough. */
-export function placeInstances(session: Session, service: string): Promise<PlacedInstances> {
+export function placeInstances(session: Session, service: string, selector?: Selector): Promise<PlacedInstances> {
   return withResolver(session, { service }, async (resolver) => {
     const policy = resolver.status.catalog.routing.policyOf(labelOfService(service));
     const failover = policy?.failover ?? [];
     await Promise.all(failover.map((datacenter) => resolver.settle({ service, datacenter })));
-    const resolution = await resolver.settle({ service });
+    const resolution = await resolver.settle({ service, selector });
     const tiers = resolution.tiers.map(({ datacenter, passing, place, selection, zone }) => {
       const instances = Array.from(selection.members(), ({ instance }) => instance);
       return { datacenter, zone, instances, passing, problem: place.source.problem };

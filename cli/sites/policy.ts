@@ -14,7 +14,7 @@ import {
   warningRules,
 } from '../../registry/model/service-policy.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
-import { serviceNameOf, usageError } from '../service-arguments.ts';
+import { serviceOrAllOf, usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
@@ -75,10 +75,7 @@ export const servicePolicy = defineVerb({
 });
 
 function nameOf(args: readonly string[], action: string): string {
-  if (args.length > 1) throw usageError(`service policy ${action} takes one name; write '*' in quotes`);
-  const name = serviceNameOf(args, `service policy ${action}`);
-  if (name === everyService || !name.includes(everyService)) return policyName(name);
-  throw usageError(`"${name}" is not a service name: '*' stands only alone, for all services`);
+  return policyName(serviceOrAllOf(args, `service policy ${action}`));
 }
 
 function policyOf(values: OptionValues<typeof options>): ServicePolicy {

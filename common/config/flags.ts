@@ -82,6 +82,7 @@ export function parseFlags(table: OptionTable, argv: readonly string[], position
     }
     let text = flag.value;
     if (text === undefined && table[flag.name]!.kind === 'boolean') text = 'true';
+    if (text === undefined && standsAlone(table[flag.name]!, argv[index + 1])) text = '';
     if (text === undefined) {
       index++;
       text = argv[index];
@@ -98,6 +99,10 @@ export function parseFlags(table: OptionTable, argv: readonly string[], position
     throw new UsageError(`unexpected argument "${positionals[0]}": only flags are allowed`);
   }
   return { assignments, positionals, afterDashes, wantsHelp, wantsVersion };
+}
+
+function standsAlone(option: Option, next: string | undefined): boolean {
+  return option.kind === 'string' && option.isValueOptional === true && (next === undefined || /^-\D/.test(next));
 }
 
 /** Go would take the next flag as the value; the error then names something else. */

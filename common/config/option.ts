@@ -53,6 +53,8 @@ interface OptionBase {
 interface StringOption extends OptionBase {
   readonly kind: 'string';
   readonly default: string | undefined;
+  /** The flag may be the last argument, or be followed by another flag. Its value is then empty. */
+  readonly isValueOptional?: boolean;
 }
 
 interface BooleanOption extends OptionBase {

@@ -48,6 +48,8 @@ export interface RemotePosition extends ReadPosition {
 export interface ReaderState extends ReadPosition {
   /** The other datacenters that it uses. Readers before version 0.3 do not say. */
   readonly remotes?: readonly RemotePosition[];
+  /** It obeys traffic rules, which readers up to version 0.4.0 ignore. */
+  readonly knowsRules?: true;
   /** It keeps no copy of the registry or of the ACLs on disk. */
   readonly lacksDataDir?: true;
   /** The ACLs do not have the token with which it answers DNS. */
@@ -107,6 +109,7 @@ export function parseReaderRecord(value: Buffer): ReaderRecord | undefined {
   };
   const lacks: Partial<ReaderRecord> = {
     ...(fields.isAdding === true && { isAdding: true }),
+    ...(fields.knowsRules === true && { knowsRules: true }),
     ...(lacksDataDir === true && { lacksDataDir }),
     ...(lacksToken === true && { lacksToken }),
     ...(lacksRights === true && { lacksRights }),

@@ -1,0 +1,32 @@
+// The effects of new settings that an operator may not expect. Pure.
+
+import type { Instance } from '../../registry/model/instance.ts';
+import { balanceHeader, type TrafficSettings, trafficSettings } from '../../registry/model/traffic-settings.ts';
+
+interface Circumstances {
+  /** The rule that applies to the service. */
+  readonly protocol: TrafficSettings['protocol'];
+  readonly instances: readonly Instance[];
+}
+
+export function ruleNotes(given: TrafficSettings, { instances, protocol }: Circumstances): string[] {
+  const notes: string[] = [];
+  if (given.unmatchedTimeoutMs) notes.push('--unmatched-timeout also cuts the connections to an instance at a drain');
+  const flags = httpFlags(given);
+  const protocols = instances.map((it) => (it.protocol === 'tcp' && !it.namesTcp ? protocol : it.protocol));
+  if (flags.length > 0 && instances.length > 0 && !protocols.some((it) => it === 'http' || it === 'grpc')) {
+    const cause = 'no instance has the protocol http or grpc';
+    notes.push(`${cause}, so virtual names ignore ${flags.join(' and ')}; if they speak HTTP, set --protocol http`);
+  }
+  return notes;
+}
+
+/** The flags that turn on something that needs requests. */
+function httpFlags({ balance, hedgeAfterMs, responseTimeoutMs, tagHeader = 'off' }: TrafficSettings): string[] {
+  return [
+    responseTimeoutMs && trafficSettings.responseTimeoutMs,
+    hedgeAfterMs && trafficSettings.hedgeAfterMs,
+    balanceHeader(balance) && trafficSettings.balance,
+    tagHeader !== 'off' && trafficSettings.tagHeader,
+  ].flatMap((setting) => (setting ? `--${setting.name}` : []));
+}

@@ -1,0 +1,45 @@
+// The output that the commands for rules and splits share: a change, the records that are unreadable,
+// and the hosts that ignore rules.
+
+import type { RulesTable } from '../../registry/catalog/rules-table.ts';
+import { readersPrefix, rulesPrefix } from '../../registry/model/key-kinds.ts';
+import { parseReaderRecord, type ReaderRecord } from '../../registry/model/reader-record.ts';
+import { everyService } from '../../registry/model/routing-keys.ts';
+import { type RulesChange, rulesChangeText } from '../../registry/model/rules-change.ts';
+import { listed } from '../format/columns.ts';
+import { readRowsIfAllowed } from '../reads/registry-read.ts';
+import type { Session } from '../session.ts';
+import { readRouting } from '../sites/routing-read.ts';
+import { readOwnRules } from './rules-record.ts';
+
+export async function printChange(session: Session, service: string, change: RulesChange): Promise<void> {
+  const text = `rules of ${service}: ${rulesChangeText(change) || 'unchanged'}`;
+  session.out.write(`${session.printer.format === 'json' ? JSON.stringify({ service, ...change }) : text}\n`);
+  if (Object.keys(change.after).length > 0) await warnOfOldReaders(session);
+}
+
+/** Rejects if the record of `name` is unreadable, and reports the others that matter on stderr. */
+export async function readShownRules(session: Session, name: string | undefined): Promise<RulesTable> {
+  const { table, unreadable } = await readRouting(session);
+  if (name !== undefined) await readOwnRules(session, name);
+  const prefix = rulesPrefix() + (name === undefined ? '' : everyService);
+  for (const { key, problem } of unreadable) {
+    if (key.startsWith(prefix)) session.out.complain(`unreadable: ${key}: ${problem}`);
+  }
+  if (table.rules.own.size > 0) await warnOfOldReaders(session);
+  return table.rules;
+}
+
+/** Undefined if all readers know rules. */
+export function oldReadersText(readers: readonly ReaderRecord[]): string | undefined {
+  const names = [...new Set(readers.filter(({ knowsRules }) => !knowsRules).map(({ name }) => name))];
+  if (names.length === 0) return undefined;
+  return `older releases ignore rules and splits, and also use hidden instances: ${listed(names)}`;
+}
+
+/** Never rejects, because the change has been made. */
+async function warnOfOldReaders(session: Session): Promise<void> {
+  const rows = await readRowsIfAllowed(session, readersPrefix()).catch(() => []);
+  const text = oldReadersText(rows.flatMap(({ value }) => parseReaderRecord(value) ?? []));
+  if (text !== undefined) session.out.complain(`Warning: ${text}`);
+}

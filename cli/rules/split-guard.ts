@@ -1,0 +1,64 @@
+// Reads the instances that a split divides, and stops a command whose split does not fit them.
+// split-review.ts decides what fits.
+
+import { labelOfService } from '../../registry/model/dns-label.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { everyService, policyName } from '../../registry/model/routing-keys.ts';
+import { type Split, splitText } from '../../registry/model/split.ts';
+import { everyInstance } from '../../registry/resolve/selector.ts';
+import { ExitError, exitCodes } from '../exit-error.ts';
+import { readAllLayouts } from '../service/all-layouts.ts';
+import type { Session } from '../session.ts';
+import { placeInstances } from '../sites/placed-instances.ts';
+import { readRoutingIfAllowed } from '../sites/routing-read.ts';
+import { emptiedServices, splitRefusals, splitWarnings } from './split-review.ts';
+
+export interface Guarded {
+  readonly service: string;
+  /** Refusals are only warnings. */
+  readonly isForced: boolean;
+}
+
+/**
+ * The instances of a service in all datacenters of its policy, the nearest first. For `*`, those of this
+ * datacenter whose service has no split of its own.
+ */
+export async function readDivided(session: Session, service: string): Promise<readonly Instance[]> {
+  if (service === everyService) {
+    const { own } = (await readRoutingIfAllowed(session)).table.rules;
+    const all = (await readAllLayouts(session)).instances.map(({ instance }) => instance);
+    return all.filter((instance) => own.get(labelOfService(instance.service))?.split === undefined);
+  }
+  const { tiers } = await placeInstances(session, service, everyInstance);
+  for (const { datacenter, problem } of tiers) {
+    if (problem !== undefined) session.out.complain(`Warning: cannot read ${datacenter}: ${problem}`);
+  }
+  return tiers.flatMap(({ instances, zone }) => (zone === undefined ? instances : []));
+}
+
+/** Resolves with the instances that it has read. */
+export async function guardSplit(session: Session, guarded: Guarded, split: Split): Promise<readonly Instance[]> {
+  const instances = await readDivided(session, guarded.service);
+  refuse(session, guarded, splitRefusals(split, instances));
+  for (const warning of splitWarnings(split, instances)) session.out.complain(`Warning: ${warning}`);
+  return instances;
+}
+
+/** A service that loses its own split gets that of `*`. */
+export async function guardRemoval(session: Session, guarded: Guarded): Promise<void> {
+  const { service } = guarded;
+  const { rules } = (await readRoutingIfAllowed(session)).table;
+  const [own, common] = [rules.own.get(policyName(service)), rules.splitOf(everyService)];
+  const hasItAlready = service === everyService || (own !== undefined && own.split === undefined);
+  if (common.length === 0 || hasItAlready) return;
+  const text = `without a split of its own, ${service} has that of '*' (${splitText(common)})`;
+  if (emptiedServices(common, await readDivided(session, service)).length === 0) session.out.complain(`Note: ${text}`);
+  else refuse(session, guarded, [`${text}, which hides every available instance`]);
+}
+
+function refuse(session: Session, { isForced }: Guarded, causes: readonly string[]): void {
+  if (causes.length > 0 && !isForced) {
+    throw new ExitError(exitCodes.error, `${causes.join('; ')}; nothing has changed, and --force overrides this`);
+  }
+  for (const cause of causes) session.out.complain(`Warning: ${cause}`);
+}
