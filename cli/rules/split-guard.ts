@@ -8,10 +8,11 @@ import { type Split, splitText } from '../../registry/model/split.ts';
 import { everyInstance } from '../../registry/resolve/selector.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readAllLayouts } from '../service/all-layouts.ts';
+import { emptiedServices } from '../service/split-parts.ts';
 import type { Session } from '../session.ts';
 import { placeInstances } from '../sites/placed-instances.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
-import { emptiedServices, splitRefusals, splitWarnings } from './split-review.ts';
+import { splitRefusals, splitWarnings } from './split-review.ts';
 
 export interface Guarded {
   readonly service: string;

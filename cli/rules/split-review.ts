@@ -1,10 +1,10 @@
 // Compares a split with the instances that it would divide, and says what is probably a mistake. Pure.
 
-import { grouped } from '../../common/runtime/grouped.ts';
-import { dnsLabel, labelOfService, quoted } from '../../registry/model/dns-label.ts';
+import { dnsLabel, quoted } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
-import { isHiddenBy, type Split, type TagShare, tagShareOf } from '../../registry/model/split.ts';
+import { type Split, type TagShare, tagShareOf } from '../../registry/model/split.ts';
 import { listed } from '../format/columns.ts';
+import { byService, emptiedServices, firstChoice } from '../service/split-parts.ts';
 
 /** The causes for which a command refuses the split without --force. */
 export function splitRefusals(split: Split, instances: readonly Instance[]): string[] {
@@ -33,25 +33,6 @@ export function splitWarnings(split: Split, instances: readonly Instance[]): str
   return [...warnings, `this split hides every available instance of this datacenter, so clients go to ${away}`];
 }
 
-/** The labels of the services that have available instances, all of which the split hides. */
-export function emptiedServices(split: Split, instances: readonly Instance[]): string[] {
-  return [...byService(instances.filter(isServing))]
-    .filter(([, members]) => members.every((instance) => isHiddenBy(split, instance)))
-    .map(([label]) => label);
-}
-
-export function byService(instances: readonly Instance[]): ReadonlyMap<string, Instance[]> {
-  return grouped(instances, ({ service }) => labelOfService(service));
-}
-
-/** Datacenters and priorities choose before the split does. */
-export function firstChoice(split: Split, available: readonly Instance[]): Instance[] {
-  const shown = available.filter((instance) => !isHiddenBy(split, instance));
-  const nearest = shown.filter(({ datacenter }) => datacenter === shown[0]!.datacenter);
-  const best = nearest.reduce((lowest, { priority }) => Math.min(lowest, priority), Infinity);
-  return nearest.filter(({ priority }) => priority === best);
-}
-
 function whyEmpty(share: TagShare, split: Split, instances: readonly Instance[]): string {
   const tag = quoted(share.tag);
   const tagged = instances.filter(({ tags }) => tags.some((each) => dnsLabel(each) === dnsLabel(share.tag)));
@@ -60,7 +41,7 @@ function whyEmpty(share: TagShare, split: Split, instances: readonly Instance[])
     return `instances with the tag ${tag} belong to ${quoted(tagShareOf(taken, split)!.tag)}, which is listed first`;
   }
   if (instances.length === 0) return `no instance is registered, so none has the tag ${tag}`;
-  const tags = [...new Set(instances.filter(isServing).flatMap((instance) => instance.tags))].sort();
+  const tags = [...new Set(instances.filter(isServing).flatMap((instance) => instance.tags))];
   const known = tags.length === 0 ? 'no available instance has a tag' : `available tags: ${listed(tags)}`;
   return `no instance ${tagged.length === 0 ? `has the tag ${tag}` : `with the tag ${tag} is available`} (${known})`;
 }

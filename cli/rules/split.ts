@@ -12,6 +12,7 @@ import { defineVerb, flag } from '../verb.ts';
 import { printChange, readShownRules } from './rules-output.ts';
 import { changeRules, withGrantAdvice } from './rules-record.ts';
 import { guardRemoval, guardSplit, readDivided } from './split-guard.ts';
+import { watchSplit } from './split-watch.ts';
 
 export const serviceSplit = defineVerb({
   name: 'service split',
@@ -25,6 +26,14 @@ export const serviceSplit = defineVerb({
   options: {
     remove: flag('remove the split, and keep the other rules'),
     force: flag('accept a share for a tag without an available instance, and a split that hides all instances'),
+    watch: {
+      kind: 'duration',
+      default: undefined,
+      minMs: 1_000,
+      maxMs: 86_400_000,
+      section: 'Flags',
+      help: 'follow the proxied traffic for this time; if a tag whose share was raised fails, put the earlier split back and exit with 1',
+    },
   },
   onlyReads: ({ args, given }) => args.length === 1 && !given.has('remove'),
   async run({ args, values, session }) {
@@ -32,9 +41,17 @@ export const serviceSplit = defineVerb({
     const service = serviceOrAllOf(args.slice(0, 1), 'service split');
     const [name, split] = [policyName(service), splitOf(args.slice(1))];
     if (values.remove && split.length > 0) throw usageError('--remove takes no shares: it removes the whole split');
+    const forMs = values.watch;
+    if (forMs !== undefined && (split.length === 0 || name === everyService)) {
+      throw usageError('--watch needs one service and its new shares, such as: web canary=5');
+    }
     if (!values.remove && split.length === 0) return show(session, service);
     const guarded = { service, isForced: values.force };
     try {
+      if (forMs !== undefined) {
+        await watchSplit(session, { service, split, forMs, instances: await guardSplit(session, guarded, split) });
+        return 0;
+      }
       await (values.remove ? guardRemoval(session, guarded) : guardSplit(session, guarded, split));
       const patch = { split: values.remove ? undefined : split };
       await printChange(session, name, await changeRules(session, { name }, () => patch));

@@ -1,8 +1,11 @@
-// The parts into which a split divides a service, as commands list them: its tags, and the remainder,
-// whose tag is empty. Pure.
+// The parts into which a split divides a service, and the instances that it leaves to clients. The
+// remainder is the part whose tag is empty. Pure.
 
-import type { Instance } from '../../registry/model/instance.ts';
-import { remainderOf, type Split, type TagShare, tagShareOf } from '../../registry/model/split.ts';
+import { grouped } from '../../common/runtime/grouped.ts';
+import { labelOfService } from '../../registry/model/dns-label.ts';
+import { type Instance, isServing } from '../../registry/model/instance.ts';
+import { isHiddenBy, remainderOf, type Split, type TagShare, tagShareOf } from '../../registry/model/split.ts';
+import { sharesOf } from '../../registry/resolve/shares.ts';
 
 /** Empty without a split. */
 export function partsOf(split: Split): TagShare[] {
@@ -15,4 +18,29 @@ export function tagOf(instance: Pick<Instance, 'tags'>, split: Split): string {
 
 export function partName(tag: string): string {
   return tag || '(others)';
+}
+
+/** The labels of the services that have available instances, all of which the split hides. */
+export function emptiedServices(split: Split, instances: readonly Instance[]): string[] {
+  return [...byService(instances.filter(isServing))]
+    .filter(([, members]) => members.every((instance) => isHiddenBy(split, instance)))
+    .map(([label]) => label);
+}
+
+export function byService(instances: readonly Instance[]): ReadonlyMap<string, Instance[]> {
+  return grouped(instances, ({ service }) => labelOfService(service));
+}
+
+/** Datacenters and priorities choose before the split does. */
+export function firstChoice(split: Split, available: readonly Instance[]): Instance[] {
+  const shown = available.filter((instance) => !isHiddenBy(split, instance));
+  const nearest = shown.filter(({ datacenter }) => datacenter === shown[0]!.datacenter);
+  const best = nearest.reduce((lowest, { priority }) => Math.min(lowest, priority), Infinity);
+  return nearest.filter(({ priority }) => priority === best);
+}
+
+/** By tag, from 0 to 1: the shares of the parts that have available instances. */
+export function wantedShares(split: Split, instances: readonly Instance[]): ReadonlyMap<string, number> {
+  const candidates = firstChoice(split, instances.filter(isServing)).map((instance) => ({ instance }));
+  return new Map(sharesOf(candidates, split).map(({ share, tag }) => [tag, share]));
 }

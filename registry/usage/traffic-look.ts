@@ -48,6 +48,8 @@ export class TrafficLook {
   readonly recentMs: number;
   /** Why no reports can arrive at the moment. */
   problem: { readonly text: string; readonly isDenied: boolean } | undefined;
+  /** The cluster has stored the request for reports. */
+  hasAsked = false;
   readonly #options: TrafficLookOptions;
   readonly #lease: LeaseKeeper;
   readonly #whole: TrafficSum;
@@ -129,6 +131,7 @@ export class TrafficLook {
     const [key, value] = [Buffer.from(looksPrefix() + lease.toString(16)), Buffer.from(JSON.stringify(look))];
     try {
       await service.put(PutRequest.create({ key, value, lease }), outgoingCall({ timeoutMs }));
+      this.hasAsked = true;
       this.problem = undefined;
     } catch (error) {
       this.#fail(error);

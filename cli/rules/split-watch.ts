@@ -1,0 +1,147 @@
+// `service split --watch`: sets a split, follows what the proxies report, and ends with the result.
+// split-trial.ts judges, and split-rollback.ts takes the split back.
+
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
+import { sleep } from '../../common/runtime/wait.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { reportedKey } from '../../registry/model/proxy-reports.ts';
+import { everyService, policyName } from '../../registry/model/routing-keys.ts';
+import { noRules } from '../../registry/model/service-rules.ts';
+import { noSplit, type Split } from '../../registry/model/split.ts';
+import type { TrafficLook } from '../../registry/usage/traffic-look.ts';
+import { ExitError, exitCodes } from '../exit-error.ts';
+import { readAnySpelling } from '../service/all-layouts.ts';
+import { emptiedServices, partName, tagOf } from '../service/split-parts.ts';
+import { readTroubles } from '../service/usage-read.ts';
+import type { Session } from '../session.ts';
+import { type Judgement, watchedTags } from './canary-judge.ts';
+import { withConfirmedLook } from './confirmed-look.ts';
+import { printChange } from './rules-output.ts';
+import { changeRules, readOwnRules } from './rules-record.ts';
+import {
+  type Ending,
+  hasSameSplit,
+  isOutage,
+  replacedText,
+  rollBack,
+  type SplitChange,
+  staysText,
+} from './split-rollback.ts';
+import { SplitTrial } from './split-trial.ts';
+
+/** Finding frozen instances reads a record of every host, so not every look does it. */
+const looksPerFrozenRead = 3;
+
+export interface WatchOptions {
+  readonly service: string;
+  readonly split: Split;
+  readonly forMs: number;
+  /** At the start. Those of other datacenters are not read again. */
+  readonly instances: readonly Instance[];
+}
+
+interface Watch extends WatchOptions {
+  readonly change: SplitChange;
+  /** The split that applied before, which may be that of `*`. */
+  readonly earlier: Split;
+  readonly tags: readonly string[];
+  readonly look: TrafficLook;
+  readonly signal: AbortSignal;
+}
+
+interface Result {
+  readonly judgements: readonly Judgement[];
+  /** At the end. */
+  readonly instances: readonly Instance[];
+}
+
+/** Rejects with an ExitError unless the split has stayed for the whole time without failing. */
+export function watchSplit(session: Session, options: WatchOptions): Promise<void> {
+  const { forMs, service, split } = options;
+  const name = policyName(service);
+  const interruption = new AbortController();
+  const { signal } = interruption;
+  session.onInterrupt(() => interruption.abort());
+  return withConfirmedLook(session, name, async (look) => {
+    const common = await readOwnRules(session, everyService).catch(() => noRules);
+    if (signal.aborted) throw new ExitError(exitCodes.interrupted, 'interrupted; nothing has changed');
+    const change = await changeRules(session, { name }, () => ({ split }));
+    await printChange(session, name, change);
+    const earlier = change.before.split ?? common.split ?? noSplit;
+    const tags = watchedTags({ before: earlier, after: split });
+    const watch = { ...options, change: { name, ...change }, earlier, tags, look, signal };
+    session.out.complain(`watching ${tags.map(partName).join(', ')} for ${formatDuration(forMs)}`);
+    for (const note of rollbackNotes(watch)) session.out.complain(`Note: ${note}`);
+    await finish(session, watch, await follow(session, watch));
+  });
+}
+
+/** Says if a rollback would not take a failing tag out. */
+function rollbackNotes({ change, earlier, instances, split, tags }: Watch): string[] {
+  if (hasSameSplit(change.before, change.after)) return ['the split is as before, so there is nothing to roll back to'];
+  const unlisted = new Set(instances.filter((it) => tagOf(it, earlier) === '').map((it) => tagOf(it, split)));
+  return tags
+    .filter((tag) => tag !== '' && unlisted.has(tag))
+    .map((tag) => `after a rollback, ${tag} is balanced like other instances; only an earlier ${tag}=0 would hide it`);
+}
+
+async function follow(session: Session, watch: Watch): Promise<Result> {
+  const { clock, out } = session;
+  const { change, forMs, look, signal } = watch;
+  const trial = new SplitTrial({ ...watch, looks: Math.ceil(forMs / look.periodMs) + 1 });
+  const untilMs = clock.monotonicMs() + forMs;
+  let { instances } = watch;
+  let problem: string | undefined;
+  for (let looks = 1; clock.monotonicMs() < untilMs; looks++) {
+    await sleep(clock, look.periodMs, signal);
+    if (signal.aborted) throw new ExitError(exitCodes.interrupted, `interrupted; ${staysText(change)}`);
+    const wasBlind = problem !== undefined;
+    let frozen = new Set<string>();
+    try {
+      instances = await readInstances(session, watch);
+      if (looks % looksPerFrozenRead === 0) frozen = await readFrozen(session, instances);
+      problem = look.problem?.text;
+    } catch (error) {
+      if ((error as Error).cause === undefined) throw error;
+      problem = messageOf(error);
+      if (!isOutage(error)) break;
+    }
+    const failure = trial.look({ instances, frozen, traffic: look.whole.instances });
+    if (failure !== undefined) return { judgements: [failure], instances };
+    if (problem !== undefined && !wasBlind) out.complain(`Warning: cannot watch at the moment: ${problem}`);
+  }
+  if (problem === undefined) return { judgements: trial.conclude(), instances };
+  throw new ExitError(exitCodes.error, `could not watch to the end: ${problem}; ${staysText(change)}`);
+}
+
+/** Rejects, without a cause, if the split is no longer ours. */
+async function readInstances(session: Session, { change, instances, service }: Watch): Promise<Instance[]> {
+  const rules = await readOwnRules(session, change.name);
+  if (!hasSameSplit(rules, change.after))
+    throw new ExitError(exitCodes.error, `stopped watching: ${replacedText(rules)}`);
+  return [...(await readAnySpelling(session, service)), ...instances.filter((it) => it.datacenter !== undefined)];
+}
+
+/** One host alone may have a fault of its network. */
+async function readFrozen(session: Session, instances: readonly Instance[]): Promise<Set<string>> {
+  const troubles = await readTroubles(session, instances, { isLocal: true });
+  return new Set(troubles.filter((it) => it.kind === 'frozen' && 2 * it.avoidedBy > it.usedBy).map(reportedKey));
+}
+
+async function finish(session: Session, watch: Watch, { instances, judgements }: Result): Promise<void> {
+  const { change, earlier, signal, split } = watch;
+  const { out, printer } = session;
+  const failure = judgements.find(({ outcome }) => outcome === 'failed');
+  let ending: Ending = { isRolledBack: false, text: staysText(change) };
+  if (failure !== undefined && !hasSameSplit(change.before, change.after)) {
+    const isHarmful = emptiedServices(earlier, instances).length > emptiedServices(split, instances).length;
+    ending = isHarmful
+      ? { ...ending, text: `the earlier split would hide every available instance, so ${ending.text}` }
+      : await rollBack(session, change, failure.text, signal);
+  }
+  if (printer.format === 'json') {
+    out.write(`${JSON.stringify({ service: change.name, judgements, isRolledBack: ending.isRolledBack })}\n`);
+  } else if (failure === undefined) out.write([...judgements, ending].map(({ text }) => `${text}\n`).join(''));
+  if (failure !== undefined) throw new ExitError(exitCodes.error, `${failure.text}; ${ending.text}`);
+}
