@@ -1,6 +1,12 @@
 // An entry of the journal as a row of a table.
 
-import { changeWords, type JournalEntry, namesInstance, spanText } from '../../registry/model/journal-entry.ts';
+import {
+  changeWords,
+  type JournalEntry,
+  namesInstance,
+  spanText,
+  subjectText,
+} from '../../registry/model/journal-entry.ts';
 import { causeIn, type Wording } from '../../registry/model/wording.ts';
 import { timeText } from '../format/wall-time.ts';
 
@@ -12,7 +18,7 @@ export function entryRow(entry: JournalEntry, words: Wording): readonly string[]
   return [
     timeText(atMs),
     event,
-    namesInstance(kind) ? `${service}/${name}` : `${kind} ${name}`,
+    namesInstance(kind) ? `${service}/${name}` : subjectText(entry),
     node || '-',
     before === after && kind !== 'instance' ? '-' : `${before} > ${after}`,
     [spanText(entry, timeText), causeIn(words, entry)].filter((text) => text !== '').join('; ') || '-',

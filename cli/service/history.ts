@@ -2,6 +2,7 @@
 // when, why and by whom.
 
 import { selectEntries } from '../../registry/journal/journal-queries.ts';
+import { everyService } from '../../registry/model/routing-keys.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
 import { usageError } from '../service-arguments.ts';
@@ -35,6 +36,11 @@ export const serviceHistory = defineVerb({
       const isKnown = service === undefined || all.some((entry) => entry.service === service);
       const hint = isKnown ? '' : await similarServices(session, service);
       throw new ExitError(exitCodes.error, `nothing happened since ${timeText(sinceMs)}; ${start}${hint}`);
+    }
+    // The rules of `*` also match a name with a typo.
+    const isForAll = entries.length > 0 && entries.every((entry) => entry.service === everyService);
+    if (isForAll && service !== undefined && service !== everyService) {
+      session.out.complain(`nothing happened to ${service} itself${await similarServices(session, service)}`);
     }
     if (startMs !== undefined && startMs > sinceMs) {
       session.out.complain(`the journal begins at ${timeText(startMs)}: what happened before that is not known`);

@@ -102,11 +102,12 @@ async function runFor({ clock, env, out }: Session, { command, entry, timeoutMs 
 }
 
 function variablesOf(entry: JournalEntry): CommandEnvironment {
-  // Errors of requests change no status.
-  const { before, after } = isReported(entry) ? { before: '', after: '' } : changeWords(entry);
+  // Errors of requests and rules change no status.
+  const { before, after } =
+    isReported(entry) || entry.kind === 'rules' ? { before: '', after: '' } : changeWords(entry);
   const values = {
     SERVICE: entry.service,
-    INSTANCE: entry.kind === 'service' ? '' : entry.name,
+    INSTANCE: entry.kind === 'service' || entry.kind === 'rules' ? '' : entry.name,
     NODE: entry.node,
     STATUS: after,
     BEFORE: before,

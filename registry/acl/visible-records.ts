@@ -31,6 +31,7 @@ const dashesMax = 5;
 const seesNode = (sees: Sees, name = ''): boolean => sees(name === '' ? toReadAll('node') : toRead('node', name));
 const seesService = (sees: Sees, name = ''): boolean =>
   sees(name === '' ? toReadAll('service') : toRead('service', name));
+const seesRouting = (sees: Sees, label: string): boolean => label === everyService || sees(toReadAnySpelling(label));
 const seesAll = (sees: Sees): boolean => seesService(sees) && seesNode(sees);
 
 const onlyIf =
@@ -82,8 +83,8 @@ export const recordRules: ReadonlyMap<string, Rule> = new Map([
   [kinds.looksPrefix(), onlyIf((sees, _, value) => seesService(sees, textOf(parseFields(value).service)))],
   [kinds.vacantPrefix(), onlyIf((sees, label, value) => seesService(sees, textOf(parseFields(value).name) || label))],
   [kinds.retiredPrefix(), onlyIf(seesService)],
-  [kinds.policiesPrefix(), onlyIf((sees, label) => label === everyService || sees(toReadAnySpelling(label)))],
-  [kinds.rulesPrefix(), onlyIf((sees, label) => label === everyService || sees(toReadAnySpelling(label)))],
+  [kinds.policiesPrefix(), onlyIf(seesRouting)],
+  [kinds.rulesPrefix(), onlyIf(seesRouting)],
   // The link is a credential for the other cluster.
   [kinds.datacentersPrefix(), rewritten(() => ({ link: undefined }))],
   [kinds.keeperKey(), rewritten((sees, { name }) => ({ name: seesNode(sees) ? name : 'a host' }))],
@@ -197,6 +198,7 @@ function journalEntry(sees: Sees, packed: Fields): Fields | undefined {
   if (kind === 'instance') return seesPlace(sees, { ...entry }) ? shown() : undefined;
   if (kind === 'traffic') return seesPlace(sees, { ...entry }) ? concluded() : undefined;
   if (kind === 'service') return seesService(sees, name) ? concluded() : undefined;
+  if (kind === 'rules') return seesRouting(sees, name) ? shown() : undefined;
   return (kind === 'node' || kind === 'member') && seesNode(sees, name) ? shown() : undefined;
 }
 

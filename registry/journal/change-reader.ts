@@ -29,12 +29,14 @@ import {
   leasesPrefix,
   namesPrefix,
   notesPrefix,
+  rulesPrefix,
 } from '../model/key-kinds.ts';
 import { instanceKey, parseKey } from '../model/key-layout.ts';
 import { type LeaseRecord, parseLeaseRecord } from '../model/lease-record.ts';
 import { changesOf, type RegistryChange } from '../model/registry-change.ts';
 import { hasNoResult, problemOf, verdictOf } from '../model/verdict.ts';
 import { narrowed } from './change-times.ts';
+import { rulesFacts } from './rules-entry.ts';
 
 /** Leases whose holders have given them up; their instances are deleted right afterwards. */
 const endedLeasesMax = 1_000;
@@ -125,6 +127,9 @@ export class ChangeReader {
       if (key.startsWith(heldPrefix(undefined, this.#prefix))) {
         marked.push(...this.#heldEntries(key, event, time).map((entry) => withNote(entry, note)));
       }
+      const ruled = rulesPrefix(this.#prefix);
+      const rules = key.startsWith(ruled) ? rulesFacts(key.slice(ruled.length), event, note) : undefined;
+      if (rules !== undefined) marked.push(journalEntry({ ...time, ...rules, revision: kv.modRevision }));
       const drained = keyOfDrained(key, this.#prefix);
       if (drained === undefined) continue;
       const entry = this.#drainEntry(drained, type === EventEventType.PUT, note);

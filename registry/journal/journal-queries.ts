@@ -2,9 +2,11 @@
 // how the registry was at a given time. Pure functions over entries in any order and the instances
 // of now, so that client commands, agent and core node give the same answers.
 
+import { labelOfService } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
 import { hasEnded, type JournalEntry, type RecordedState, recordedState, subjectOf } from '../model/journal-entry.ts';
 import { nodeNameOf } from '../model/node.ts';
+import { everyService } from '../model/routing-keys.ts';
 
 export interface EntryFilter {
   readonly service?: string | undefined;
@@ -24,10 +26,16 @@ export function selectEntries(entries: Iterable<JournalEntry>, filter: EntryFilt
     (entry) =>
       entry.atMs >= sinceMs &&
       entry.firstMs <= untilMs &&
-      (service === undefined || isSameName(entry.service, service)) &&
+      (service === undefined || isAbout(entry, service)) &&
       (name === undefined || entry.name === name || entry.slot === name) &&
       (node === undefined || entry.node === node || (entry.kind === 'node' && entry.name === node)),
   );
+}
+
+/** Rules are stored by label, and those of `*` concern every service. */
+function isAbout(entry: JournalEntry, service: string): boolean {
+  if (entry.kind !== 'rules') return isSameName(entry.service, service);
+  return entry.service === everyService || entry.service === labelOfService(service);
 }
 
 /** Names of services differ in more than their case, as in DNS. */

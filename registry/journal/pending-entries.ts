@@ -7,6 +7,8 @@ import { isLost, type JournalEntry, subjectOf } from '../model/journal-entry.ts'
  * Later entries about the same subject are merged, whatever they say: it starts and ends in a loop.
  */
 const separateMax = 4;
+/** Each change of rules has its own author and content, which a merged entry loses. */
+const separateRulesMax = 50;
 /** How long the rest of an event that has begun may take. */
 export const decisionMs = 3_000;
 
@@ -30,7 +32,10 @@ export class PendingEntries {
       return;
     }
     const isRepeated = last?.event === 'status' && entry.event === 'status';
-    if (last !== undefined && (isRepeated || waiting.length >= separateMax)) {
+    if (
+      last !== undefined &&
+      (isRepeated || waiting.length >= (entry.kind === 'rules' ? separateRulesMax : separateMax))
+    ) {
       waiting[waiting.length - 1] = mergedEntry(last, entry);
     } else {
       waiting.push(entry);

@@ -16,7 +16,8 @@ import { isInMaintenance } from './verdict.ts';
  * lease ran out, but it stays in the answers on evidence. `released`: no longer held, because its
  * agent is back (then it has a state afterwards), or because the hold has ended. `errors` and
  * `errors-ended`: proxies began and ceased to report that its requests fail. `no-instance` and
- * `no-instance-ended`: a service began and ceased to have callers but no instance.
+ * `no-instance-ended`: a service began and ceased to have callers but no instance. `rules-changed`: the
+ * traffic rules of a service, or of `*`, have changed; the cause says how.
  */
 export const journalEvents = [
   'registered',
@@ -31,11 +32,12 @@ export const journalEvents = [
   'errors-ended',
   'no-instance',
   'no-instance-ended',
+  'rules-changed',
 ] as const;
 export type JournalEvent = (typeof journalEvents)[number];
 
 /** `traffic` is about an instance too, but says nothing about its state. */
-export const journalKinds = ['instance', 'node', 'member', 'traffic', 'service'] as const;
+export const journalKinds = ['instance', 'node', 'member', 'traffic', 'service', 'rules'] as const;
 export type JournalKind = (typeof journalKinds)[number];
 
 export interface RecordedState {
@@ -159,6 +161,11 @@ export function isReported({ kind }: Pick<JournalEntry, 'kind'>): boolean {
 /** Whether entries of this kind have a service and a slot. */
 export function namesInstance(kind: JournalKind): boolean {
   return kind === 'instance' || kind === 'traffic';
+}
+
+/** `node host-a`, `service web`: the subject of an entry that names no instance. */
+export function subjectText({ kind, name }: Pick<JournalEntry, 'kind' | 'name'>): string {
+  return `${kind === 'rules' ? 'service' : kind} ${name}`;
 }
 
 /** The same text for all entries about one instance, node or member, and for no others. */

@@ -7,6 +7,7 @@ import {
   namesInstance,
   spanText,
   stateWord,
+  subjectText,
 } from '../../registry/model/journal-entry.ts';
 import { causeIn, manualWords } from '../../registry/model/wording.ts';
 import type { Mark } from './mark-shapes.ts';
@@ -20,7 +21,7 @@ export function entryState(entry: JournalEntry): Mark {
   if (after?.isMaintenance) return 'maintenance';
   if (isLost(entry)) return 'gone';
   const isWanted = event === 'deregistered' || event === 'draining' || (event === 'released' && after === undefined);
-  if (isWanted) return 'draining';
+  if (isWanted || event === 'rules-changed') return 'draining';
   if (isUnreadable(entry)) return 'critical';
   if (after?.isUnchecked) return 'unchecked';
   if (event === 'held') return 'held';
@@ -39,13 +40,14 @@ export function entryWord(entry: JournalEntry): string {
   if (after?.isMaintenance) return 'maintenance';
   if (isUnreadable(entry)) return 'unreadable';
   if (event === 'errors-ended') return 'errors ended';
+  if (event === 'rules-changed') return 'rules';
   if (entry.kind === 'service') return event === 'no-instance' ? 'no instance' : 'alarm ended';
   if (event !== 'status') return event;
   return after === undefined ? 'changed' : stateWord(after);
 }
 
 export function entrySubject({ kind, service, name }: JournalEntry): string {
-  if (!namesInstance(kind)) return `${kind} ${name}`;
+  if (!namesInstance(kind)) return subjectText({ kind, name });
   return name.startsWith(service) ? name : `${service}/${name}`;
 }
 
