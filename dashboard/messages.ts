@@ -1,6 +1,7 @@
 // What the dashboard's page receives: types that the server and the page share. Times are
 // milliseconds since the Unix epoch, on the clock of the server.
 
+import type { AppliedRule } from '../registry/model/applied-rule.ts';
 import type { JournalEntry } from '../registry/model/journal-entry.ts';
 import type { ChainLink } from '../registry/model/verdict.ts';
 import type { Condition } from './condition.ts';
@@ -232,6 +233,8 @@ export interface InstanceDetails {
   readonly since?: number;
   /** All of its node is in maintenance, not only this instance. */
   readonly isNodeInMaintenance: boolean;
+  /** Only the split of its service keeps it from clients. */
+  readonly isHidden?: true;
   /** Nobody renews its registration, so it can be changed from anywhere. */
   readonly isPermanent: boolean;
   /** Why it is not answered, in one line; empty if it is. */
@@ -284,6 +287,8 @@ export interface ServiceDetails {
   readonly instances: readonly InstanceDetails[];
   /** Those that disappeared in the last day, latest first. */
   readonly gone: readonly JournalEntry[];
+  /** Absent if none applies. */
+  readonly rules?: readonly AppliedRule[];
   /** Absent for another datacenter, and under ACLs that hide something. */
   readonly dns?: DnsAnswer;
   /** Absent if the host has no virtual addresses. */

@@ -7,6 +7,7 @@ import { shellWord } from '../common/shell-word.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
+import { appliedRules } from '../registry/catalog/applied-rules.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { InstanceEntry } from '../registry/catalog/selection.ts';
 import { type ExplainedInstance, explain } from '../registry/journal/explanation.ts';
@@ -58,6 +59,7 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
     })),
     entries,
     serviceNames: [],
+    split: catalog.routing.rules.splitOf(label),
     nowMs,
   });
   if (instances.length + gone.length === 0 && question.vacantName === undefined) return undefined;
@@ -69,6 +71,7 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
     errorsOf(explained.instance, troubles) === undefined ? severityOf(stateIn(explained)) : instanceStates.length;
   const worstFirst = instances.toSorted((a, b) => severity(b) - severity(a) || (a.slot < b.slot ? -1 : 1));
   const foreign = foreignLayoutsOf(catalog, known);
+  const rules = appliedRules(catalog.routing.rules, label);
   return {
     label,
     name,
@@ -81,6 +84,7 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
       ...(foreign.has(explained.instance) ? { foreignLayout: foreign.get(explained.instance)! } : {}),
     })),
     gone: gone.slice(0, goneMax).map(({ end }) => end),
+    ...(rules.length > 0 && { rules }),
     command: `rollcall explain ${shellWord(name)}`,
   };
 }
@@ -124,6 +128,7 @@ function instanceDetails(explained: ExplainedInstance): Omit<InstanceDetails, 's
     ...(instance.ports === undefined ? {} : { ports: portTexts(instance) }),
     ...(since === undefined ? {} : { since }),
     isNodeInMaintenance: instance.checks.some((check) => check.id === nodeMaintenanceId && check.status !== 'passing'),
+    ...(explained.hiddenBy !== undefined && { isHidden: true }),
     problem: problemOf(verdict) ?? '',
     tags,
     meta,

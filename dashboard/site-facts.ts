@@ -2,12 +2,13 @@
 // use: it opens the links, and follows the fallbacks of services that need them.
 
 import type { Catalog } from '../registry/catalog/catalog.ts';
+import { emptySelection } from '../registry/catalog/selection.ts';
 import { isServing } from '../registry/model/instance.ts';
 import { tierName } from '../registry/model/nearest-tier.ts';
 import { everyService } from '../registry/model/routing-keys.ts';
 import { policyText } from '../registry/model/service-policy.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
-import { asAnswered } from '../registry/resolve/selector.ts';
+import { asAnswered, withSplit } from '../registry/resolve/selector.ts';
 import type { DatacenterFacts, MovedService, SiteFacts, ZoneFacts } from './messages.ts';
 
 /** For each list. */
@@ -69,8 +70,10 @@ function linkFacts(
 function movedServices(catalog: Catalog, resolver: Resolver): MovedService[] {
   const { routing } = catalog;
   const known = routing.policies.has(everyService) ? Array.from(catalog.services(), ({ label }) => label) : [];
-  const isShort = (label: string): boolean =>
-    (catalog.service(label)?.whole().serving.length ?? 0) < (routing.policyOf(label)?.minInstances ?? 0);
+  const isShort = (label: string): boolean => {
+    const { serving } = withSplit(catalog.service(label)?.whole() ?? emptySelection, routing.rules.splitOf(label));
+    return serving.length < (routing.policyOf(label)?.minInstances ?? 0);
+  };
   const short = [...routing.policies.keys(), ...known].filter((label) => label !== everyService && isShort(label));
   for (const label of short.slice(0, rowsMax)) resolver.resolve({ service: label }, false);
   return [...resolver.placements]

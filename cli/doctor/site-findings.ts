@@ -3,6 +3,7 @@
 import type { RoutingTable } from '../../registry/catalog/routing-table.ts';
 import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
+import { rulesPrefix } from '../../registry/model/key-kinds.ts';
 import type { Node } from '../../registry/model/node.ts';
 import { everyService, policyName } from '../../registry/model/routing-keys.ts';
 import { accessPath } from '../../registry/sites/remote-access.ts';
@@ -25,7 +26,9 @@ export async function siteFindings(
   const advice = 'set it again or remove it: until then, hosts do without it';
   return [
     ...shortened(
-      unreadable.map(({ key, problem: why }) => problem('policies', `${key} cannot be read: ${why}`, advice)),
+      unreadable
+        .filter(({ key }) => !key.startsWith(rulesPrefix()))
+        .map(({ key, problem: why }) => problem('policies', `${key} cannot be read: ${why}`, advice)),
     ),
     ...(await linkFindings(session, table)),
     ...nameFindings(table, agents),

@@ -63,19 +63,21 @@ function goneText(end: JournalEntry, words: Wording): string {
 }
 
 function instanceText(explained: ExplainedInstance, { nowMs, refusing, troubles, words }: TextOptions): string {
-  const { instance, node, verdict, lastChange, sinceMs } = explained;
+  const { hiddenBy, instance, node, verdict, lastChange, sinceMs } = explained;
   const { chain, isServing } = verdict;
   const origin = instance.origin === undefined ? '' : `, from ${instance.origin}`;
   const place = printableLine(`${instance.id} at ${placeOf(instance)} on ${node}${origin}`);
   const lines = [`${place}: ${words(isServing ? 'answered' : 'NOT ANSWERED')}${sinceText(sinceMs, nowMs)}`];
   if (chain.every(({ state }) => state === 'ok')) lines.push(`  ${allOkText(instance, words)}`);
-  else lines.push(...chain.flatMap((link) => linkLines(link, words)));
+  else if (hiddenBy !== undefined && chain.every(({ state }) => state !== 'warning')) {
+    lines.push(`  ${printableLine(verdict.broken!.evidence)}`);
+  } else lines.push(...chain.flatMap((link) => linkLines(link, words)));
   if (refusing.has(instance)) {
     lines.push('  BUT it refuses connections from this host', `  what to do: ${refusalAdvice(instance)}`);
   }
   const trouble = troubles?.find(({ datacenter, slot }) => datacenter === undefined && slot === instance.slot);
   if (trouble !== undefined) lines.push(...troubleLines(trouble, nowMs));
-  if (!isServing && lastChange !== undefined) {
+  if (!isServing && hiddenBy === undefined && lastChange !== undefined) {
     const { actor, atMs } = lastChange;
     const cause = causeIn(words, lastChange);
     const by = actor === '' ? '' : ` by ${actor}`;

@@ -38,6 +38,8 @@ export const serviceResolve = defineVerb({
       );
       const having = wanted.length === 0 ? '' : ` with ${wanted.join(' and ')}`;
       const isKnown = having !== '' && resolution.tiers[0]!.whole.size > 0;
+      const hides = [...tier.selection.members()].some(({ instance }) => instance.isHidden);
+      const outside = hides ? ' that its split does not hide' : '';
       const end =
         datacenter !== undefined && !tier.place.isHome
           ? ` in ${datacenter}`
@@ -46,7 +48,7 @@ export const serviceResolve = defineVerb({
             : await serviceHint(session, service);
       throw new ExitError(
         exitCodes.error,
-        `service "${service}" has ${session.errorWords('no passing instance')}${having}${end}`,
+        `service "${service}" has ${session.errorWords('no passing instance')}${having}${outside}${end}`,
       );
     }
     const addresses = tier.selection.serving.map(({ instance }) => placeOf(instance));

@@ -6,6 +6,7 @@ import { polled, waitUntil } from '../../common/runtime/wait.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { reportedKey } from '../../registry/model/proxy-reports.ts';
+import { type Split, splitText } from '../../registry/model/split.ts';
 import { proxyingHosts } from '../../registry/usage/cluster-usage.ts';
 import { TrafficLook } from '../../registry/usage/traffic-look.ts';
 import type { Traffic, TrafficRow } from '../../registry/usage/traffic-sum.ts';
@@ -14,9 +15,12 @@ import { timeText } from '../format/wall-time.ts';
 import { serviceNameOf } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
+import { placeInstances } from '../sites/placed-instances.ts';
+import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb } from '../verb.ts';
 import { readAnySpelling } from './all-layouts.ts';
 import { similarServices } from './known-names.ts';
+import { sharesTable, trafficShares } from './traffic-shares.ts';
 import { readUsage } from './usage-read.ts';
 
 /** For the look to reach the proxies, and their reports to come back. */
@@ -50,6 +54,7 @@ export const serviceTraffic = defineVerb({
         `service "${service}" has no instance${await similarServices(session, service)}`,
       );
     }
+    let division = await readDivision(session, service);
     const look = new TrafficLook({ service: client, clock, random, label, hosts });
     const beganMs = clock.monotonicMs();
     let isInterrupted = false;
@@ -67,11 +72,12 @@ export const serviceTraffic = defineVerb({
         if (problem !== undefined && (isOnce || problem.isDenied)) throw new ExitError(exitCodes.error, problem.text);
         const waitedMs = Math.min(clock.monotonicMs() - beganMs, isOnce ? Infinity : look.recentMs);
         if (problem !== undefined) session.out.complain(`Warning: ${problem.text}`);
-        else print(session, { service, waitedMs, instances, traffic: isOnce ? look.whole : look.recent });
+        else print(session, { service, waitedMs, instances, division, traffic: isOnce ? look.whole : look.recent });
         if (isOnce) break;
         await wait(look.periodMs);
         // While the cluster is away, the look says so.
         instances = await readAnySpelling(session, service).catch(() => instances);
+        division = await readDivision(session, service, division).catch(() => division);
       }
     } finally {
       await look.close();
@@ -80,17 +86,37 @@ export const serviceTraffic = defineVerb({
   },
 });
 
+interface Division {
+  readonly split: Split;
+  /** By `reportedKey`: the tags of instances in other datacenters, which reports lack. */
+  readonly farTags: ReadonlyMap<string, readonly string[]>;
+}
+
+/** Reads other datacenters only for a split that is not `known`. */
+async function readDivision(session: Session, service: string, known?: Division): Promise<Division> {
+  const { table } = await readRoutingIfAllowed(session);
+  const label = labelOfService(service);
+  const split = table.rules.splitOf(label);
+  if (known !== undefined && splitText(known.split) === splitText(split)) return known;
+  const mayLeave = split.length > 0 && table.policyOf(label)?.failover.length;
+  const placed = mayLeave ? (await placeInstances(session, service)).tiers.flatMap(({ instances }) => instances) : [];
+  const far = placed.filter(({ datacenter }) => datacenter !== undefined);
+  return { split, farTags: new Map(far.map((instance) => [reportedKey(instance), instance.tags])) };
+}
+
 interface Table {
+  readonly division: Division;
   readonly service: string;
   readonly waitedMs: number;
   readonly instances: readonly Instance[];
   readonly traffic: Traffic;
 }
 
-function print(session: Session, { instances, service, traffic, waitedMs }: Table): void {
+function print(session: Session, { division, instances, service, traffic, waitedMs }: Table): void {
   const spanMs = traffic.spanMs || Math.round(waitedMs);
   const { clock, out, printer } = session;
-  const rows = rowsOf(instances, traffic);
+  const rows = rowsOf(instances, traffic, division);
+  const shares = division.split.length === 0 ? undefined : trafficShares(division.split, rows);
   const seconds = Math.max(1, Math.round(spanMs / 1000));
   const source = traffic.hosts === 1 ? '1 host' : `${traffic.hosts} hosts`;
   const summary =
@@ -110,15 +136,19 @@ function print(session: Session, { instances, service, traffic, waitedMs }: Tabl
       latencyText(row.p99Ms),
       String(row.hosts),
     ]),
-    json: { service, atMs: clock.wallMs(), spanMs, hosts: traffic.hosts, instances: rows },
+    json: { service, atMs: clock.wallMs(), spanMs, hosts: traffic.hosts, instances: rows, shares },
   });
-  if (printer.format !== 'json') out.write('\n');
+  if (printer.format === 'json') return;
+  out.write('\n');
+  if (shares === undefined) return;
+  printService(session, sharesTable(shares));
+  out.write('\n');
 }
 
 type Row = TrafficRow & Pick<Instance, 'tags'> & { readonly status?: Instance['status'] };
 
 /** The registered instances, also those without traffic, and then those that are only in the reports. */
-function rowsOf(instances: readonly Instance[], traffic: Traffic): Row[] {
+function rowsOf(instances: readonly Instance[], traffic: Traffic, { farTags }: Division): Row[] {
   const rows = new Map<string, Row>();
   for (const { id, node, service, slot, status, tags } of instances) {
     const row = { service, slot, id, node, tags, status, requests: 0, failed: 0, perSecond: 0, hosts: 0 };
@@ -126,7 +156,7 @@ function rowsOf(instances: readonly Instance[], traffic: Traffic): Row[] {
   }
   for (const row of traffic.instances) {
     const known = rows.get(reportedKey(row));
-    rows.set(reportedKey(row), { tags: [], ...known, ...row });
+    rows.set(reportedKey(row), { tags: farTags.get(reportedKey(row)) ?? [], ...known, ...row });
   }
   return [...rows.values()];
 }

@@ -70,5 +70,7 @@ function tierText(tier: ReadTier, explanation?: Explanation): string {
   );
   const times = [...ends.map(({ atMs }) => atMs), ...(failed ?? []).flatMap(({ sinceMs }) => sinceMs ?? [])];
   const since = times.length === 0 ? '' : ` since ${timeText(times.reduce((a, b) => Math.max(a, b)))}`;
-  return `${tierName(tier)} has ${total === 0 ? 'no instance' : `${passing} of ${total} passing`}${since}`;
+  const hidden = instances.filter(({ isHidden }) => isHidden).length;
+  const split = hidden === 0 ? '' : ` (the split hides ${hidden})`;
+  return `${tierName(tier)} has ${total === 0 ? 'no instance' : `${passing} of ${total} passing`}${since}${split}`;
 }

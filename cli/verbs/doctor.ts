@@ -28,6 +28,7 @@ import { joinPrefix, keeperKey, readersPrefix } from '../../registry/model/key-k
 import type { Node } from '../../registry/model/node.ts';
 import { ownNodeName } from '../../registry/model/own-node-name.ts';
 import { parseReaderRecord } from '../../registry/model/reader-record.ts';
+import { isHiddenBy } from '../../registry/model/split.ts';
 import { aclFindings } from '../doctor/acl-findings.ts';
 import {
   type AskedEndpoint,
@@ -56,6 +57,7 @@ import {
   unreadableFindings,
 } from '../doctor/registry-findings.ts';
 import { rotationFinding } from '../doctor/rotation-finding.ts';
+import { rulesFindings } from '../doctor/rules-findings.ts';
 import { siteFindings } from '../doctor/site-findings.ts';
 import { shareFindings, spaceFindings } from '../doctor/space-findings.ts';
 import { syncFindings } from '../doctor/sync-findings.ts';
@@ -270,7 +272,8 @@ async function registryFindings(
     );
     const bridges = await readBridges(session, syncs);
     const locks = bridges.length === 0 ? 0 : await countLocks(session);
-    const { queries } = (await readRoutingIfAllowed(session)).table;
+    const { queries, rules } = (await readRoutingIfAllowed(session)).table;
+    const resolvable = serving.filter((it) => !isHiddenBy(rules.splitOf(labelOfService(it.service)), it));
     const hiddenQueries = queries.outnamed().map(({ Name }) => Name);
     return [
       ...releaseFindings([...members, ...hostReleases(leases)]),
@@ -296,9 +299,10 @@ async function registryFindings(
       ...(await rotationCheck(session, nodes)),
       ...namesakeFindings(leases, clock.wallMs()),
       ...(await siteFindings(session, { instances: all, nodes })),
+      ...(await rulesFindings(session, { instances: all, readers })),
       ...(await keeperFindings(session, refusesKeeper)),
       ...portFindings(await probePorts(serving, probesMax), session.words),
-      ...(await resolverCheck(nodes, serving, domain)),
+      ...(await resolverCheck(nodes, resolvable, domain)),
     ];
   } catch (error) {
     const advice =

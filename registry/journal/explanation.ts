@@ -3,9 +3,10 @@
 // it; agent and core node serve it as JSON.
 
 import { nearestNames } from '../../common/config/nearest.ts';
-import type { Instance } from '../model/instance.ts';
+import { type Instance, isServing } from '../model/instance.ts';
 import type { JournalEntry } from '../model/journal-entry.ts';
 import { nodeNameOf } from '../model/node.ts';
+import { noSplit, type Split, tagShareOf } from '../model/split.ts';
 import { type Circumstances, type Verdict, verdictOf } from '../model/verdict.ts';
 import { type GoneInstance, goneInstances, lastEntries } from './journal-queries.ts';
 
@@ -19,6 +20,8 @@ export interface ExplainedInstance {
   readonly node: string;
   readonly instance: Instance;
   readonly verdict: Verdict;
+  /** Set if only the split keeps it from clients: its tag, whose share is 0. */
+  readonly hiddenBy?: string;
   /** Since when it is answered, or not; undefined if unknown. */
   readonly sinceMs: number | undefined;
   /** The latest entry of the journal about it: who changed it last, and why. */
@@ -49,6 +52,7 @@ export interface ExplainQuestion {
   /** The names of all services. Read only if the service does not exist. */
   readonly serviceNames: Iterable<string>;
   readonly nowMs: number;
+  readonly split?: Split;
 }
 
 /** The clocks of an agent and of the writer of the journal may differ by this much. */
@@ -74,7 +78,8 @@ function answeredSince(
   return isKnown ? told : last.atMs;
 }
 
-export function explain({ service, id, instances, entries, serviceNames, nowMs }: ExplainQuestion): Explanation {
+export function explain(question: ExplainQuestion): Explanation {
+  const { service, id, instances, entries, serviceNames, nowMs, split = noSplit } = question;
   const own = entries.filter(
     (entry) => entry.kind === 'instance' && entry.service.toLowerCase() === service.toLowerCase(),
   );
@@ -83,11 +88,13 @@ export function explain({ service, id, instances, entries, serviceNames, nowMs }
   const explained = instances
     .filter(({ instance }) => isAsked(instance.id, instance.slot))
     .map(({ instance, ...circumstances }) => {
-      const verdict = verdictOf(instance, circumstances);
+      const share = tagShareOf(instance, split);
+      const hidden = share?.percent === 0 && isServing(instance) ? { hiddenBy: share.tag } : undefined;
+      const verdict = verdictOf(instance, { ...circumstances, ...hidden });
       const lastChange = last.get(instance.slot);
-      const sinceMs = answeredSince(instance, verdict, lastChange, nowMs);
+      const sinceMs = hidden ? undefined : answeredSince(instance, verdict, lastChange, nowMs);
       const { id, slot } = instance;
-      return { id, slot, node: nodeNameOf(instance), instance, verdict, sinceMs, lastChange };
+      return { id, slot, node: nodeNameOf(instance), instance, verdict, ...hidden, sinceMs, lastChange };
     });
   const present = instances.map(({ instance }) => instance);
   const gone = goneInstances(own, present, nowMs - goneForMs).filter(({ end }) => isAsked(end.name, end.slot));
@@ -96,6 +103,6 @@ export function explain({ service, id, instances, entries, serviceNames, nowMs }
   const isInstanceWrong = id !== undefined && instances.length > 0;
   const names = isInstanceWrong
     ? present.map((instance) => instance.id)
-    : new Set([...serviceNames, ...entries.map((entry) => entry.service)]);
+    : new Set([...serviceNames, ...entries.flatMap((entry) => (entry.kind === 'rules' ? [] : entry.service))]);
   return { ...found, similar: nearestNames(isInstanceWrong ? id : service, names, suggestionsMax) };
 }

@@ -1,6 +1,7 @@
 // Says why an instance is returned by discovery, or why it is not: a chain of links from its
 // registration to the answer, and the first one that is broken. `isServing` (instance.ts) has the
 // final word, so the two always agree: without it, no link is broken; against it, one always is.
+// Only a split can still hide an instance that serves, which breaks the last link.
 //
 // Worked example: `web-2` is critical, because its check got "500" -> `registered` and `lease` are
 // ok, `checks` is broken since 14:05 with the evidence "http: 500", and `answered` is broken too.
@@ -44,6 +45,8 @@ export interface Circumstances {
   readonly leaseId?: bigint | undefined;
   /** It has just been registered, and its checks have no result yet. */
   readonly isUnchecked?: boolean;
+  /** The tag whose share of 0 hides it from the plain name of its service. */
+  readonly hiddenBy?: string | undefined;
   /** For the evidence. Default: those that are stored. */
   readonly words?: Wording | undefined;
 }
@@ -57,7 +60,7 @@ interface Finding {
 
 export function verdictOf(instance: Instance, circumstances: Circumstances = {}): Verdict {
   const serving = isServing(instance);
-  const { words = scriptWords } = circumstances;
+  const { hiddenBy, words = scriptWords } = circumstances;
   const findings: Record<Exclude<LinkName, 'answered'>, Finding> = {
     registered: { isBad: false, evidence: registeredEvidence(instance) },
     lease: leaseFinding(instance, circumstances),
@@ -81,8 +84,15 @@ export function verdictOf(instance: Instance, circumstances: Circumstances = {})
     evidence: serving ? words('in the answers') : `${words('not in the answers')}: its status is ${instance.status}`,
     advice: '',
   };
-  chain.push(answered);
-  return { isServing: serving, chain, broken: chain.find(({ state }) => state === 'broken') };
+  const isHidden = serving && hiddenBy !== undefined;
+  chain.push(isHidden ? hiddenLink(hiddenBy) : answered);
+  return { isServing: serving && !isHidden, chain, broken: chain.find(({ state }) => state === 'broken') };
+}
+
+function hiddenLink(tag: string): ChainLink {
+  const evidence = `hidden by the split (${tag}=0): clients must ask for it by a tag or its id`;
+  const advice = 'nothing, if that is wanted; "rollcall service split" gives the tag a share';
+  return { link: 'answered', state: 'broken', sinceMs: undefined, evidence, advice };
 }
 
 /** For a table, where one long output would hide the rest. */

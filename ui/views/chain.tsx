@@ -29,11 +29,14 @@ interface ChainProps {
   readonly chain: readonly ChainLink[];
   /** What keeps an instance out of the answers without being a failure. */
   readonly state: InstanceState;
+  /** A split hides it on purpose, so it has the mark of a drain. */
+  readonly isHidden: boolean;
   /** A button below does what the advice says. */
   readonly canUndo: boolean;
 }
 
-export function Chain({ chain, state: whole, canUndo }: ChainProps) {
+export function Chain({ chain, state: own, isHidden, canUndo }: ChainProps) {
+  const [whole, calmWord] = isHidden ? (['draining', 'hidden'] as const) : [own, own];
   const calmLink = calmLinks[whole];
   const isCalm = ({ link, state }: ChainLink): boolean =>
     calmLink !== undefined && state === 'broken' && (link === calmLink || link === 'answered');
@@ -44,7 +47,7 @@ export function Chain({ chain, state: whole, canUndo }: ChainProps) {
         const mark = isCalm(step) ? whole : states[state];
         return (
           <li key={link} class={isCalm(step) ? `calm ${whole}` : state}>
-            <StepMark state={mark} word={isCalm(step) ? whole : state} />
+            <StepMark state={mark} word={isCalm(step) ? calmWord : state} />
             <b>{names[link]}</b>
             <span class="evidence">
               <Evidence text={line(withClockTimes(evidence))} />

@@ -28,7 +28,11 @@ export function Instance({ service, instance, startsOpen }: InstanceProps) {
     <li>
       <details open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
         <summary>
-          <StateWord state={errors === undefined ? state : 'errors'} />
+          {instance.isHidden && state === 'passing' && errors === undefined ? (
+            <StateWord state="draining" word="hidden" />
+          ) : (
+            <StateWord state={errors === undefined ? state : 'errors'} />
+          )}
           <span class="id">
             <bdi>{line(id)}</bdi>
           </span>
@@ -68,7 +72,7 @@ function Steps({ service, instance }: Pick<InstanceProps, 'service' | 'instance'
   const canUndo = actions.some(({ isUndo }) => isUndo);
   return (
     <>
-      <Chain chain={chain} state={state} canUndo={canUndo} />
+      <Chain chain={chain} state={state} isHidden={instance.isHidden === true} canUndo={canUndo} />
       {state === 'draining' ? <DrainProgress service={service} slot={instance.slot} /> : null}
       <Checks instance={instance} />
       <Facts instance={instance} />

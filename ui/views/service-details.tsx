@@ -14,10 +14,11 @@ import { Callers } from './callers.tsx';
 import { Command } from './command.tsx';
 import { Entry } from './events.tsx';
 import { Instance } from './instance.tsx';
+import { Rules } from './rules.tsx';
 import { Traffic } from './traffic.tsx';
 
-/** A policy, a token or another datacenter may change the DNS answer while the row stays the same. */
-const dnsPeriodMs = 5_000;
+/** Rules, a policy, a token or another datacenter may change the details while the row stays the same. */
+const reloadPeriodMs = 5_000;
 
 const loader = new Loader<Details>();
 
@@ -58,7 +59,8 @@ export function ServiceDetails() {
 }
 
 function Content({ details }: { readonly details: Details }) {
-  const { label, name, instances, total, gone, dns, virtual, command } = details;
+  const { label, name, instances, total, gone, dns, rules, virtual, command } = details;
+  useReloads(loader, reloadPeriodMs);
   return (
     <>
       <ol class="instances">
@@ -72,6 +74,7 @@ function Content({ details }: { readonly details: Details }) {
         ))}
       </ol>
       {total > instances.length ? <p class="note">{total - instances.length} more, in no worse state.</p> : null}
+      {rules === undefined ? null : <Rules rules={rules} />}
       {datacenter === '' ? <Traffic label={label} /> : null}
       <Callers label={label} />
       {gone.length === 0 ? null : (
@@ -109,7 +112,6 @@ function Content({ details }: { readonly details: Details }) {
 }
 
 function Records({ dns: { lines: records, more, status } }: { readonly dns: DnsAnswer }) {
-  useReloads(loader, dnsPeriodMs);
   return (
     <pre class="output">
       {records.length === 0 ? `;; no records, status: ${status}` : lines(records.join('\n'))}

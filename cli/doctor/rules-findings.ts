@@ -1,0 +1,55 @@
+// What is wrong with traffic rules and splits. A cluster without them has no findings.
+
+import { shellWord } from '../../common/shell-word.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { rulesPrefix } from '../../registry/model/key-kinds.ts';
+import type { ReaderRecord } from '../../registry/model/reader-record.ts';
+import { policyName } from '../../registry/model/routing-keys.ts';
+import { type Split, splitText } from '../../registry/model/split.ts';
+import type { UnreadableInstance } from '../reads/registry-read.ts';
+import { oldReadersText } from '../rules/rules-output.ts';
+import { byService, emptiedServices } from '../service/split-parts.ts';
+import type { Session } from '../session.ts';
+import { placeInstances } from '../sites/placed-instances.ts';
+import { readRoutingIfAllowed } from '../sites/routing-read.ts';
+import { type Finding, ok, problem, shortened, warning } from './finding.ts';
+
+const subject = 'rules';
+/** Each costs a connection to its other datacenters. */
+const placedMax = 10;
+
+export async function rulesFindings(
+  session: Session,
+  { instances, readers }: { readonly instances: readonly Instance[]; readonly readers: readonly ReaderRecord[] },
+): Promise<Finding[]> {
+  const { table, unreadable } = await readRoutingIfAllowed(session);
+  const { rules } = table;
+  const broken = shortened(unreadable.filter(({ key }) => key.startsWith(rulesPrefix())).map(unreadableFinding));
+  if (rules.own.size === 0) return broken;
+  const emptied = [...byService(instances)].flatMap(([label, own]) => emptiedServices(rules.splitOf(label), own));
+  const hidden = emptied.map(async (label, at) => {
+    const chosen = at < placedMax ? (await placeInstances(session, label)).chosen : undefined;
+    return hiddenFinding(label, rules.splitOf(label), chosen?.datacenter);
+  });
+  const old = oldReadersText(readers);
+  const findings = [
+    ...broken,
+    ...shortened(await Promise.all(hidden)),
+    ...(old === undefined ? [] : [warning(subject, old, 'upgrade them')]),
+  ];
+  return findings.length > 0 ? findings : [ok(subject, 'the traffic rules are readable, and no host ignores them')];
+}
+
+function unreadableFinding({ key, problem: why }: UnreadableInstance): Finding {
+  const name = key.slice(rulesPrefix().length);
+  const command = name === policyName(name) ? `service rules remove ${shellWord(name)}` : `del ${shellWord(key)}`;
+  return problem(subject, `${key} cannot be read: ${why}`, `run "rollcall ${command}", and set the rules again`);
+}
+
+/** `fallback`: the datacenter that still has an instance for clients. */
+function hiddenFinding(label: string, split: Split, fallback: string | undefined): Finding {
+  const text = `the split ${splitText(split)} hides every available instance of ${label}`;
+  const advice = `start an instance that it does not hide, or change it with "rollcall service split ${label} …"`;
+  if (fallback === undefined) return problem(subject, text, advice);
+  return warning(subject, `${text} here, so clients get a fallback in ${fallback}`, advice);
+}
