@@ -7,8 +7,8 @@
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
 import type { Versioned } from '../registry/catalog/selection.ts';
+import { clientMark, clientName } from '../registry/resolve/client-mark.ts';
 import type { Answer, Question, Refusal } from './answer.ts';
-import { clientMark, clientName } from './client-order.ts';
 import { fitAnswer } from './fit.ts';
 import { MessageWriter } from './message-writer.ts';
 import { RotatingMessage } from './rotation.ts';

@@ -3,6 +3,7 @@
 // may have room for only 20 of 5,000.
 
 import type { InstanceEntry, Versioned } from '../registry/catalog/selection.ts';
+import type { Split } from '../registry/model/split.ts';
 import type { UseMark } from '../registry/usage/use-mark.ts';
 import type { Name } from './name.ts';
 import type { ExtendedError, Rcode } from './protocol.ts';
@@ -22,7 +23,9 @@ export interface InstanceRecords {
   readonly marks?: Int32Array | undefined;
   /** Whether their priorities may differ. */
   readonly isTiered: boolean;
-  readonly recordsOf: (member: InstanceEntry) => readonly AnswerRecord[];
+  readonly split?: Split | undefined;
+  /** `weight`: the one that the split gives the instance, instead of its own. */
+  readonly recordsOf: (member: InstanceEntry, weight?: number) => readonly AnswerRecord[];
 }
 
 export type AnswerRecords = readonly AnswerRecord[] | InstanceRecords;

@@ -7,21 +7,10 @@
 
 import { grouped } from '../common/runtime/grouped.ts';
 import { type InstanceEntry, marksOf } from '../registry/catalog/selection.ts';
-import { slotMark, spreadBits } from '../registry/model/dns-label.ts';
+import { spreadBits } from '../registry/model/dns-label.ts';
+import type { Split } from '../registry/model/split.ts';
+import { sharesOf } from '../registry/resolve/shares.ts';
 import type { InstanceRecords } from './answer.ts';
-
-/** Loopback and link-local addresses, which every host has. */
-const onEveryHost = /^(?:(?:::ffff:)?(?:127|169\.254)\.|::1$)/;
-
-/** Identifies a client by its address, and by the responder's host if the address does not. */
-export function clientName(address: string, host: string): string {
-  return onEveryHost.test(address) ? address + host : address;
-}
-
-/** A 32-bit hash of a client's name or address, without the port. */
-export function clientMark(address: string): number {
-  return slotMark(address);
-}
 
 /**
  * Returns at least the first `count` instances in the order of `client`, if there are that many. If
@@ -29,21 +18,30 @@ export function clientMark(address: string): number {
  * must not be omitted.
  */
 export function firstInOrder(
-  { members, marks, isTiered }: Pick<InstanceRecords, 'members' | 'marks' | 'isTiered'>,
+  { members, marks, isTiered, split }: Omit<InstanceRecords, 'recordsOf'>,
   client: number,
   count: number,
 ): readonly InstanceEntry[] {
-  if (!isTiered) return firstByRank(members, marks ?? marksOf(members), { client, count });
+  if (!isTiered && split === undefined) return firstByRank(members, marks ?? marksOf(members), { client, count });
   const chosen: InstanceEntry[] = [];
-  for (const tier of tiersOf(members)) {
+  for (const tier of tiersOf(members).flatMap((all) => (split === undefined ? [all] : stagesOf(all, split, client)))) {
     chosen.push(...firstByRank(tier, marksOf(tier), { client, count: count - chosen.length }));
     if (chosen.length >= count) break;
   }
   return chosen;
 }
 
+/** One instance of each tag comes first, so that every answer can follow the split. The reserve comes last. */
+function stagesOf(tier: readonly InstanceEntry[], split: Split, client: number): readonly (readonly InstanceEntry[])[] {
+  const portions = sharesOf(tier, split);
+  const used = portions.filter(({ share }) => share > 0).map(({ members }) => members);
+  const first = used.map((members) => firstByRank(members, marksOf(members), { client, count: 1 })[0]!);
+  const reserve = portions.find(({ share }) => share === 0)?.members ?? [];
+  return [first, used.flat().filter((member) => !first.includes(member)), reserve];
+}
+
 /** Groups by priority, the best first. */
-function tiersOf(members: readonly InstanceEntry[]): readonly (readonly InstanceEntry[])[] {
+export function tiersOf(members: readonly InstanceEntry[]): readonly (readonly InstanceEntry[])[] {
   const tiers = grouped(members, ({ instance }) => instance.priority);
   return [...tiers].sort(([a], [b]) => a - b).map(([, tier]) => tier);
 }

@@ -11,6 +11,7 @@ import type { MessageWriter } from './message-writer.ts';
 import { RecordType } from './protocol.ts';
 import { type AnswerRecord, identityOf, type ResourceRecord } from './record.ts';
 import { type Movable, shareOf } from './rotation.ts';
+import { splitRecords } from './split-records.ts';
 
 export interface Fitted {
   /** The message without an OPT record, with id 0 and the name in lower case. */
@@ -71,10 +72,19 @@ function fitNegative(question: Question, { rcode, authority }: Answer, { writer,
 
 function cutAnswer(question: Question, answer: Answer, options: FitOptions, isPaired: boolean): Fitting {
   const { answers } = answer;
-  const fitting = new Fitting(question, answer, options, options.octetsMax <= pointableOctets);
-  if ('members' in answers) addInClientOrder(fitting, answers, { ...options, isPaired });
-  else fitting.add(answers, isPaired);
-  return fitting;
+  const begin = (): Fitting => new Fitting(question, answer, options, options.octetsMax <= pointableOctets);
+  const fitting = begin();
+  if (!('members' in answers)) {
+    fitting.add(answers, isPaired);
+    return fitting;
+  }
+  const members = addInClientOrder(fitting, answers, { ...options, isPaired });
+  if (answers.split === undefined || members.length === 0) return fitting;
+  // The weights depend on which instances fit.
+  const weighted = begin();
+  weighted.add(splitRecords(members, answers.split, answers.recordsOf), isPaired);
+  weighted.isCut ||= fitting.isCut;
+  return weighted;
 }
 
 /** The size of a pointer to the owner, the fixed fields, and the shortest data of that type. */
@@ -88,28 +98,30 @@ function* inRegistryOrder(answers: AnswerRecords): Iterable<AnswerRecord> {
     yield* answers;
     return;
   }
-  const { members, recordsOf } = answers;
+  const { members, recordsOf, split } = answers;
   const byPriority = (a: InstanceEntry, b: InstanceEntry) =>
     a.instance.priority - b.instance.priority || a.mark - b.mark;
-  for (const member of members.length > 1 ? members.toSorted(byPriority) : members) yield* recordsOf(member);
+  const sorted = members.length > 1 ? members.toSorted(byPriority) : members;
+  if (split !== undefined) yield* splitRecords(sorted, split, recordsOf);
+  else for (const member of sorted) yield* recordsOf(member);
 }
 
+/** Returns the instances that have fitted whole. */
 function addInClientOrder(
   fitting: Fitting,
   answers: InstanceRecords,
   { client, octetsMax, isPaired }: FitOptions & { readonly isPaired: boolean },
-): void {
+): readonly InstanceEntry[] {
   const { members, recordsOf } = answers;
+  let first: readonly InstanceEntry[] = [];
+  let done = 0;
   // An address takes at least 16 octets, an SRV record with its address 37. If instances share
   // addresses, more of them fit.
-  for (
-    let count = Math.ceil(octetsMax / (isPaired ? 37 : 16)), done = 0;
-    done < members.length && !fitting.isCut;
-    count *= 8
-  ) {
-    const first = firstInOrder(answers, client, count);
+  for (let count = Math.ceil(octetsMax / (isPaired ? 37 : 16)); done < members.length && !fitting.isCut; count *= 8) {
+    first = firstInOrder(answers, client, count);
     for (; done < first.length && !fitting.isCut; done++) fitting.add(recordsOf(first[done]!), isPaired);
   }
+  return first.slice(0, done - Number(fitting.isCut));
 }
 
 /** One message that is being filled. */

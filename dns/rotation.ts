@@ -4,6 +4,7 @@
 // swapped. That costs two copies and the adjustment of the pointers into them.
 
 import type { Random } from '../common/runtime/random.ts';
+import { goldenRatio } from '../registry/resolve/shares.ts';
 
 /** The records of ANSWER that may come first: those with the best priority. */
 export interface Movable {
@@ -25,12 +26,6 @@ export function shareOf(weight: number): number {
  * dead first record go to the second one.
  */
 const usesPerShuffle = 64;
-
-/**
- * Multiples of the golden ratio are evenly distributed in any interval and at any stride, so
- * clients that ask repeatedly see no pattern.
- */
-const goldenRatio = 0.618_033_988_749_895;
 
 export class RotatingMessage {
   #message: Buffer;

@@ -37,12 +37,14 @@ export function bindingRecords({ sources, name, selection }: Subject, type: numb
   return {
     members,
     isTiered: selection.traits.isTiered,
-    recordsOf({ instance }) {
+    split: selection.split,
+    recordsOf({ instance }, weight = instance.weight) {
       const target = targetOf(instance, above);
       const addresses = octetsOf(sources, instance.address) ?? [];
       const octets = bindingData({ instance, target, addresses, isHttps: type === RecordType.HTTPS });
       const glue = addresses.map((each) => octetsRecord(target, each, ttl));
-      return [{ record: { name, type, ttl, data: { kind: 'octets', octets } }, glue, share: instance }];
+      const share = { priority: instance.priority, weight };
+      return [{ record: { name, type, ttl, data: { kind: 'octets', octets } }, glue, share }];
     },
   };
 }

@@ -13,7 +13,8 @@
 
 import { partOf, type Selection } from '../registry/catalog/selection.ts';
 import { transportOf } from '../registry/catalog/service-entry.ts';
-import { byId, byTagName, type Selector, wholeService } from '../registry/resolve/selector.ts';
+import { dnsLabel } from '../registry/model/dns-label.ts';
+import { byId, byTagName, everySplit, type Selector, wholeService } from '../registry/resolve/selector.ts';
 import type { AnswerRecords } from './answer.ts';
 import { browseOwner } from './browse-owners.ts';
 import type { Name } from './name.ts';
@@ -61,11 +62,16 @@ function select({ port, registry }: Sources, service: string, selector: Selector
 }
 
 function byTransport(transport: string): Selector {
-  return { key: `_${transport}`, select: (entry) => entry.byTransport(transport) };
+  return { key: `_${transport}`, follows: everySplit, select: (entry) => entry.byTransport(transport) };
 }
 
+/** Clients such as nginx use this as the plain name, so only a tag of the split itself is exempt. */
 function bySpoken(protocol: string, transport: string): Selector {
-  return { key: `_${protocol}._${transport}`, select: (entry) => entry.bySpoken(protocol, transport) };
+  return {
+    key: `_${protocol}._${transport}`,
+    follows: (split) => split.every(({ tag }) => dnsLabel(tag) !== protocol),
+    select: (entry) => entry.bySpoken(protocol, transport),
+  };
 }
 
 /** A name that exists if these instances do, because they have names below it. */

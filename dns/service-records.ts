@@ -53,9 +53,10 @@ export function addressRecords({ sources, name, selection }: Subject, type: numb
     members,
     marks: members === serving ? selection.marks : undefined,
     isTiered: traits.isTiered,
-    recordsOf({ instance }) {
+    split: selection.split,
+    recordsOf({ instance }, weight = weightOf(instance)) {
       const addresses = (octetsOf(sources, instance.address) ?? []).filter((octets) => typeOf(octets) === type);
-      const share = { priority: instance.priority, weight: weightOf(instance) / addresses.length };
+      const share = { priority: instance.priority, weight: weight / addresses.length };
       return addresses.map((octets) => ({ record: octetsRecord(name, octets, ttl), glue: [], share }));
     },
   };
@@ -84,7 +85,8 @@ export function srvRecords({ sources, name, selection }: Subject): AnswerRecords
     members,
     marks: members === selection.serving ? selection.marks : undefined,
     isTiered: selection.traits.isTiered,
-    recordsOf: ({ instance }) => [srvRecord({ sources, name, ttl, above }, instance)],
+    split: selection.split,
+    recordsOf: ({ instance }, weight) => [srvRecord({ sources, name, ttl, above }, instance, weight)],
   };
 }
 
@@ -110,9 +112,12 @@ interface SrvPlace {
   readonly above: Name;
 }
 
-function srvRecord({ sources, name, ttl, above }: SrvPlace, instance: Instance): AnswerRecord {
+function srvRecord(
+  { sources, name, ttl, above }: SrvPlace,
+  instance: Instance,
+  weight = weightOf(instance),
+): AnswerRecord {
   const { priority, port } = instance;
-  const weight = weightOf(instance);
   const own = sources.hasAddressTargets ? addressOctets(instance.address) : undefined;
   const target = own ? nameOf(own.toString('hex'), 'addr') + sources.zone.apex : targetOf(instance, above);
   const glue = (octetsOf(sources, instance.address) ?? []).map((octets) => octetsRecord(target, octets, ttl));

@@ -5,15 +5,18 @@ import type { Context } from 'koa';
 import { unmappedAddress } from '../../common/host/address-octets.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { toRead } from '../../registry/acl/rights.ts';
+import type { Selection } from '../../registry/catalog/selection.ts';
 import type { Source } from '../../registry/catalog/source.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { shownNodeOf } from '../../registry/model/node.ts';
 import { givenNameOf } from '../../registry/model/service-name.ts';
+import { tagShareOf } from '../../registry/model/split.ts';
 import { type Execution, executionOf } from '../../registry/queries/execution.ts';
 import type { SelectedTier } from '../../registry/resolve/choice.ts';
 import { type Known, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { narrowed } from '../../registry/resolve/selector.ts';
+import { sharesOf } from '../../registry/resolve/shares.ts';
 import { Refusal } from '../refusal.ts';
 import type { RegistryReader } from '../registry-reader.ts';
 import { callerOf } from '../requests/caller.ts';
@@ -30,6 +33,7 @@ const healthRead = catalogReads.find(({ path }) => path === 'health/service')!;
 
 interface Row {
   readonly Node: { readonly Node: string; readonly Address: string };
+  readonly Service: { readonly Tags: readonly string[] | null };
 }
 
 /** One request that names a query. */
@@ -101,10 +105,11 @@ export class AskedQuery implements Watched, DatedRead {
     const execution = this.#found();
     if (execution === undefined) return '';
     const { tiers } = this.#resolver.resolve(execution.question, false);
-    const places = tiers.map(({ datacenter, isStale, label, place }) => [
+    const places = tiers.map(({ datacenter, isStale, label, place, selection }) => [
       datacenter,
       isStale,
       place.source.catalog.serviceRevision(label),
+      selection.split,
     ]);
     return JSON.stringify([
       execution.query,
@@ -188,7 +193,19 @@ function rowsOf({ datacenter, place, selection }: SelectedTier, service: string,
     const other = random.below(at + 1);
     [rows[at], rows[other]] = [rows[other]!, rows[at]!];
   }
-  return rows;
+  return selection.split === undefined ? rows : drawnFirst(rows, selection, random);
+}
+
+/** Clients take the first row, so a tag of the split comes first as often as its share says. */
+function drawnFirst(rows: readonly Row[], { serving, split = [] }: Selection, random: Random): readonly Row[] {
+  let left = random.next();
+  const drawn = sharesOf(serving, split).find(({ share }) => {
+    left -= share;
+    return left < 0;
+  });
+  const isDrawn = ({ Service }: Row): boolean =>
+    (tagShareOf({ tags: Service.Tags ?? [] }, split)?.tag ?? '') === drawn?.tag;
+  return [...rows.filter(isDrawn), ...rows.filter((row) => !isDrawn(row))];
 }
 
 /** Undefined for no limit. */

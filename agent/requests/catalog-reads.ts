@@ -237,7 +237,8 @@ function hasName(name: string): (member: InstanceEntry) => boolean {
 
 function entriesOf(catalog: Catalog, name: string, query: CatalogQuery): readonly Entry[] {
   const label = labelOf(name);
-  const members = [...((query.chosen ?? catalog.service(label)?.whole())?.members() ?? [])];
+  const all = [...((query.chosen ?? catalog.service(label)?.whole())?.members() ?? [])];
+  const members = all.filter(({ instance }) => !instance.isHidden);
   const failed = query.chosen === undefined ? catalog.failed.instances(label) : [];
   const entries = [
     ...members.filter(hasName(name)).map((member) => entry(catalog, member)),

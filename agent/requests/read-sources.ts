@@ -5,9 +5,10 @@ import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Selection } from '../../registry/catalog/selection.ts';
 import { type Need, type Source, singleNodesMax } from '../../registry/catalog/source.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
+import { splitText } from '../../registry/model/split.ts';
 import { type Query, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
-import { byTagName, byTest, type Selector, wholeService } from '../../registry/resolve/selector.ts';
+import { byTagName, byTest, everyInstance, type Selector, wholeService } from '../../registry/resolve/selector.ts';
 import { type CatalogRead, hasTags, indexOf, needOf, subscribeTo } from './catalog-reads.ts';
 import { refusalFor } from './other-datacenters.ts';
 import { basesOf, type DatedRead } from './read-age.ts';
@@ -60,7 +61,8 @@ export interface Asked {
 export function sourceOf(registry: RegistrySource, asked: Asked, datacenter: string | undefined): ReadSource {
   const need = needOf(asked.read, asked.name);
   if (typeof need === 'string') return listSource(registry, asked, datacenter!);
-  return serviceSource(registry, asked, { service: need.service, selector: selectorOf(asked.query), datacenter });
+  const selector = selectorOf(asked.query) ?? (datacenter === undefined ? wholeService : everyInstance);
+  return serviceSource(registry, asked, { service: need.service, selector, datacenter });
 }
 
 function listSource(registry: RegistrySource, { name, read }: Asked, datacenter: string): ReadSource {
@@ -114,7 +116,8 @@ function serviceSource(registry: RegistrySource, { name, query: { index }, read 
       ({ catalog } = source);
       const state = { catalog, datacenter: tier.datacenter, lostForMs: source.lostForMs };
       if (datacenter !== undefined) return state;
-      return { ...state, chosen: { selection: tier.selection, key: `${tier.zone} ${tier.passing}` } };
+      const { passing, selection, zone } = tier;
+      return { ...state, chosen: { selection, key: `${zone} ${passing} ${splitText(selection.split ?? [])}` } };
     },
     bases() {
       const { tier, tiers } = known(resolver, resolver.resolve(query, false));
@@ -159,9 +162,9 @@ function known<T extends { readonly kind: 'found' | 'absent' }>(resolver: Resolv
 }
 
 /** Tags count when the tier is chosen; other filters apply to its instances. */
-function selectorOf(query: ReadQuery): Selector {
+function selectorOf(query: ReadQuery): Selector | undefined {
   const [tag, ...more] = query.tags;
-  if (tag === undefined) return wholeService;
+  if (tag === undefined) return undefined;
   if (more.length === 0 && /^[a-z0-9]+$/.test(tag)) return byTagName(tag);
   return byTest((instance) => hasTags(instance, query), { key: JSON.stringify(query.tags), tag: query.tags.join() });
 }

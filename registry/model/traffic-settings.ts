@@ -47,8 +47,18 @@ const durationMsMax = 2 ** 31 - 1;
 const connectionsMax = 9_999_999;
 /** The proxy takes these out of a request, and writes them itself. */
 const proxyHeaders: readonly string[] = [
-  ...['host', 'connection', 'content-length', 'expect', 'keep-alive', 'te', 'transfer-encoding', 'upgrade', 'via'],
-  ...['proxy-authenticate', 'proxy-authorization', 'proxy-connection'],
+  'host',
+  'connection',
+  'content-length',
+  'expect',
+  'keep-alive',
+  'te',
+  'transfer-encoding',
+  'upgrade',
+  'via',
+  'proxy-authenticate',
+  'proxy-authorization',
+  'proxy-connection',
 ];
 
 export function durationFrom(minMs: number): ValueKind<number> {

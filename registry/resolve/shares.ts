@@ -15,6 +15,12 @@ import { remainderOf, type Split, tagShareOf } from '../model/split.ts';
 /** RFC 2782: weight 0 means a very small chance compared with others. */
 const weightMin = 0.0001;
 
+/**
+ * The step from one turn to the next. Its multiples are evenly distributed in any interval and at any
+ * stride, so clients that ask repeatedly see no pattern.
+ */
+export const goldenRatio = 0.618_033_988_749_895;
+
 /** The candidates that belong to one tag of a split. */
 export interface Portion<T> {
   /** Empty for the instances that have none of the tags. */
