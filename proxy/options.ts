@@ -6,9 +6,15 @@ import { clientOptions } from '../common/config/client-options.ts';
 import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
 import { registryOptions } from '../registry/catalog/registry-options.ts';
+import { type SettingField, trafficSettings } from '../registry/model/traffic-settings.ts';
 
 const section = 'Proxy';
 const services = 'Services';
+
+/** The value of a traffic setting for the HTTP clients of services that have no such rule. */
+function forHttp(field: SettingField): { readonly section: string; readonly help: string } {
+  return { section: services, help: trafficSettings[field].help };
+}
 
 export const options = defineOptions({
   'listen-addr': {
@@ -111,44 +117,17 @@ export const options = defineOptions({
     section: services,
     help: "tell instances the client's address and host in X-Forwarded-For, -Proto and -Host",
   },
-  'http-proxy-protocol': {
-    kind: 'enum',
-    values: ['off', 'v2'],
-    default: 'off',
-    section: services,
-    help: "tell instances the client's address in a PROXY protocol header, which they must expect",
-  },
+  'http-proxy-protocol': { kind: 'enum', values: ['off', 'v2'], default: 'off', ...forHttp('proxyProtocol') },
   'http-tls': {
     kind: 'boolean',
     default: false,
     section: services,
     help: 'accept only TLS on the HTTP port, with the certificate and the client CA of --listen-addr',
   },
-  'http-connect-timeout': {
-    kind: 'duration',
-    default: undefined,
-    minMs: 100,
-    section: services,
-    help: 'how long to wait for a connection to an instance; without it, the next one is tried after 1s, and the last one gets as long as TCP gives it',
-  },
-  'http-hedge-after': {
-    kind: 'duration',
-    default: '0s',
-    section: services,
-    help: 'send a GET, HEAD or OPTIONS request to a second instance too if the first has not responded within this time; 0 means never',
-  },
-  'http-response-timeout': {
-    kind: 'duration',
-    default: '0s',
-    section: services,
-    help: 'how long an instance may take to begin its response after it has received the whole request; not for gRPC calls; 0 means no limit',
-  },
-  'http-idle-timeout': {
-    kind: 'duration',
-    default: '0s',
-    section: services,
-    help: 'how long a request, a response, a WebSocket or a tunnel may be idle or unread; gRPC calls may be idle for longer; 0 means no limit',
-  },
+  'http-connect-timeout': { kind: 'duration', default: undefined, minMs: 100, ...forHttp('connectTimeoutMs') },
+  'http-hedge-after': { kind: 'duration', default: '0s', ...forHttp('hedgeAfterMs') },
+  'http-response-timeout': { kind: 'duration', default: '0s', ...forHttp('responseTimeoutMs') },
+  'http-idle-timeout': { kind: 'duration', default: '0s', ...forHttp('idleTimeoutMs') },
   'access-log': {
     kind: 'string',
     default: '',

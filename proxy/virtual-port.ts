@@ -22,8 +22,8 @@ import type { HttpSides } from './http/http-sides.ts';
 import type { Destination } from './routes/balancer.ts';
 import { causeOf } from './routes/destination.ts';
 import { cutSocket, resetSocket } from './routes/joined-sockets.ts';
+import { limitsFor } from './routes/limits.ts';
 import { setVirtualRange } from './routes/own-ports.ts';
-import { limitsOf, routeDefaults } from './routes/route.ts';
 import { httpPortLimits } from './routes/socket-shares.ts';
 import type { RouteContext } from './routes/tcp-route.ts';
 import { Tunnel } from './routes/tunnel.ts';
@@ -38,7 +38,7 @@ export interface VirtualPortParts {
   readonly sides: () => HttpSides;
 }
 
-const limits = limitsOf(routeDefaults);
+const limits = limitsFor('tcp');
 /** The rule gives the connections of local programs the address that they have dialed as their source. */
 const localClient = '127.0.0.1';
 const warningRate = { burst: 5, perSecond: 0.1 } as const;
@@ -164,7 +164,7 @@ export class VirtualPort {
       address: from.host,
       target: destination,
       limits,
-      preamble: undefined,
+      isVirtual: true,
       isPassable: true,
       refuse: ({ absence, cause }) => {
         this.#refuse(client, {

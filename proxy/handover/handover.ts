@@ -19,6 +19,7 @@ import { Dialogue } from '../routes/dialogue.ts';
 import type { JoinedTable } from '../routes/joined-sockets.ts';
 import { JoinedSockets, resetSocket } from '../routes/joined-sockets.ts';
 import type { SavedWork } from '../routes/journey.ts';
+import type { Limits } from '../routes/limits.ts';
 import { InstanceSocket } from '../routes/open-instance.ts';
 import type { SocketWriter } from '../routes/socket-writer.ts';
 import { Tunnel } from '../routes/tunnel.ts';
@@ -166,7 +167,7 @@ function departureOf({ client, dialogue, instance, owner }: JoinedSockets): Depa
 
 /** Finds an instance for a client whose connection the last process was still opening. */
 function beginAgain(parcel: ConnectionParcel, context: AttemptsContext): void {
-  const { preamble, record, ...plan } = parcel.label.tunnel!;
+  const { record, ...plan } = parcel.label.tunnel!;
   const writer = unpackClient(parcel);
   const client = writer.socket.pause();
   client.unshift(parcel.buffers[1]);
@@ -175,7 +176,6 @@ function beginAgain(parcel: ConnectionParcel, context: AttemptsContext): void {
     client,
     writer,
     isPassable: true,
-    preamble: preamble === undefined ? undefined : Buffer.from(preamble, 'base64'),
     refuse: () => resetSocket(client),
     record: () => record,
   }).start();
@@ -193,7 +193,7 @@ function resumeJoined(joined: JoinedSockets, context: AttemptsContext): SavedWor
     ended: () => {},
     record: () => saved.record,
   };
-  const attempts = new Attempts(context, work, saved);
+  const attempts = new Attempts(context, work, { ...saved, limits: limitsOf(saved) });
   const leg = attempts.resume(saved);
   const { socket } = joined.instance;
   if (socket instanceof InstanceSocket) leg.link = socket;
@@ -201,4 +201,15 @@ function resumeJoined(joined: JoinedSockets, context: AttemptsContext): SavedWor
   leg.isHeard = saved.bytesReceived > 0;
   joined.owner = { attempts, leg, turns: context.turns };
   return saved;
+}
+
+/** Version 0.4.0 does not say which settings of a route were explicit, but these two had no default. */
+function limitsOf({ limits, target }: SavedWork): Limits {
+  if (limits.way !== undefined || !('listen' in target)) return limits;
+  const { idleMs, unmatchedMs } = limits;
+  const fixed = {
+    ...(idleMs > 0 && { idleTimeoutMs: idleMs }),
+    ...(unmatchedMs > 0 && { unmatchedTimeoutMs: unmatchedMs }),
+  };
+  return { ...limits, fixed };
 }

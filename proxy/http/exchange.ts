@@ -13,7 +13,7 @@ import type { Leg } from '../routes/leg.ts';
 import { SocketWriter } from '../routes/socket-writer.ts';
 import type { Failure, Repeat, Target, Work } from '../routes/work.ts';
 import type { ClientRequest, DepartingExchange, RequestListener, SavedExchange } from './client-request.ts';
-import type { MessageError, RawHeaders } from './header-fields.ts';
+import { fieldValue, type MessageError, type RawHeaders, traceIdOf } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { type Refusal, refusalOfFailure, refusalOfMessage, refuse } from './refusal.ts';
 import { headText } from './request-fields.ts';
@@ -58,6 +58,8 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   #joined: JoinedSockets | undefined;
   /** The instances have seen that the client has ended its side. */
   #isHalfClosed = false;
+  /** The record of an earlier process, which has seen the headers. */
+  #inherited: AccessRecord | undefined;
 
   constructor(context: HttpContext, parts: ExchangeParts) {
     const { request, url, target } = parts;
@@ -68,7 +70,8 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     const preferred = request.peer.logins?.get(url.authority.host);
     this.#attempts = new Attempts(context, this, {
       target,
-      limits: context.limits,
+      limits: context.limits.request,
+      request: this,
       preferred,
       address: request.peer.address,
       protocol: request.head.version === '2' ? 'http2' : 'http1',
@@ -85,6 +88,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   resume({ position, status }: SavedExchange, work: SavedWork, fd: number): void {
     this.#request.listener = this;
     this.#status = status;
+    this.#inherited = work.record;
     this.body.end();
     this.body.forget();
     const leg = this.#attempts.resume(work);
@@ -124,6 +128,10 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     return this.#maySend && this.body.isAwaited && this.#joined === undefined;
   }
 
+  header(lowerName: string): string | undefined {
+    return fieldValue(this.#request.head.fields, lowerName);
+  }
+
   open(leg: Leg): void {
     const { pool, via, originOf } = this.#context;
     const { head, peer } = this.#request;
@@ -131,7 +139,8 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     const mayRepeat = this.#connections.length === 0 && repeats.has(head.method) && this.body.willBeKept;
     // The last delivery must not be lost to a connection that the instance has just closed.
     const isNew = this.#connections.some(({ wasStale }) => wasStale);
-    const need = { peer, mayRepeat, becomesStream: head.upgrade !== '' };
+    const { hasPreamble = false } = this.#attempts.limits;
+    const need = { peer, mayRepeat, hasPreamble, becomesStream: head.upgrade !== '' };
     const connection = (isNew ? undefined : pool.take(leg, need)) ?? pool.open(leg, need);
     connection.hasLogin ||= head.logsIn;
     this.#connections.push(connection);
@@ -155,7 +164,8 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   }
 
   record(): AccessRecord {
-    return requestRecord(this.#request, this.#parts.url, this.#status);
+    const record = requestRecord(this.#request, this.#parts.url, this.#status);
+    return this.#inherited === undefined ? record : { ...this.#inherited, ...record };
   }
 
   // Called by the client.
@@ -250,5 +260,6 @@ export function requestRecord(
 ): AccessRecord {
   const host = url?.authority.text ?? head.hosts[0];
   const path = maskUrl(url?.path ?? head.url);
-  return { kind: 'http', client: peer.address, method: head.method, host, path, status };
+  const traceId = traceIdOf(fieldValue(head.fields, 'traceparent'));
+  return { kind: 'http', client: peer.address, method: head.method, host, path, status, ...(traceId && { traceId }) };
 }

@@ -17,6 +17,7 @@ import { ClientBytes, type Sink } from '../routes/client-bytes.ts';
 import type { Leg } from '../routes/leg.ts';
 import type { Failure, Repeat, Target, Work } from '../routes/work.ts';
 import type { Peer } from './client-request.ts';
+import { traceIdOf } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { fieldsOf, rawOf } from './http2-request.ts';
 import type { Http2Upstream } from './http2-upstream.ts';
@@ -51,10 +52,10 @@ export class GrpcRelay implements Work, StreamReceiver {
     this.#call = call;
     this.#target = target;
     this.#messages = new ClientBytes(call.client);
-    const limits = { ...context.limits, hedgeMs: 0, responseMs: 0, idleMs: 0 };
     this.#attempts = new Attempts(context, this, {
       target,
-      limits,
+      limits: context.limits.call,
+      request: this,
       address: call.peer.address,
       protocol: 'grpc',
       isProbe: call.head.fields.some(({ name, value }) => name === 'user-agent' && isOwnUserAgent(value)),
@@ -73,9 +74,14 @@ export class GrpcRelay implements Work, StreamReceiver {
     return this.#messages.isKept ? 'unprocessed' : 'never';
   }
 
+  header(lowerName: string): string | undefined {
+    return headerOf(this.#call.head, lowerName);
+  }
+
   open(leg: Leg): void {
     const { http2Pool } = this.#context;
     const waiting = {
+      limits: this.#attempts.limits,
       ready: (upstream: Http2Upstream) => this.#send(leg, upstream),
       failed: (cause: string) => leg.lost('broken', cause),
     };
@@ -204,5 +210,17 @@ export class GrpcRelay implements Work, StreamReceiver {
 
 /** `status` is the gRPC status, if there is one. */
 export function callRecord({ head, peer }: GrpcCall, status: string | undefined): AccessRecord {
-  return { kind: 'grpc', client: peer.address, host: head.authority, path: head.path, status };
+  const traceId = traceIdOf(headerOf(head, 'traceparent'));
+  return {
+    kind: 'grpc',
+    client: peer.address,
+    host: head.authority,
+    path: head.path,
+    status,
+    ...(traceId && { traceId }),
+  };
+}
+
+function headerOf({ fields }: RequestHead, lowerName: string): string | undefined {
+  return fields.find(({ name }) => name === lowerName)?.value;
 }

@@ -104,6 +104,21 @@ export function fieldsWhere(fields: RawHeaders, test: (lowerName: string) => boo
   return fields.filter((_, index) => test(fields[index - (index % 2)]!.toLowerCase()));
 }
 
+/** The value of the first field with this name. */
+export function fieldValue(fields: RawHeaders, lowerName: string): string | undefined {
+  for (let index = 0; index + 1 < fields.length; index += 2) {
+    if (lowerNameOf(fields[index]!) === lowerName) return fields[index + 1];
+  }
+  return undefined;
+}
+
+/** The trace id in a valid `traceparent` (W3C Trace Context, section 3.2). */
+export function traceIdOf(traceparent = ''): string | undefined {
+  const [, version, id, more] =
+    /^([0-9a-f]{2})-(?!0{32})([0-9a-f]{32})-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}(-|$)/.exec(traceparent) ?? [];
+  return version === 'ff' || (version === '00' && more !== '') ? undefined : id;
+}
+
 export function forwardedTrailers(trailers: RawHeaders): RawHeaders {
   return fieldsWhere(trailers, (name) => !isConnectionField(name) && !notInTrailers.has(name));
 }

@@ -14,7 +14,7 @@ import type { AccessRules } from './access-rules.ts';
 import type { ClientRequest, Peer } from './client-request.ts';
 import { Exchange, requestRecord } from './exchange.ts';
 import { callRecord, type GrpcCall, GrpcRelay } from './grpc-relay.ts';
-import { itemsOf, type MessageError } from './header-fields.ts';
+import { fieldValue, itemsOf, type MessageError } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { badRequest, type Refusal, refusalOfFailure, refusalText, refuse } from './refusal.ts';
 import type { RequestHead } from './request-fields.ts';
@@ -72,15 +72,14 @@ export class HttpProxy {
 
   /** Joins a client of a virtual address with an instance, which judges the bytes itself. */
   passThrough(peer: Peer, writer: SocketWriter): void {
-    const { limits, preambleFor } = this.#context;
     new Tunnel(this.#context, {
       client: peer.socket,
       writer,
       address: peer.address,
       protocol: 'http1',
       target: peer.destination!,
-      limits: { ...limits, hedgeMs: 0 },
-      preamble: preambleFor(peer),
+      limits: this.#context.limits.tunnel,
+      isVirtual: true,
       isPassable: true,
       refuse: () => resetSocket(peer.socket),
       record: () => ({ kind: 'tcp', client: peer.address }),
@@ -94,7 +93,7 @@ export class HttpProxy {
 
   /** A service has its own port, whatever port the client names. */
   #connect(request: ClientRequest, url: RequestTarget, target: Target): void {
-    const { limits, metrics, preambleFor } = this.#context;
+    const { limits, metrics } = this.#context;
     const writer = request.takeOver();
     const client = writer.socket;
     let status = 0;
@@ -104,8 +103,8 @@ export class HttpProxy {
       address: request.peer.address,
       protocol: 'http1',
       target,
-      limits: { ...limits, hedgeMs: 0 },
-      preamble: preambleFor(request.peer),
+      limits: limits.tunnel,
+      request: { header: (name) => fieldValue(request.head.fields, name) },
       accept() {
         status = 200;
         writer.write('HTTP/1.1 200 Connection established\r\n\r\n');

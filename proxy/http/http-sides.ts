@@ -7,9 +7,8 @@ import type { Http2Acceptor, Sides } from '../../common/port/serve/client-port.t
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { ProxyValues } from '../options.ts';
 import type { SavedWork } from '../routes/journey.ts';
-import { localHeader, proxyHeaderFor } from '../routes/proxy-protocol.ts';
+import { limitsFor } from '../routes/limits.ts';
 import type { SocketWriter } from '../routes/socket-writer.ts';
-import { directConnectMs } from '../routes/work.ts';
 import { AccessRules } from './access-rules.ts';
 import type { Departure, Peer, SavedExchange } from './client-request.ts';
 import { Exchange } from './exchange.ts';
@@ -33,8 +32,6 @@ export interface HttpSidesParts extends AttemptsParts {
 
 type AttemptsParts = Pick<HttpContext, 'accessLog' | 'balancer' | 'connecting' | 'joined' | 'shares' | 'turns'>;
 
-const connectMsDefault = 1_000;
-
 export class HttpSides implements Sides {
   readonly http: Http1Side;
   readonly http2: Http2Acceptor;
@@ -49,17 +46,14 @@ export class HttpSides implements Sides {
   ) {
     const rules = { domains: values.domain, allowedHosts: values.httpAllowHost };
     loadLlhttp();
-    const hasPreamble = values.httpProxyProtocol === 'v2';
-    const preambleFor = ({ address, socket }: Peer): Buffer | undefined =>
-      hasPreamble ? proxyHeaderFor(socket, address) : undefined;
-    const {
-      httpConnectTimeout,
-      httpHedgeAfter: hedgeMs,
-      httpResponseTimeout: responseMs,
-      httpIdleTimeout: idleMs,
-    } = values;
-    const [connectMs, lastConnectMs] = [httpConnectTimeout ?? connectMsDefault, httpConnectTimeout ?? directConnectMs];
-    const unreadMs = idleMs || Number.POSITIVE_INFINITY;
+    const idleMs = values.httpIdleTimeout;
+    const flags = {
+      connectTimeoutMs: values.httpConnectTimeout,
+      hedgeAfterMs: values.httpHedgeAfter,
+      responseTimeoutMs: values.httpResponseTimeout,
+      idleTimeoutMs: idleMs,
+      proxyProtocol: values.httpProxyProtocol,
+    };
     const peerOf = (socket: Socket): Peer => this.peers.get(socket) ?? { socket, address: socket.remoteAddress };
     this.#context = {
       balancer,
@@ -69,19 +63,18 @@ export class HttpSides implements Sides {
       joined,
       shares,
       turns,
-      pool: new UpstreamPool(clock, preambleFor, turns),
-      http2Pool: new Http2Pool(clock, {
-        connectMs: lastConnectMs,
-        unreadMs,
-        preamble: hasPreamble ? localHeader : undefined,
-      }),
-      limits: { connectMs, lastConnectMs, hedgeMs, responseMs, idleMs, frozenMs: responseMs, unmatchedMs: 0 },
+      pool: new UpstreamPool(clock, turns),
+      http2Pool: new Http2Pool(clock),
+      limits: {
+        request: limitsFor('request', flags),
+        tunnel: limitsFor('tunnel', flags),
+        call: limitsFor('call', flags),
+      },
       metrics: createHttpMetrics(metrics),
       via: `1.1 rollcall-${random.bits64().toString(16)}`,
       originOf: ({ socket, address = 'unknown' }, host) =>
         values.httpForwarded ? { address, isSecure: 'encrypted' in socket, host } : undefined,
       peerOf,
-      preambleFor,
     };
     const handler = new HttpProxy(this.#context, new AccessRules(rules));
     this.http = new Http1Side({ handler, clock, idleMs, joined, peerOf, writes: new TurnWrites(clock) });

@@ -3,7 +3,9 @@
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { unreadSweepMs } from '../../common/wire/unread-output.ts';
+import type { Limits } from '../routes/limits.ts';
 import type { Place } from '../routes/open-instance.ts';
+import { localHeader } from '../routes/proxy-protocol.ts';
 import { Http2Upstream, type Http2UpstreamOptions } from './http2-upstream.ts';
 import { keyOf } from './upstream-connection.ts';
 
@@ -13,6 +15,7 @@ const connectionsMax = 100;
 const idleSweepsMax = 6;
 
 export interface Waiting {
+  readonly limits: Limits;
   /** The call may open its stream on this connection. */
   ready(upstream: Http2Upstream): void;
   /** There is no connection. The call has not been sent. */
@@ -28,18 +31,16 @@ interface Entry {
 export class Http2Pool {
   readonly #entries = new Map<string, Set<Entry>>();
   readonly #clock: Clock;
-  readonly #options: Http2UpstreamOptions;
   readonly #sweeper: Timer;
 
-  constructor(clock: Clock, options: Http2UpstreamOptions) {
+  constructor(clock: Clock) {
     this.#clock = clock;
-    this.#options = options;
     this.#sweeper = clock.every(unreadSweepMs, () => this.#sweep());
   }
 
   /** Calls `ready` at once if there is a connection with room, otherwise when there is one. */
   request(place: Place, call: Waiting): void {
-    const key = keyOf(place);
+    const key = keyFor(place, call);
     const entries = this.#entries.get(key) ?? new Set<Entry>();
     this.#entries.set(key, entries);
     let opening: Entry | undefined;
@@ -54,12 +55,12 @@ export class Http2Pool {
       call.failed('all connections to the instance are full');
       return;
     }
-    (opening ?? this.#open(place, key, entries)).waiting.add(call);
+    (opening ?? this.#open(place, call, entries)).waiting.add(call);
   }
 
   /** The call no longer needs a connection. */
   cancel(place: Place, call: Waiting): void {
-    for (const { upstream, waiting } of [...(this.#entries.get(keyOf(place)) ?? [])]) {
+    for (const { upstream, waiting } of [...(this.#entries.get(keyFor(place, call)) ?? [])]) {
       // TCP tries ever more rarely, so the next call is better off with a new connection.
       if (waiting.delete(call) && waiting.size === 0 && upstream.isConnecting) upstream.close();
     }
@@ -70,9 +71,10 @@ export class Http2Pool {
     for (const entries of this.#entries.values()) for (const { upstream } of [...entries]) upstream.close();
   }
 
-  #open(place: Place, key: string, entries: Set<Entry>): Entry {
+  #open(place: Place, first: Waiting, entries: Set<Entry>): Entry {
+    const key = keyFor(place, first);
     const waiting = new Set<Waiting>();
-    const upstream = new Http2Upstream(place, this.#options, this.#clock, {
+    const upstream = new Http2Upstream(place, optionsOf(first.limits), this.#clock, {
       ready: () => {
         for (const call of [...waiting]) {
           waiting.delete(call);
@@ -104,4 +106,13 @@ export class Http2Pool {
       }
     }
   }
+}
+
+/** A connection keeps its options, so calls under changed rules get a new one. */
+function keyFor(place: Place, { limits: { hasPreamble, unreadMs } }: Waiting): string {
+  return hasPreamble || unreadMs ? `${keyOf(place)} ${hasPreamble} ${unreadMs}` : keyOf(place);
+}
+
+function optionsOf({ connectMs, hasPreamble, lastConnectMs = connectMs, unreadMs }: Limits): Http2UpstreamOptions {
+  return { connectMs: lastConnectMs, unreadMs: unreadMs || Infinity, preamble: hasPreamble ? localHeader : undefined };
 }

@@ -20,7 +20,7 @@ export function createHttp2Side({ clock, limits, peerOf }: HttpContext, proxy: H
     clock,
     // The proxy cannot know which keepalive an instance would accept.
     http2: { pingIntervalMinMs: 0 },
-    times: { unreadMs: limits.idleMs || Number.POSITIVE_INFINITY, keepAliveTimeoutMs: lossMsMax },
+    times: { unreadMs: limits.request.idleMs || Number.POSITIVE_INFINITY, keepAliveTimeoutMs: lossMsMax },
     fallback: (duplex) => {
       // The port passes sockets of TCP or TLS.
       const peer: Http2Peer = { ...peerOf(duplex as Socket), heldBytes: 0 };

@@ -59,6 +59,8 @@ function noInstance(destination: Destination, absence: Absence, cause: string): 
       return { status: 503, error: 'destination_not_found', message: `there is no service ${name}` };
     case 'not passing':
       return { ...unavailable, message: `no instance of ${name} is passing its checks` };
+    case 'hidden by the split':
+      return { ...unavailable, message: `the split hides every instance of ${name} that is passing its checks` };
     case 'no port':
       return { ...unavailable, message: `the instances of ${name} are registered without a port` };
     case 'unreachable':

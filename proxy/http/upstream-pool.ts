@@ -11,6 +11,7 @@
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { BulkTurns } from '../routes/bulk-turns.ts';
 import type { Place } from '../routes/open-instance.ts';
+import { proxyHeaderFor } from '../routes/proxy-protocol.ts';
 import type { Peer } from './client-request.ts';
 import { TurnWrites } from './turn-writes.ts';
 import { type ConnectionOptions, keyOf, UpstreamConnection } from './upstream-connection.ts';
@@ -28,6 +29,8 @@ export interface Need {
   readonly peer: Peer;
   /** The request can be sent again if the connection turns out to be closed. */
   readonly mayRepeat: boolean;
+  /** The connection must have begun with a header of the PROXY protocol. */
+  readonly hasPreamble: boolean;
   /** The request asks for another protocol. */
   readonly becomesStream: boolean;
 }
@@ -43,21 +46,19 @@ interface Shelf {
 export class UpstreamPool {
   readonly #shelves = new Map<string, Shelf>();
   readonly #clock: Clock;
-  readonly #preambleFor: (peer: Peer) => Buffer | undefined;
   readonly #pace: Pick<ConnectionOptions, 'turns' | 'writes'>;
   readonly #sweeper: Timer;
   #size = 0;
   #isClosed = false;
 
-  constructor(clock: Clock, preambleFor: (peer: Peer) => Buffer | undefined, turns?: BulkTurns) {
+  constructor(clock: Clock, turns?: BulkTurns) {
     this.#clock = clock;
-    this.#preambleFor = preambleFor;
     this.#pace = { turns, writes: new TurnWrites(clock) };
     this.#sweeper = clock.every(sweepMs, () => this.#sweep(idleMsMax));
   }
 
   /** A connection that has been used before, or undefined. */
-  take(place: Place, { peer, mayRepeat, becomesStream }: Need): UpstreamConnection | undefined {
+  take(place: Place, { peer, mayRepeat, hasPreamble, becomesStream }: Need): UpstreamConnection | undefined {
     const key = keyOf(place);
     const nowMs = this.#clock.monotonicMs();
     const own = peer.connections?.get(key);
@@ -65,7 +66,8 @@ export class UpstreamPool {
     const idleMsOf = ({ idleSinceMs }: UpstreamConnection): number => nowMs - idleSinceMs!;
     if (shelf?.idle[0] !== undefined) shelf.keptMs = Math.max(shelf.keptMs, idleMsOf(shelf.idle[0]));
     const safeMs = mayRepeat ? Number.POSITIVE_INFINITY : 0.8 * (shelf?.keptMs ?? keptMsAtStart) - 50;
-    const fits = (connection: UpstreamConnection): boolean => connection.options.becomesStream || !becomesStream;
+    const fits = ({ options }: UpstreamConnection): boolean =>
+      (options.becomesStream || !becomesStream) && (options.preamble !== undefined) === hasPreamble;
     if (own?.isUsable === true && fits(own) && (own.hasLogin || idleMsOf(own) < safeMs)) {
       peer.connections!.delete(key);
       return own;
@@ -82,8 +84,9 @@ export class UpstreamPool {
     return new UpstreamConnection(place, options);
   }
 
-  open(place: Place, { peer, becomesStream }: Need): UpstreamConnection {
-    const preamble = this.#preambleFor(peer);
+  open(place: Place, { peer, becomesStream, hasPreamble }: Need): UpstreamConnection {
+    const source = { address: peer.address, isVirtual: peer.destination !== undefined };
+    const preamble = hasPreamble ? proxyHeaderFor(peer.socket, source) : undefined;
     const onStale = (): void => this.#stale(connection);
     const connection = new UpstreamConnection(place, { preamble, becomesStream, onStale, ...this.#pace });
     return connection;

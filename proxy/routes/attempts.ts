@@ -10,7 +10,8 @@ import { Deadlines, type TimedLoop } from './deadlines.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import { Journey, type SavedWork } from './journey.ts';
 import { Leg, type LegOwner, type Loss } from './leg.ts';
-import type { AttemptsContext, Failure, Plan, Work } from './work.ts';
+import { type Limits, underRules } from './limits.ts';
+import type { AttemptsContext, Failure, Plan, Target, Work } from './work.ts';
 
 const deliveriesMax = 2;
 /** Limits the work for one client while most instances of a large service are down. */
@@ -23,6 +24,8 @@ const askAgainMs = 3_600_000;
 export class Attempts implements LegOwner, TimedLoop {
   /** Those that are open: one, or two while the work is hedged. */
   legs: readonly Leg[] = [];
+  /** That of the plan, with the tag that the client's header names. */
+  target: Target;
   readonly #context: AttemptsContext;
   readonly #work: Work;
   readonly #plan: Plan;
@@ -47,18 +50,28 @@ export class Attempts implements LegOwner, TimedLoop {
     this.#context = context;
     this.#work = work;
     this.#plan = plan;
+    this.target = plan.target;
     this.#journey = new Journey(context.clock, plan);
-    this.#deadlines = new Deadlines(context, work, plan, this);
+    this.#deadlines = new Deadlines(context, work, this);
   }
 
   get isAnswered(): boolean {
     return this.#journey.isAnswered;
   }
 
+  /** Those that apply now, under the rules of the service. */
+  get limits(): Limits {
+    const { limits, target } = this.#plan;
+    return 'service' in target ? underRules(limits, this.#context.balancer.rulesOf(target)) : limits;
+  }
+
   start(): void {
     if (!this.#takeSockets(false)) return;
     this.#whenKnown(() => {
-      if (!this.#openNext()) this.#giveUp('');
+      if ('service' in this.target) this.target = this.#context.balancer.forClient(this.target, this.#plan);
+      const cause = this.#whyFull();
+      if (cause !== undefined) this.abort({ kind: 'full', cause });
+      else if (!this.#openNext()) this.#giveUp('');
     });
   }
 
@@ -76,7 +89,7 @@ export class Attempts implements LegOwner, TimedLoop {
 
   /** The work on this leg. The caller ends it in this process. */
   save(leg?: Leg): SavedWork {
-    return this.#journey.save(this.#work.record(), leg);
+    return { ...this.#journey.save(this.#work.record(), leg), target: this.target };
   }
 
   /** Returns false if the work has been refused. */
@@ -85,6 +98,15 @@ export class Attempts implements LegOwner, TimedLoop {
     if (typeof taken === 'string') this.abort({ kind: 'full', cause: taken });
     else this.#release = taken;
     return typeof taken !== 'string';
+  }
+
+  /** Undefined if the rules allow one more leg. A route with a limit of its own has applied that instead. */
+  #whyFull(): string | undefined {
+    const [{ balancer }, { limits, target }] = [this.#context, this.#plan];
+    if (!('service' in target) || limits.fixed?.maxConnections !== undefined) return undefined;
+    const max = balancer.rulesOf(target).maxConnections;
+    if (max === undefined || balancer.openAt(target) < max) return undefined;
+    return `the service has reached its rule max-connections=${max} at this proxy`;
   }
 
   /** Waits until the resolver has an answer. Then the work counts as a use, and its time limits run. */
@@ -116,7 +138,7 @@ export class Attempts implements LegOwner, TimedLoop {
   }
 
   openAnother(): boolean {
-    return this.#openNext(anyPriority);
+    return this.#whyFull() === undefined && this.#openNext(anyPriority);
   }
 
   passOver(leg: Leg, cause: string): void {
@@ -167,14 +189,15 @@ export class Attempts implements LegOwner, TimedLoop {
 
   /** Returns false if there is no instance that may get the work. `replaced` has delivered nothing, and will end. */
   #openNext(priorityMax?: number, replaced?: Leg): boolean {
-    const { target, preferred } = this.#plan;
+    const { target } = this;
+    const client = this.#plan;
     const deliveries = this.#deliveries + this.legs.length - Number(replaced !== undefined);
     if (deliveries >= deliveriesMax || this.#journey.legCount >= legsMax) return false;
     let leg: Leg;
     if ('service' in target) {
-      const wish = { tried: this.#tried, preferred, priorityMax };
+      const wish = { tried: this.#tried, preferred: client.preferred, priorityMax, client };
       const attempt = this.#context.balancer.pick(target, wish, deliveries > 0 && !this.#isPaid);
-      if (attempt === undefined) return false;
+      if (attempt === undefined) return priorityMax === undefined && this.#openPlain(replaced);
       this.#isPaid = deliveries > 0;
       this.#tried.push(attempt.load);
       attempt.countAsRequest(this.#work.isRequest);
@@ -185,6 +208,13 @@ export class Attempts implements LegOwner, TimedLoop {
     this.legs = [...this.legs, leg];
     this.#work.open(leg);
     return true;
+  }
+
+  /** No instance is left of the tag that the header names, so the work is balanced as usual. */
+  #openPlain(replaced: Leg | undefined): boolean {
+    if (this.target === this.#plan.target) return false;
+    this.target = this.#plan.target;
+    return this.#openNext(undefined, replaced);
   }
 
   /**

@@ -7,6 +7,7 @@ import { dnsLabel, instanceLabel, labelOfService } from '../../registry/model/dn
 import type { Instance, InstanceStatus } from '../../registry/model/instance.ts';
 import { isAtPort } from '../../registry/model/port-views.ts';
 import type { OpenTraffic } from '../../registry/model/reader-record.ts';
+import type { ServiceRules } from '../../registry/model/service-rules.ts';
 import { wrongTag } from '../../registry/model/usage-record.ts';
 import type { SelectedTier } from '../../registry/resolve/choice.ts';
 import { type Known, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
@@ -15,13 +16,15 @@ import type { HostUsage } from '../../registry/usage/host-usage.ts';
 import type { UseMark } from '../../registry/usage/use-mark.ts';
 import { Attempt, type AttemptEnvironment } from './attempt.ts';
 import { type Absence, absenceOf, type Destination, locate } from './destination.ts';
+import { affinityOf, byTagHeader, type Client, labelOf, rulesOf } from './destination-rules.ts';
 import { atDialedPort } from './dialed-port.ts';
 import { speaksHttp } from './http-services.ts';
 import type { InstanceLoad } from './instance-load.ts';
-import { priorityValueMax, Rotation, type Wish } from './rotation.ts';
+import { type Method, priorityValueMax, Rotation, type Wish } from './rotation.ts';
 import type { SavedInstance } from './saved-instance.ts';
 import { restoredInstance } from './saved-instance.ts';
 import { ServiceLoad } from './service-load.ts';
+import { Warmups } from './warmups.ts';
 
 export type { Absence, Destination };
 
@@ -30,6 +33,10 @@ export interface BalancerOptions extends AttemptEnvironment {
   /** The IP addresses of a host name; undefined while they are not known. */
   readonly resolve: (host: string) => readonly string[] | undefined;
   readonly usage?: HostUsage | undefined;
+}
+
+interface ClientWish extends Wish {
+  readonly client?: Client;
 }
 
 /** Services without connections are forgotten once this many more have been used. */
@@ -42,10 +49,41 @@ export class Balancer {
   readonly #services = new Map<string, ServiceLoad>();
   /** Each is valid for one version of the resolver. */
   readonly #uses = new WeakMap<Destination, { readonly mark: UseMark; readonly version: number }>();
+  readonly #warmups: Warmups;
   #sweepAt = sweepSlack;
 
   constructor(options: BalancerOptions) {
     this.#options = options;
+    this.#warmups = new Warmups(options.clock);
+  }
+
+  /** Call this after changes of the registry, so that a slow start counts from the arrival of an instance. */
+  review(): void {
+    const { rules } = this.#options.resolver;
+    const names = rules.own.size === 0 ? [] : new Set([...rules.own.keys(), ...this.#services.keys()]);
+    const warming = [...names].flatMap((name) => {
+      const [label = '', datacenter] = name.split('.');
+      const entry = rules.of(label).slowStartMs ? this.#entryOf(label, datacenter) : undefined;
+      return entry === undefined ? [] : [[name, entry.whole()] as const];
+    });
+    this.#warmups.review(warming);
+  }
+
+  rulesOf(destination: Destination): ServiceRules {
+    return rulesOf(this.#options.resolver, destination);
+  }
+
+  /** See `byTagHeader`. Call this when nothing is pending. */
+  forClient(destination: Destination, client: Client): Destination {
+    return byTagHeader(this.#options.resolver, destination, client);
+  }
+
+  /** The open connections and requests to the service, by any name and in all datacenters. */
+  openAt(destination: Destination): number {
+    const { resolver } = this.#options;
+    const label = labelOf(resolver, destination);
+    const names = [label, ...Array.from(resolver.remotes.keys(), (datacenter) => `${label}.${datacenter}`)];
+    return names.reduce((sum, name) => sum + (this.#services.get(name)?.open ?? 0), 0);
   }
 
   /** Resolves when the resolver has an answer. Undefined if it has one now. */
@@ -56,7 +94,7 @@ export class Balancer {
 
   /** See `speaksHttp`. Call this when nothing is pending. */
   isHttp(destination: Destination): boolean {
-    return speaksHttp(this.#resolve(destination));
+    return speaksHttp(this.#resolve(destination), this.rulesOf(destination).protocol);
   }
 
   /** See `atDialedPort`. Call this when nothing is pending. */
@@ -85,7 +123,7 @@ export class Balancer {
    * The next instance to try, which counts as connected from now on. With `isRepetition`, the
    * service has already received this request, and its retry budget must allow another one.
    */
-  pick(destination: Destination, asked: Wish, isRepetition = false): Attempt | undefined {
+  pick(destination: Destination, asked: ClientWish, isRepetition = false): Attempt | undefined {
     const { near, resolution } = locate(this.#options.resolver, destination, false);
     // The first has the instances that clients get. The others are for when those all fail.
     const tiers = resolution?.kind === 'found' ? resolution.ranked : [];
@@ -101,16 +139,24 @@ export class Balancer {
     return undefined;
   }
 
-  #pickOf(tier: SelectedTier | undefined, wish: Wish, isRepetition: boolean): Attempt | undefined {
+  #pickOf(tier: SelectedTier | undefined, wish: ClientWish, isRepetition: boolean): Attempt | undefined {
     if (tier === undefined) return undefined;
     const { service, rotation } = this.#instancesOf(tier);
     const nowMs = this.#options.clock.monotonicMs();
     if (isRepetition && service.budget.isEmpty) return undefined;
-    const load = rotation.next(wish, nowMs);
+    const load = rotation.next(wish, nowMs, this.#methodFor(tier, service, wish.client));
     if (load === undefined) return undefined;
     if (isRepetition) service.budget.spend();
     else if (wish.tried.length === 0) service.budget.earn(nowMs, service.open);
     return new Attempt(this.#options, { service, load, rotation, host: this.#hostOf(load), nowMs });
+  }
+
+  #methodFor({ label, whole }: SelectedTier, { service }: ServiceLoad, client: Client = {}): Method | undefined {
+    const { node, rules } = this.#options.resolver;
+    const { balance, slowStartMs } = rules.of(label);
+    if (balance === undefined && !slowStartMs) return undefined;
+    const warmthOf = slowStartMs ? this.#warmups.warmthIn(service, whole, slowStartMs) : undefined;
+    return { isLeast: balance === 'least', affinity: affinityOf(balance, client, node), warmthOf };
   }
 
   /** Counts a connection that an earlier process has opened to `host`. */

@@ -7,8 +7,9 @@
 import type { Timer } from '../../common/runtime/clock.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import type { Leg } from './leg.ts';
+import type { Limits } from './limits.ts';
 import { doubtMs } from './probe-ration.ts';
-import type { AttemptsContext, Failure, Plan, Work } from './work.ts';
+import type { AttemptsContext, Failure, Target, Work } from './work.ts';
 
 const tickMsMin = 25;
 /** How long the machine of an instance that is not offered may be away. */
@@ -22,7 +23,21 @@ const frozenHedgeMs = 60_000;
 /** `missing`: its agent has registered it, and may only be cut off. `down`: it fails its checks, or was removed. */
 type Standing = 'offered' | 'missing' | 'down';
 
+const timedLimits = [
+  'connectMs',
+  'lastConnectMs',
+  'hedgeMs',
+  'responseMs',
+  'idleMs',
+  'frozenMs',
+  'unmatchedMs',
+] as const;
+type TimedLimit = (typeof timedLimits)[number];
+
 export interface TimedLoop {
+  readonly target: Target;
+  /** They may change at any time. */
+  readonly limits: Limits;
   /** Those that are open. */
   readonly legs: readonly Leg[];
   readonly isAnswered: boolean;
@@ -38,37 +53,58 @@ export interface TimedLoop {
 export class Deadlines {
   readonly #context: AttemptsContext;
   readonly #work: Work;
-  readonly #plan: Plan;
   readonly #loop: TimedLoop;
-  #unmatchedMs = 0;
+  /** Those of the latest tick. */
+  #limits!: Limits;
+  #ageMs = 0;
+  /** The age at which each limit has last changed. */
+  #changedAtMs: Partial<Record<TimedLimit, number>> | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
 
-  constructor(context: AttemptsContext, work: Work, plan: Plan, loop: TimedLoop) {
+  constructor(context: AttemptsContext, work: Work, loop: TimedLoop) {
     this.#context = context;
     this.#work = work;
-    this.#plan = plan;
     this.#loop = loop;
   }
 
-  /** Time is counted in ticks, so that a stall of this process is not taken for silence. */
   start(): void {
-    const { connectMs, hedgeMs, responseMs, idleMs, unmatchedMs } = this.#plan.limits;
+    this.#limits = this.#loop.limits;
+    this.#wait();
+  }
+
+  /** Time is counted in ticks, so that a stall of this process is not taken for silence. */
+  #wait(): void {
+    const { connectMs, hedgeMs, responseMs, idleMs, unmatchedMs } = this.#limits;
     let shortestMs = Math.min(4 * doubtMs, idleMs || Infinity, unmatchedMs > 0 ? doubtMs : Infinity);
     if (!this.#loop.isAnswered) {
       shortestMs = Math.min(shortestMs, doubtMs, connectMs, hedgeMs || Infinity, responseMs || Infinity);
     }
     const tickMs = Math.max(tickMsMin, Math.ceil(shortestMs / 4));
     this.#timer = this.#context.clock.after(tickMs, () => {
+      this.#ageMs += tickMs;
+      this.#follow(this.#loop.limits);
       this.#loop.lasted(tickMs);
       for (const leg of this.#loop.legs) if (this.#loop.legs.includes(leg)) this.#tick(leg, tickMs);
-      if (!this.#isStopped) this.start();
+      if (!this.#isStopped) this.#wait();
     });
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
+  }
+
+  #follow(limits: Limits): void {
+    if (limits === this.#limits) return;
+    this.#changedAtMs ??= {};
+    for (const name of timedLimits) if (limits[name] !== this.#limits[name]) this.#changedAtMs[name] = this.#ageMs;
+    this.#limits = limits;
+  }
+
+  /** The part of a wait that counts for a limit: what has passed since that last changed. */
+  #counted(name: TimedLimit, waitedMs: number): number {
+    return Math.min(waitedMs, this.#ageMs - (this.#changedAtMs?.[name] ?? -Infinity));
   }
 
   #tick(leg: Leg, tickMs: number): void {
@@ -78,18 +114,21 @@ export class Deadlines {
       return;
     }
     leg.unheardMs += tickMs;
-    const { hedgeMs, responseMs, idleMs, frozenMs, unmatchedMs } = this.#plan.limits;
+    const { hedgeMs, responseMs, idleMs, frozenMs, unmatchedMs } = this.#limits;
     const { isClientsTurn, isRequest, repeat } = this.#work;
     const isDue = !this.#loop.isAnswered && !isClientsTurn;
     const frozenForMs = isClientsTurn ? 0 : this.#doubt(leg, tickMs);
-    if (isDue && responseMs > 0) {
-      if (leg.silentMs > responseMs) leg.lost('timeout', `no response within ${formatDuration(responseMs)}`);
-    } else if (idleMs > 0 && leg.silentMs > idleMs && !(isDue && isRequest)) {
+    if (isDue && responseMs > 0 && this.#counted('responseMs', leg.silentMs) > responseMs) {
+      leg.lost('timeout', `no response within ${formatDuration(responseMs)}`);
+    } else if (idleMs > 0 && this.#counted('idleMs', leg.silentMs) > idleMs && !(isDue && isRequest)) {
       this.#loop.abort({ kind: 'idle', cause: 'idle' });
-    } else if (frozenMs > 0 && frozenForMs >= frozenMs) {
+    } else if (frozenMs > 0 && this.#counted('frozenMs', frozenForMs) >= frozenMs) {
       leg.lost('timeout', `instance: frozen for ${formatDuration(frozenMs)}`);
-    } else if (unmatchedMs > 0 && this.#countUnmatched(leg, tickMs) > unmatchedMs) {
-      this.#loop.abort({ kind: 'broken', cause: 'the instance no longer matches' });
+    } else if (unmatchedMs > 0 && this.#counted('unmatchedMs', this.#countUnmatched(leg, tickMs)) > unmatchedMs) {
+      const cause = 'the instance no longer matches';
+      // That is no fault of the instance, and another one may answer.
+      if (isDue && repeat === 'safe') leg.lost('stale', cause);
+      else this.#loop.abort({ kind: 'broken', cause });
     }
     if (leg.unheardMs % awayLookMs < tickMs && this.#isDead(leg, frozenForMs)) {
       leg.lost('timeout', 'instance: it is no longer available, and its machine does not answer');
@@ -97,18 +136,19 @@ export class Deadlines {
     if (!isDue || !this.#loop.legs.includes(leg)) return;
     if (isRequest) leg.attempt?.waiting(leg.silentMs);
     if (repeat !== 'safe') return;
+    const isLate = hedgeMs > 0 && this.#counted('hedgeMs', leg.silentMs) > hedgeMs;
     if (isRequest && frozenForMs > 0 && this.#standingOf(leg) === 'down') {
       if (this.#loop.openAnother()) leg.lost('timeout', 'it is frozen and has failed its checks');
-    } else if (((hedgeMs > 0 && leg.silentMs > hedgeMs) || frozenForMs >= frozenHedgeMs) && this.#loop.openAnother()) {
+    } else if ((isLate || frozenForMs >= frozenHedgeMs) && this.#loop.openAnother()) {
       leg.attempt?.doubted({ waitedMs: leg.silentMs, isFirst: true });
     }
   }
 
   #limitConnecting(leg: Leg): void {
-    const { connectMs, lastConnectMs = connectMs } = this.#plan.limits;
-    if (leg.silentMs <= connectMs) return;
+    const { connectMs, lastConnectMs = connectMs } = this.#limits;
+    if (this.#counted('connectMs', leg.silentMs) <= connectMs) return;
     const cause = (ms: number): string => `no connection within ${formatDuration(ms)}`;
-    if (leg.silentMs > lastConnectMs) leg.lost('timeout', cause(lastConnectMs));
+    if (this.#counted('lastConnectMs', leg.silentMs) > lastConnectMs) leg.lost('timeout', cause(lastConnectMs));
     else if (this.#standingOf(leg) === 'down') leg.lost('timeout', cause(connectMs));
     else this.#loop.passOver(leg, cause(connectMs));
   }
@@ -140,11 +180,11 @@ export class Deadlines {
     return status === 'critical' ? 'down' : 'offered';
   }
 
-  #countUnmatched({ attempt }: Leg, tickMs: number): number {
-    const { target } = this.#plan;
+  #countUnmatched(leg: Leg, tickMs: number): number {
+    const [{ attempt }, { target }] = [leg, this.#loop];
     const matches = attempt === undefined || !('service' in target) || this.#context.balancer.matches(target, attempt);
-    this.#unmatchedMs = matches ? 0 : this.#unmatchedMs + tickMs;
+    leg.unmatchedMs = matches ? 0 : leg.unmatchedMs + tickMs;
     // The first tick may come just after the change.
-    return this.#unmatchedMs - tickMs + 1;
+    return leg.unmatchedMs - tickMs + 1;
   }
 }

@@ -6,7 +6,7 @@ import { dnsLabel } from '../../registry/model/dns-label.ts';
 import { executionOf } from '../../registry/queries/execution.ts';
 import type { Known, Query, Resolution, Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
-import { atPortNamed, byId, byTag } from '../../registry/resolve/selector.ts';
+import { atPortNamed, byId, byTag, narrowed, type Selector } from '../../registry/resolve/selector.ts';
 import type { VirtualName } from '../../registry/virtual/virtual-name.ts';
 
 export interface Destination extends VirtualName {
@@ -24,6 +24,8 @@ export type Absence =
   | 'not registered'
   /** There are instances, but none is passing. */
   | 'not passing'
+  /** The split of the service hides all instances that are passing. */
+  | 'hidden by the split'
   /** There are passing instances, but they were registered without a port. */
   | 'no port'
   /** All passing instances have been tried. */
@@ -50,10 +52,16 @@ export function locate(resolver: Resolver, destination: Destination, mayWait: bo
   const listing = resolver.list('routing', datacenter, mayWait);
   if (listing.kind !== 'found') return { resolution: listing };
   const execution = executionOf(resolver, { catalog: listing.catalog, datacenter, name });
-  const { question } = execution ?? {};
-  const { portName } = destination;
-  const query = question && portName ? { ...question, selector: atPortNamed(question.selector, portName) } : question;
+  const query = execution && { ...execution.question, selector: within(execution.question.selector, destination) };
   return { query, resolution: query && resolver.resolve(query, mayWait), near: execution?.near };
+}
+
+/** A prepared query gets a tag only from a header, and a port from the number that was dialed. */
+function within(selector: Selector, { portName, tag }: Destination): Selector {
+  if (tag === undefined) return atPortNamed(selector, portName);
+  const label = dnsLabel(tag);
+  const tagged = narrowed(selector, `tag ${label}`, ({ tags }) => tags.some((each) => dnsLabel(each) === label));
+  return atPortNamed({ ...tagged, follows: undefined }, portName);
 }
 
 function queryOf(destination: Destination): Query {
@@ -70,9 +78,12 @@ function queryOf(destination: Destination): Query {
 export function absenceOf(resolution: Known | Unavailable | undefined): Absence {
   if (resolution === undefined) return 'no query';
   if (resolution.kind === 'unavailable') return resolution.obstacle;
-  const { serving, size, traits } = resolution.tier.selection;
-  if (resolution.kind === 'absent') return size === 0 ? 'not registered' : 'not passing';
-  return serving.length === traits.withoutPort ? 'no port' : 'unreachable';
+  const { selection } = resolution.tier;
+  const { serving, size, split, traits } = selection;
+  if (resolution.kind === 'found') return serving.length === traits.withoutPort ? 'no port' : 'unreachable';
+  if (size === 0) return 'not registered';
+  const hides = split !== undefined && [...selection.members()].some(({ instance }) => instance.status === 'passing');
+  return hides ? 'hidden by the split' : 'not passing';
 }
 
 /** A word for logs. */

@@ -19,6 +19,9 @@ const unsureMs = 10 * 60_000;
 /** The first two bytes of a client of TLS and of HTTP/2. */
 const overlapping: readonly string[] = ['\x16\x03', 'PR'];
 
+/** The code of PostgreSQL's CancelRequest, which follows its length. */
+const cancelCode = 80_877_102;
+
 const firstOfHttp = 'H'.charCodeAt(0);
 const startBytesMax = 1_024;
 const lastChunk: readonly number[] = [...Buffer.from('0\r\n\r\n')];
@@ -36,6 +39,8 @@ export class Dialogue {
   isAsked: boolean;
   /** The client takes no more, so the instance may have more to send. */
   isBlocked = false;
+  /** It cancels a query of PostgreSQL, which closes the connection without an answer. */
+  isCancel = false;
   /** The protocol was HTTP before. What the instance sends by itself is then known to be no answer. */
   readonly #isUpgraded: boolean;
   /** Whether it has such a handshake. Undefined until the client has sent something. */
@@ -59,6 +64,7 @@ export class Dialogue {
   }
 
   clientSent(chunk: Buffer): void {
+    if (this.#overlaps === undefined) this.isCancel = chunk.length >= 8 && chunk.readUInt32BE(4) === cancelCode;
     this.#overlaps ??= this.#answers === 0 && overlapping.includes(chunk.toString('latin1', 0, 2));
     this.isAsked ||= !(this.#isUpgraded && chunk[0] === pong && chunk.length <= pongBytesMax);
   }

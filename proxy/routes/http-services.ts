@@ -1,5 +1,5 @@
 // Whether the clients of a virtual address are served request by request. Only the registrations
-// decide that, never the first bytes of a client. Pure.
+// and the rules decide that, never the first bytes of a client. Pure.
 
 import type { Selection } from '../../registry/catalog/selection.ts';
 import type { Known, Unavailable } from '../../registry/resolve/resolution.ts';
@@ -7,19 +7,27 @@ import type { Known, Unavailable } from '../../registry/resolve/resolution.ts';
 /** What the proxy can speak to an instance. With `https`, the bytes are encrypted; `http2` may lack HTTP/1.1. */
 const protocols: ReadonlySet<string> = new Set(['http', 'grpc']);
 
-const known = new WeakMap<Selection, { readonly version: number; readonly isHttp: boolean }>();
+/** What the instances say: all name one of those protocols, some name none, or one names another. */
+type Naming = 'http' | 'none' | 'other';
 
-/** Instances that are not available count too, so that health changes nothing. */
-export function speaksHttp(resolution: Known | Unavailable | undefined): boolean {
+const known = new WeakMap<Selection, { readonly version: number; readonly naming: Naming }>();
+
+/** Instances that are not available count too, so that health changes nothing. `rule`: for those that name none. */
+export function speaksHttp(resolution: Known | Unavailable | undefined, rule = 'tcp'): boolean {
   if (resolution === undefined || resolution.kind === 'unavailable' || resolution.tier.selection.size === 0)
     return false;
-  return isAllHttp(resolution.tier.selection) && resolution.ranked.every(({ selection }) => isAllHttp(selection));
+  return [resolution.tier, ...resolution.ranked].every(({ selection }) => {
+    const naming = namingOf(selection);
+    return naming === 'http' || (naming === 'none' && protocols.has(rule));
+  });
 }
 
-function isAllHttp(selection: Selection): boolean {
+function namingOf(selection: Selection): Naming {
   const before = known.get(selection);
-  if (before?.version === selection.version) return before.isHttp;
-  const isHttp = [...selection.members()].every(({ instance }) => protocols.has(instance.protocol));
-  known.set(selection, { version: selection.version, isHttp });
-  return isHttp;
+  if (before?.version === selection.version) return before.naming;
+  const others = [...selection.members()].filter(({ instance }) => !protocols.has(instance.protocol));
+  const isUnnamed = others.every(({ instance }) => instance.protocol === 'tcp' && !instance.namesTcp);
+  const naming = others.length === 0 ? 'http' : isUnnamed ? 'none' : 'other';
+  known.set(selection, { version: selection.version, naming });
+  return naming;
 }

@@ -40,6 +40,8 @@ export class Leg {
   silentMs = 0;
   /** How long the instance has sent nothing; the loop counts it. */
   unheardMs = 0;
+  /** How long the destination has not led to the instance; the loop counts it. */
+  unmatchedMs = 0;
   /** How long the client has waited since the instance last accepted its bytes; undefined if it has an answer. */
   waitedMs: number | undefined;
   /** What the instance had accepted at the last look during this wait. */

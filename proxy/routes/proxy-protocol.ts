@@ -1,8 +1,9 @@
 // The header of the PROXY protocol, version 2, which tells a server the address of a client that
-// comes through a proxy (haproxy.org/download/3.0/doc/proxy-protocol.txt, section 2.2). Pure.
+// comes through a proxy (haproxy.org/download/3.0/doc/proxy-protocol.txt, section 2.2).
 
 import type { Socket } from 'node:net';
 import { addressOctets } from '../../common/host/address-octets.ts';
+import { dialedPlace } from '../../common/port/listener/kernel-tcp.ts';
 
 const signature = Buffer.from('\r\n\r\n\0\r\nQUIT\n', 'latin1');
 /** Version 2, command PROXY. */
@@ -12,14 +13,22 @@ const versionAndLocal = 0x20;
 const tcpOverIpv4 = 0x11;
 const tcpOverIpv6 = 0x21;
 
-/** The header for the connection of this client. `remoteAddress`: its address, if the socket shows another. */
-export function proxyHeaderFor(socket: Socket, remoteAddress = socket.remoteAddress ?? ''): Buffer {
+export interface Source {
+  /** The client's address, if its socket shows another. */
+  readonly address?: string | undefined;
+  /** It has dialed a virtual address, which its socket does not show. */
+  readonly isVirtual?: boolean | undefined;
+}
+
+/** The header for the connection of this client. */
+export function proxyHeaderFor(socket: Socket, { address = socket.remoteAddress ?? '', isVirtual }: Source): Buffer {
+  const dialed = isVirtual ? dialedPlace(socket) : undefined;
   const { remotePort = 0, localAddress = '', localPort = 0 } = socket;
-  const octets = [octetsOf(remoteAddress), octetsOf(localAddress)];
+  const octets = [octetsOf(address), octetsOf(dialed?.host ?? localAddress)];
   const isVersion4 = octets.every(({ length }) => length === 4);
   const ports = Buffer.alloc(4);
   ports.writeUInt16BE(remotePort, 0);
-  ports.writeUInt16BE(localPort, 2);
+  ports.writeUInt16BE(dialed?.port ?? localPort, 2);
   const body = Buffer.concat([...(isVersion4 ? octets : octets.map(inIpv6)), ports]);
   const head = Buffer.from([versionAndCommand, isVersion4 ? tcpOverIpv4 : tcpOverIpv6, 0, body.length]);
   return Buffer.concat([signature, head, body]);

@@ -1,12 +1,14 @@
-// Whose turn it is among the instances that a destination selects. Weights are shares, however many
-// requests are open: at each choice, every instance that may be chosen earns its share of one turn,
-// and the one with the most credit pays for the turn (smooth weighted round robin). Pure.
-//
-//   weights 3 and 1:  a a b a  a a b a  …
+// Whose turn it is among the instances that a destination selects. Priorities and failures decide which
+// of them contend. Then a tag of the split is chosen, and then one of its instances, so the method
+// (balance-methods.ts) and a slow start never change the share of a tag. Pure.
 
 import type { Random } from '../../common/runtime/random.ts';
-import { weightOf } from '../../registry/model/instance.ts';
+import { slotMark } from '../../registry/model/dns-label.ts';
+import type { Instance } from '../../registry/model/instance.ts';
 import { shownNodeOf } from '../../registry/model/node.ts';
+import { noSplit, type Split } from '../../registry/model/split.ts';
+import { goldenRatio, sharesOf } from '../../registry/resolve/shares.ts';
+import { byAffinity, type Contender, type InstanceContender, inTurn, leastBusy } from './balance-methods.ts';
 import type { InstanceLoad } from './instance-load.ts';
 
 export interface Wish {
@@ -20,23 +22,46 @@ export interface Wish {
   readonly near?: string | undefined;
 }
 
-interface Entry {
-  readonly load: InstanceLoad;
-  credit: number;
+/** What the rules of the service say about one choice. Without any, instances take turns. */
+export interface Method {
+  readonly isLeast?: boolean;
+  /** The hash of a client that stays with its instance. */
+  readonly affinity?: number | undefined;
+  /** The part of its share that an instance gets during a slow start. */
+  readonly warmthOf?: ((instance: Instance) => number) | undefined;
+}
+
+interface TagContender extends Contender {
+  readonly entries: readonly InstanceContender[];
+  /** One for each entry, without a slow start. */
+  readonly shares: readonly number[];
 }
 
 export const priorityValueMax = 0xffff;
 const avoidedRank = priorityValueMax + 1;
 
 export class Rotation {
-  readonly #entries = new Map<InstanceLoad, Entry>();
+  readonly #entries = new Map<InstanceLoad, InstanceContender>();
+  readonly #split: Split;
+  readonly #random: Random;
+  /** From 0 to 1: the point among the shares of the tags that had the latest turn. */
+  #turn: number | undefined;
+  /** The contenders of the latest choice, which mostly are those of the next. */
+  #latest: { readonly equals: readonly InstanceContender[]; readonly tags: readonly TagContender[] } | undefined;
 
   /** Instances keep the credit that they have in `before`. */
-  constructor(loads: readonly InstanceLoad[], before: Rotation | undefined, random: Random) {
+  constructor(loads: readonly InstanceLoad[], before: Rotation | undefined, random: Random, split: Split = noSplit) {
+    this.#split = split;
+    this.#random = random;
+    this.#turn = before === undefined ? undefined : before.#turn;
     for (const load of loads) {
       const known = before === undefined ? undefined : before.#entries.get(load);
       // A random start, so that a thousand proxies do not all begin with the same instance.
-      this.#entries.set(load, known ?? { load, credit: random.next() / loads.length });
+      const credit = known?.credit ?? random.next() / loads.length;
+      this.#entries.set(
+        load,
+        known ?? { load, credit, mark: slotMark(load.instance.slot), share: 1, isWarming: false },
+      );
     }
   }
 
@@ -49,14 +74,28 @@ export class Rotation {
   }
 
   /** Chooses among the instances of the best rank, so avoided ones are used if no other is left. */
-  next(wish: Wish, nowMs: number): InstanceLoad | undefined {
-    const { near, preferred, priorityMax = Number.POSITIVE_INFINITY, tried } = wish;
+  next(wish: Wish, nowMs: number, method?: Method): InstanceLoad | undefined {
+    const { preferred, tried } = wish;
     if (preferred !== undefined && this.has(preferred) && !tried.includes(preferred)) {
       if (rankOf(preferred, nowMs) < avoidedRank) return preferred;
     }
+    const tags = this.#tagsOf(this.#bestRanked(wish, nowMs));
+    if (tags.length === 0) return undefined;
+    const affinity = method?.affinity;
+    const { entries, shares } = affinity === undefined ? this.#nextTag(tags) : byAffinity(tags, affinity);
+    for (let at = 0; at < entries.length; at++) {
+      const entry = entries[at]!;
+      const warmth = method?.warmthOf?.(entry.load.instance) ?? 1;
+      entry.share = shares[at]! * warmth;
+      entry.isWarming = warmth < 1;
+    }
+    if (affinity !== undefined) return byAffinity(entries, affinity).load;
+    return (method?.isLeast ? leastBusy(entries, this.#random) : inTurn(entries)).load;
+  }
+
+  #bestRanked({ near, priorityMax = Number.POSITIVE_INFINITY, tried }: Wish, nowMs: number): InstanceContender[] {
     let bestRank = priorityMax;
-    let equals: Entry[] = [];
-    let shares = 0;
+    let equals: InstanceContender[] = [];
     for (const entry of this.#entries.values()) {
       const isNear = near !== undefined && shownNodeOf(entry.load.instance).toLowerCase() === near;
       const rank = rankOf(entry.load, nowMs) - (isNear ? 0.5 : 0);
@@ -64,19 +103,36 @@ export class Rotation {
       if (rank < bestRank) {
         bestRank = rank;
         equals = [];
-        shares = 0;
       }
       equals.push(entry);
-      shares += shareOf(entry.load);
     }
-    let [best] = equals;
-    if (best === undefined) return undefined;
-    for (const entry of equals) {
-      entry.credit += shareOf(entry.load) / shares;
-      if (entry.credit > best.credit) best = entry;
-    }
-    best.credit--;
-    return best.load;
+    return equals;
+  }
+
+  /** The tags that have a share among these instances. Without a split, all instances have one tag. */
+  #tagsOf(equals: readonly InstanceContender[]): readonly TagContender[] {
+    const latest = this.#latest;
+    if (latest?.equals.length === equals.length && equals.every((it, at) => it === latest.equals[at]))
+      return latest.tags;
+    const loads = equals.map(({ load }) => load);
+    const portions = sharesOf(loads, this.#split).filter(({ share }) => share > 0);
+    const tags = portions.map(({ members, share, shares, tag }) => {
+      return { mark: slotMark(tag), share, shares, entries: members.map((load) => this.#entries.get(load)!) };
+    });
+    this.#latest = { equals, tags: tags.sort((a, b) => a.mark - b.mark) };
+    return tags;
+  }
+
+  /**
+   * Credits would make every proxy begin with the largest tag. This sequence begins at random, so the
+   * shares also hold over many proxies with a few clients each, and no period of a client can match it.
+   */
+  #nextTag(tags: readonly TagContender[]): TagContender {
+    if (tags.length === 1) return tags[0]!;
+    this.#turn = ((this.#turn ?? this.#random.next()) + goldenRatio) % 1;
+    let [at, left] = [0, this.#turn];
+    while (at < tags.length - 1 && left >= tags[at]!.share) left -= tags[at++]!.share;
+    return tags[at]!;
   }
 }
 
@@ -84,10 +140,4 @@ export class Rotation {
 function rankOf(load: InstanceLoad, nowMs: number): number {
   const avoidance = load.frozenForMs(nowMs) > 0 ? 2 : load.pauseLeftMs(nowMs) > 0 ? 1 : 0;
   return avoidance * avoidedRank + load.instance.priority;
-}
-
-/** RFC 2782: weight 0 means a very small chance compared with others. */
-function shareOf({ instance }: InstanceLoad): number {
-  const weight = weightOf(instance);
-  return weight === 0 ? 0.0001 : weight;
 }

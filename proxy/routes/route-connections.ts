@@ -8,19 +8,23 @@ import { shownName } from '../../common/runtime/holder-names.ts';
 import type { Limit } from '../../common/runtime/limit-list.ts';
 import type { Route } from './route.ts';
 
+const connectionsMaxDefault = 10_000;
+
 export class RouteConnections implements Limit {
   readonly name = 'connections of a route';
   readonly #route: () => Route;
+  readonly #ruledMax: () => number | undefined;
   readonly #holders = new Map<Socket, Holder>();
   #counted: { readonly route: Route; readonly share: FairShare } | undefined;
 
-  /** The route may be replaced while connections are open. */
-  constructor(route: () => Route) {
+  /** The route may be replaced while connections are open. `ruledMax` only raises the default: attempts.ts enforces it. */
+  constructor(route: () => Route, ruledMax: () => number | undefined = () => undefined) {
+    this.#ruledMax = ruledMax;
     this.#route = route;
   }
 
   get max(): number {
-    return this.#route().connectionsMax;
+    return this.#route().settings.maxConnections ?? Math.max(connectionsMaxDefault, this.#ruledMax() ?? 0);
   }
 
   get used(): number {
@@ -51,8 +55,9 @@ export class RouteConnections implements Limit {
 
   #share(): FairShare {
     const route = this.#route();
-    if (this.#counted?.route === route) return this.#counted.share;
-    const share = new FairShare({ name: this.name, max: this.max, reserve: route.connectionsReserve });
+    if (this.#counted?.route === route && this.#counted.share.max === this.max) return this.#counted.share;
+    const reserve = route.settings.maxConnections === undefined ? connectionsMaxDefault / 2 : 0;
+    const share = new FairShare({ name: this.name, max: this.max, reserve });
     for (const holder of this.#holders.values()) share.add(holder);
     this.#counted = { route, share };
     return share;

@@ -8,61 +8,39 @@
 
 import { formatHostPort, type HostPort, parseListenAddress } from '../../common/config/host-port.ts';
 import { nearestName } from '../../common/config/nearest.ts';
-import { parseDuration } from '../../common/runtime/units.ts';
 import { labelProblem, quoted } from '../../registry/model/dns-label.ts';
+import {
+  durationFrom,
+  type SettingField,
+  type TrafficSettings,
+  trafficSettings,
+} from '../../registry/model/traffic-settings.ts';
 import type { Destination } from './balancer.ts';
-import { directConnectMs, type Limits } from './work.ts';
+import { type Limits, limitsFor } from './limits.ts';
 
 export interface Route extends Destination {
   readonly listen: HostPort;
-  /** Tells the instance the client's address, in a PROXY protocol header. */
-  readonly proxyProtocol: 'v2' | undefined;
-  /** How long to wait for a connection to one instance. 0: two seconds, but as long as TCP for the last candidate. */
-  readonly connectTimeoutMs: number;
   /**
    * After this time without an answer, another instance gets the client's first bytes as well. 0:
    * never, because not every protocol allows that.
    */
   readonly answerTimeoutMs: number;
-  /** Resets a client that waits for an instance that has been frozen for this time. 0: never. */
-  readonly frozenTimeoutMs: number;
-  /** Closes connections without traffic. 0: never. */
-  readonly idleTimeoutMs: number;
-  /** Resets connections to an instance that the route has not led to for this time. 0: never. */
-  readonly unmatchedTimeoutMs: number;
-  readonly connectionsMax: number;
-  /** How many more there may be for clients that have few. */
-  readonly connectionsReserve: number;
+  /** Only those that the route names. They take precedence over the rules of the service. */
+  readonly settings: TrafficSettings;
 }
 
-const connectTimeoutMsDefault = 2_000;
-const connectionsMaxDefault = 10_000;
-/** Timers have 31 bits of milliseconds. */
-const timeoutMsMax = 2 ** 31 - 1;
+const routeFields: readonly SettingField[] = [
+  'proxyProtocol',
+  'connectTimeoutMs',
+  'frozenTimeoutMs',
+  'idleTimeoutMs',
+  'unmatchedTimeoutMs',
+  'maxConnections',
+];
+const answerTimeout = durationFrom(1);
 
-/** The settings of a route that has none. */
-export const routeDefaults = {
-  tag: undefined,
-  proxyProtocol: undefined,
-  connectTimeoutMs: 0,
-  answerTimeoutMs: 0,
-  frozenTimeoutMs: 0,
-  idleTimeoutMs: 0,
-  unmatchedTimeoutMs: 0,
-  connectionsMax: connectionsMaxDefault,
-  connectionsReserve: connectionsMaxDefault / 2,
-} as const;
-
-export function limitsOf(route: Pick<Route, Extract<keyof Route, `${string}TimeoutMs`>>): Limits {
-  return {
-    connectMs: route.connectTimeoutMs || connectTimeoutMsDefault,
-    lastConnectMs: route.connectTimeoutMs || directConnectMs,
-    hedgeMs: route.answerTimeoutMs,
-    responseMs: 0,
-    idleMs: route.idleTimeoutMs,
-    frozenMs: route.frozenTimeoutMs,
-    unmatchedMs: route.unmatchedTimeoutMs,
-  };
+export function limitsOf({ answerTimeoutMs, settings }: Route): Limits {
+  return { ...limitsFor('tcp', settings), hedgeMs: answerTimeoutMs, fixed: settings };
 }
 
 export type ParsedRoute = { readonly route: Route } | { readonly problem: string };
@@ -88,20 +66,11 @@ const setters: Readonly<Record<string, Setter>> = {
     settings.caller = value;
     return /^[\w.-]{1,255}$/.test(value) ? undefined : 'the name of a service';
   },
-  'proxy-protocol': (settings, value) => {
-    settings.proxyProtocol = 'v2';
-    return value === 'v2' ? undefined : 'v2, the only supported version';
+  'answer-timeout': (settings, value) => {
+    settings.answerTimeoutMs = answerTimeout.parse(value) ?? 0;
+    return settings.answerTimeoutMs === 0 ? answerTimeout.expected : undefined;
   },
-  'connect-timeout': duration('connectTimeoutMs', 1),
-  'answer-timeout': duration('answerTimeoutMs', 1),
-  'frozen-timeout': duration('frozenTimeoutMs', 0),
-  'idle-timeout': duration('idleTimeoutMs', 0),
-  'unmatched-timeout': duration('unmatchedTimeoutMs', 1),
-  'max-connections': (settings, value) => {
-    settings.connectionsMax = Number(value);
-    settings.connectionsReserve = 0;
-    return /^[1-9]\d{0,6}$/.test(value) ? undefined : 'a whole number from 1 to 9999999';
-  },
+  ...Object.fromEntries(routeFields.map((field) => [trafficSettings[field].name, setterOf(field)])),
 };
 
 export function parseRoute(text: string): ParsedRoute {
@@ -113,7 +82,7 @@ export function parseRoute(text: string): ParsedRoute {
     return { problem: `${quoted(address)} is not an address; expected PORT, ADDR:PORT or [ADDR]:PORT` };
   }
   if (!/^[\w.-]+$/.test(service)) return { problem: `${quoted(service)} is not the name of a service` };
-  const route: Settings = { listen, service, ...routeDefaults };
+  const route: Settings = { listen, service, tag: undefined, answerTimeoutMs: 0, settings: {} };
   for (const [name, value] of new URLSearchParams(query)) {
     const setter = Object.hasOwn(setters, name) ? setters[name] : undefined;
     if (setter === undefined) return { problem: unknownSetting(name) };
@@ -134,12 +103,12 @@ export function repeatedAddress(routes: readonly Route[]): string | undefined {
   return undefined;
 }
 
-function duration(property: Extract<keyof Route, `${string}TimeoutMs`>, minMs: number): Setter {
-  return (settings, value) => {
-    const ms = parseDuration(value);
-    if (ms === undefined || ms < minMs || ms > timeoutMsMax) return 'a duration such as 500ms, 10s or 5m';
-    settings[property] = ms;
-    return undefined;
+function setterOf(field: SettingField): Setter {
+  const { expected, parse } = trafficSettings[field];
+  return (route, text) => {
+    const value = parse(text);
+    route.settings = { ...route.settings, [field]: value };
+    return value === undefined ? expected : undefined;
   };
 }
 

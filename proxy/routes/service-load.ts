@@ -52,7 +52,7 @@ export class ServiceLoad {
     if (known?.selection === selection && known.version === selection.version) return known.rotation;
     const loads: InstanceLoad[] = [];
     for (const { instance } of selection.serving) if (instance.port !== 0) loads.push(this.#follow(instance));
-    const rotation = new Rotation(loads, known?.rotation, this.#random);
+    const rotation = new Rotation(loads, known?.rotation, this.#random, selection.split);
     if (known === undefined && loads.length === 0) return rotation;
     if (known === undefined && this.#selected.size >= tagsMax) this.#selected.clear();
     this.#selected.set(tag, { selection, version: selection.version, rotation });

@@ -3,6 +3,7 @@
 
 import { lookUpHost } from '../../common/host/look-up-host.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { HostRegistry } from '../../registry/host-registry.ts';
@@ -12,6 +13,7 @@ import { Balancer } from './balancer.ts';
 import { Complaints } from './complaints.ts';
 import { FrozenProbes } from './frozen-probes.ts';
 import { registerInstanceMetrics } from './instance-metrics.ts';
+import { ServiceConnections } from './service-connections.ts';
 import { Vacancies } from './vacancies.ts';
 
 export interface Services {
@@ -21,6 +23,9 @@ export interface Services {
   loaded(timeoutMs: number): Promise<void>;
   close(): void;
 }
+
+/** The changes within this time share one review of the balancer. */
+const reviewMs = 100;
 
 /** Starts reading the registry, and does not wait for it. */
 export function followServices(
@@ -32,9 +37,14 @@ export function followServices(
   const { resolver, usage } = registry;
   const hosts = new HostAddresses({ isOwn: () => false, lookup: lookUpHost, clock, log, limitList });
   const vacancies = new Vacancies(resolver);
+  let review: Timer | undefined;
   const unfollow = registry.onChange(() => {
     hosts.follow(resolver.hostNames);
     vacancies.changed();
+    review ??= clock.after(reviewMs, () => {
+      review = undefined;
+      balancer.review();
+    });
   });
   hosts.follow(resolver.hostNames);
   const probes = new FrozenProbes(clock);
@@ -65,6 +75,8 @@ export function followServices(
     random: seededRandom(random.below(2 ** 31)),
     log,
   });
+  balancer.review();
+  const unlist = limitList?.add(new ServiceConnections(balancer));
   registry.answer({
     isHandingOver,
     openTraffic: () => balancer.leftOpen(),
@@ -77,6 +89,8 @@ export function followServices(
     close() {
       for (const part of [probes, complaints, traffic]) part?.close();
       unfollow();
+      unlist?.();
+      review?.cancel();
       hosts.close();
     },
   };

@@ -9,7 +9,7 @@ import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import { causeOf } from './destination.ts';
 import { cutSocket, resetSocket } from './joined-sockets.ts';
-import { proxyHeaderFor } from './proxy-protocol.ts';
+import type { Limits } from './limits.ts';
 import type { Route } from './route.ts';
 import { limitsOf } from './route.ts';
 import { RouteConnections } from './route-connections.ts';
@@ -29,8 +29,12 @@ export class TcpRoute {
   readonly #context: RouteContext;
   readonly #listener: RouteListener;
   readonly #fullLog: ThrottledLog;
-  readonly #clients = new RouteConnections(() => this.route);
+  readonly #clients = new RouteConnections(
+    () => this.route,
+    () => this.#context.balancer.rulesOf(this.route).maxConnections,
+  );
   #route: Route;
+  #limits: Limits;
   #unlist: (() => void) | undefined;
   #unwatch: (() => void) | undefined;
   #closed: Promise<void> | undefined;
@@ -43,6 +47,7 @@ export class TcpRoute {
   private constructor(route: Route, context: RouteContext) {
     const { clock, log } = context;
     this.#route = route;
+    this.#limits = limitsOf(route);
     this.#context = context;
     this.#fullLog = new ThrottledLog(log, clock, { burst: 1, perSecond: 0.1 });
     this.#listener = new RouteListener(route.listen, { clock, log, serve: (client) => this.#serve(client) });
@@ -63,6 +68,7 @@ export class TcpRoute {
 
   set route(route: Route) {
     this.#route = route;
+    this.#limits = limitsOf(route);
     this.#unwatch?.();
     this.#listener.refuse(false);
     this.#unwatch = this.#context.vacancies?.watch(route, (cause) => {
@@ -103,7 +109,7 @@ export class TcpRoute {
     client.on('error', () => {});
     const { route } = this;
     if (!this.#clients.admit(client)) {
-      this.#refuse(client, { kind: 'full', cause: `max-connections=${route.connectionsMax}` });
+      this.#refuse(client, { kind: 'full', cause: `max-connections=${this.#clients.max}` });
       return;
     }
     this.total++;
@@ -116,8 +122,7 @@ export class TcpRoute {
       address,
       target: route,
       route: formatHostPort(this.address),
-      limits: limitsOf(route),
-      preamble: route.proxyProtocol === 'v2' ? proxyHeaderFor(client) : undefined,
+      limits: this.#limits,
       isPassable: true,
       accept: () => this.#report(undefined),
       refuse: (failure) => this.#refuse(client, failure),

@@ -10,16 +10,15 @@ import { Dialogue } from './dialogue.ts';
 import { JoinedSockets } from './joined-sockets.ts';
 import type { Leg } from './leg.ts';
 import { openInstance } from './open-instance.ts';
+import { proxyHeaderFor, type Source } from './proxy-protocol.ts';
 import { SocketWriter } from './socket-writer.ts';
 import type { AttemptsContext, Failure, Plan, Repeat, Work } from './work.ts';
 
-export interface TunnelParts extends Plan {
+export interface TunnelParts extends Plan, Source {
   /** Paused, and half-open. */
   readonly client: Socket;
   /** That of `client`, if something has been written to it. */
   readonly writer?: SocketWriter;
-  /** What an instance gets first. */
-  readonly preamble: Buffer | undefined;
   /** Called before the client gets the first byte of an instance. */
   accept?(): void;
   /** The next process can begin again, because `accept` and `refuse` say nothing to the client. */
@@ -31,9 +30,7 @@ export interface TunnelParts extends Plan {
 }
 
 /** A client that no instance has accepted yet, as the next process gets it. Later releases read it, so fields may only be added. */
-export interface SavedTunnel extends Pick<Plan, 'address' | 'limits' | 'target'> {
-  /** In base64. */
-  readonly preamble?: string | undefined;
+export interface SavedTunnel extends Pick<TunnelParts, 'address' | 'isVirtual' | 'limits' | 'target'> {
   readonly record: AccessRecord;
 }
 
@@ -72,9 +69,9 @@ export class Tunnel implements Work {
 
   /** Ends it in this process, except for the client's socket. Only for one in `connecting`. */
   depart(): { readonly writers: readonly SocketWriter[]; readonly tunnel: SavedTunnel } {
-    const { address, limits, preamble, target } = this.#parts;
+    const { address, isVirtual, limits, target } = this.#parts;
     this.#attempts.finish('left to the next process');
-    const tunnel = { address, limits, target, preamble: preamble?.toString('base64'), record: this.record() };
+    const tunnel = { address, isVirtual, limits, target, record: this.record() };
     return { writers: [this.#client], tunnel };
   }
 
@@ -84,11 +81,11 @@ export class Tunnel implements Work {
   }
 
   open(leg: Leg): void {
-    const { client, preamble } = this.#parts;
+    const { client } = this.#parts;
     const instance = openInstance(leg, {
       opened: () => {
         leg.connected();
-        if (preamble !== undefined) instance.write(preamble);
+        if (this.#attempts.limits.hasPreamble) instance.write(proxyHeaderFor(client, this.#parts));
         if (this.#firstBytes === undefined) this.#join(leg, instance);
         else this.#race(leg, instance, this.#firstBytes);
       },
@@ -109,8 +106,8 @@ export class Tunnel implements Work {
     });
     instance.once('end', () => {
       if (leg.isHeard) return;
-      // Without a byte, an end is an answer only if the client has ended as well.
-      const isAnswer = client.readableEnded;
+      // Without a byte, an end is an answer only if the client has ended as well, or expects nothing else.
+      const isAnswer = client.readableEnded || this.#sockets?.dialogue.isCancel === true;
       if (this.#isJoined || isAnswer) leg.judged(isAnswer ? undefined : noAnswer, 'broken');
       if (this.#isJoined) return;
       if (isAnswer) this.#join(leg, instance);

@@ -4,9 +4,11 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { AccessLog, AccessRecord } from '../access-log.ts';
 import type { Absence, Balancer, Destination } from './balancer.ts';
 import type { BulkTurns } from './bulk-turns.ts';
+import type { Client } from './destination-rules.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import type { JoinedTable } from './joined-sockets.ts';
 import type { Leg } from './leg.ts';
+import type { Limits } from './limits.ts';
 import type { Place } from './open-instance.ts';
 import type { SocketShares, SocketUser } from './socket-shares.ts';
 import type { Tunnel } from './tunnel.ts';
@@ -43,27 +45,6 @@ export interface Failure {
   readonly absence?: Absence | undefined;
 }
 
-/** Longer than Linux tries to connect by default, which is 127 s. */
-export const directConnectMs = 130_000;
-
-/** 0 means no limit. */
-export interface Limits {
-  /** Until another instance is tried. */
-  readonly connectMs: number;
-  /** Until the last candidate is given up. Default: `connectMs`. */
-  readonly lastConnectMs?: number;
-  /** Without an answer after this time, a second instance gets safe work as well. */
-  readonly hedgeMs: number;
-  /** Until the answer begins. */
-  readonly responseMs: number;
-  /** Without a byte in either direction, unless `responseMs` applies. */
-  readonly idleMs: number;
-  /** How long the instance may have been frozen while the client waits. */
-  readonly frozenMs: number;
-  /** How long the client stays at an instance that its destination no longer leads to. */
-  readonly unmatchedMs: number;
-}
-
 export interface AttemptsContext {
   readonly balancer: Balancer;
   readonly clock: Clock;
@@ -78,7 +59,8 @@ export interface AttemptsContext {
   readonly shares?: SocketShares | undefined;
 }
 
-export interface Plan extends SocketUser {
+export interface Plan extends SocketUser, Client {
+  /** Those that apply unless the service has rules. */
   readonly limits: Limits;
   /** The instance that this client should stay with. */
   readonly preferred?: InstanceLoad | undefined;

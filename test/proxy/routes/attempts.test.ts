@@ -4,7 +4,8 @@ import test from 'ava';
 import type { AccessRecord } from '../../../proxy/access-log.ts';
 import { Attempts } from '../../../proxy/routes/attempts.ts';
 import type { Leg } from '../../../proxy/routes/leg.ts';
-import type { Failure, Limits, Repeat } from '../../../proxy/routes/work.ts';
+import type { Limits } from '../../../proxy/routes/limits.ts';
+import type { Failure, Repeat } from '../../../proxy/routes/work.ts';
 import fc from '../../harness/fast-check.ts';
 import { type Registered, Registry } from './registry.ts';
 
