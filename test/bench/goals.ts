@@ -97,6 +97,12 @@ export const goals: Readonly<Record<string, Goals>> = {
     'added by the addresses, when they are new': { kind: 'within', figure: 10 },
     'added by the addresses, after a restart': { kind: 'within', figure: 10 },
   },
+  rules: {
+    'time for the same GETs with a split, as a multiple': { kind: 'within', figure: 1.052 },
+    'share of the slow instance, as a multiple': { kind: 'within', figure: 1.2 },
+    'largest error of a share, in points': { kind: 'within', figure: 1 },
+    'requests that fail while the split changes': { kind: 'within', figure: 0 },
+  },
   acls: { 'with ACLs, as a multiple': { kind: 'within', figure: 1.1 } },
   usage: {
     'new callers to service callers': { kind: 'within', figure: 30 },

@@ -1,7 +1,7 @@
 // Starts the process that a suite measures at the edge: a role of Rollcall, or the program that
 // shows its limit. Also the core node behind a role, which is never profiled.
 
-import { PutRequest } from '../../common/wire/api/generated/messages.ts';
+import { DeleteRangeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { methods } from '../../common/wire/api/generated/service.ts';
 import { spawnProgram } from '../harness/rollcall.ts';
 import { callTimeoutMs, openClient } from './filling.ts';
@@ -23,17 +23,21 @@ export interface Core {
   readonly endpoints: string;
   /** Writes the key of an instance. */
   register(service: string, id: string, instance: object): Promise<unknown>;
+  /** Writes the record of a service's traffic rules, or deletes it. */
+  setRules(service: string, rules: object | undefined): Promise<unknown>;
 }
 
 export async function startCore({ cleanup }: Run): Promise<Core> {
   const { first } = await Target.start(rollcall, 1, cleanup);
   const client = openClient(first.address, cleanup);
+  const write = async (path: string, value: object | undefined): Promise<unknown> => {
+    const [key, call] = [Buffer.from(`/rollcall/${path}`), { timeoutMs: callTimeoutMs }];
+    if (value === undefined) return client.unary(methods.deleteRange, DeleteRangeRequest.create({ key }), call);
+    return client.unary(methods.put, PutRequest.create({ key, value: Buffer.from(JSON.stringify(value)) }), call);
+  };
   return {
     endpoints: `--endpoints=${first.endpoint}`,
-    async register(service, id, instance) {
-      const key = Buffer.from(`/rollcall/services/${service}/${id}`);
-      const request = PutRequest.create({ key, value: Buffer.from(JSON.stringify(instance)) });
-      return client.unary(methods.put, request, { timeoutMs: callTimeoutMs });
-    },
+    register: (service, id, instance) => write(`services/${service}/${id}`, instance),
+    setRules: (service, rules) => write(`routing/rules/${service}`, rules),
   };
 }

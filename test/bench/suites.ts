@@ -18,6 +18,7 @@ import { memory } from './suites/memory.ts';
 import { mixed } from './suites/mixed.ts';
 import { proxy } from './suites/proxy.ts';
 import { httpRoute, tcpRoute } from './suites/routes.ts';
+import { rules } from './suites/rules.ts';
 import { secured } from './suites/secured.ts';
 import { single } from './suites/single.ts';
 import { sites } from './suites/sites.ts';
@@ -45,6 +46,7 @@ export const suites: readonly Suite[] = [
   tcpRoute,
   httpRoute,
   virtual,
+  rules,
   dns,
   sites,
   kubernetes,
