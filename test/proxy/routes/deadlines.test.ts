@@ -1,11 +1,12 @@
-// The default time limits on a simulated clock. The test plays the protocol and the kernel.
+// The time limits on a simulated clock. The test plays the protocol and the kernel.
 
 import test from 'ava';
 import { Attempts } from '../../../proxy/routes/attempts.ts';
 import type { Leg } from '../../../proxy/routes/leg.ts';
+import { type Limits, limitsFor } from '../../../proxy/routes/limits.ts';
 import { limitsOf } from '../../../proxy/routes/route.ts';
 import type { Failure, Repeat } from '../../../proxy/routes/work.ts';
-import { type Registered, Registry } from './registry.ts';
+import { type Registered, Registry, splitOf } from './registry.ts';
 import { routeOf } from './routed.ts';
 
 const minuteMs = 60_000;
@@ -20,7 +21,7 @@ function world(instances: Record<string, Registered>, isFrozen = false) {
   });
   registry.set(instances);
   const { balancer, clock } = registry;
-  const start = (settings = '', repeat: Repeat = 'unprocessed') => {
+  const start = (settings = '', repeat: Repeat = 'unprocessed', limits?: Limits) => {
     const client = { legs: [] as Leg[], failure: undefined as Failure | undefined, accepted: 0, awaySinceMs: Infinity };
     const linkState = () => ({
       awayMs: Math.max(0, clock.monotonicMs() - client.awaySinceMs),
@@ -36,7 +37,10 @@ function world(instances: Record<string, Registered>, isFrozen = false) {
       record: () => ({}),
     };
     const route = routeOf(`0=web?${settings}`);
-    new Attempts({ balancer, clock, accessLog: undefined }, work, { target: route, limits: limitsOf(route) }).start();
+    new Attempts({ balancer, clock, accessLog: undefined }, work, {
+      target: route,
+      limits: limits ?? limitsOf(route),
+    }).start();
     return client;
   };
   /** A connection whose instance has greeted it. */
@@ -190,4 +194,60 @@ test('after many slow requests, new clients that pile up still cause a probe', a
   for (let count = 0; count < 4; count++) ask();
   await clock.runFor(2_000);
   t.is(probesAtMs.length, 3);
+});
+
+test('a rule reaches open connections, counts from its own change, and gives way to a route', async (t) => {
+  const { clock, join, registry } = world({ 'web/a': {} });
+  const [plain, exempt] = [join(), join('idle-timeout=0')];
+  await clock.runFor(10 * minuteMs);
+  registry.setRules({ web: { idleTimeoutMs: minuteMs } });
+  await clock.runFor(59_000);
+  t.is(plain.failure, undefined);
+  registry.setRules({ web: { idleTimeoutMs: minuteMs, connectTimeoutMs: 5 } });
+  await clock.runFor(4_000);
+  t.deepEqual([plain.failure?.kind, exempt.failure], ['idle', undefined]);
+});
+
+test("a rule raises the host's response timeout, also for an instance that looks frozen", async (t) => {
+  const { clock, registry, start } = world({ 'web/a': {} }, true);
+  registry.setRules({ web: { responseTimeoutMs: minuteMs, hedgeAfterMs: 1 } });
+  const clients = [start('', 'safe', limitsFor('request', { responseTimeoutMs: 5_000 })), start()];
+  for (const { legs } of clients) {
+    legs[0]!.connected();
+    legs[0]!.sent(1);
+  }
+  await clock.runFor(59_000);
+  t.is(clients[0]!.failure, undefined);
+  await clock.runFor(minuteMs);
+  t.deepEqual(
+    clients.map(({ failure }) => failure?.kind),
+    ['timeout', undefined],
+  );
+});
+
+test('unmatched-timeout leaves a reserve alone, resets clients of a hidden instance, and moves a safe request', async (t) => {
+  const { clock, join, registry, start } = world({ 'web/a': { tags: ['blue'] }, 'web/b': { tags: ['green'] } });
+  const split = (percents: Record<string, number>) =>
+    registry.setRules({ web: { unmatchedTimeoutMs: 1_000, ...splitOf(percents) } });
+  split({ blue: 100 });
+  const [plain, named, request] = [join(), join('tag=blue'), start('', 'safe', limitsFor('request'))];
+  request.legs[0]!.connected();
+  split({ green: 100 });
+  await clock.runFor(10_000);
+  t.is(plain.failure, undefined);
+  split({ green: 100, blue: 0 });
+  await clock.runFor(2_500);
+  t.deepEqual(
+    [plain.failure?.kind, named.failure, request.failure, idsOf(request.legs)],
+    ['broken', undefined, undefined, 'ab'],
+  );
+});
+
+test("a route's own max-connections comes before the rule", (t) => {
+  const { registry, start } = world({ 'web/a': {} });
+  registry.setRules({ web: { maxConnections: 1 } });
+  t.deepEqual(
+    [start(), start(), start('max-connections=5')].map(({ failure }) => failure?.kind),
+    [undefined, 'full', undefined],
+  );
 });

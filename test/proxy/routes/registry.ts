@@ -15,6 +15,8 @@ import { SimulatedClock } from '../../harness/simulated-clock.ts';
 export interface Registered extends NamedPorts {
   readonly address?: string;
   readonly port?: number;
+  readonly protocol?: string | undefined;
+  readonly since?: number;
   readonly status?: string;
   readonly weight?: number;
   readonly priority?: number;
@@ -33,6 +35,8 @@ export class Registry {
   );
   readonly balancer: Balancer;
   #revision = 0;
+  #instances: KeyValue[] = [];
+  #rules: KeyValue[] = [];
 
   /** `clock` is that of the balancer, if a test uses real sockets. */
   constructor(seed = 1, clock: Clock = this.clock, thawed?: BalancerOptions['thawed']) {
@@ -48,14 +52,31 @@ export class Registry {
 
   /** Replaces all instances: `{ 'web/a': { port: 80 } }`. */
   set(instances: Readonly<Record<string, Registered>>): void {
-    const keyValues = Object.entries(instances).map(([name, fields], index) =>
+    this.#instances = Object.entries(instances).map(([name, fields], index) =>
       KeyValue.create({
         key: Buffer.from(`/rollcall/services/${name}`),
         value: Buffer.from(JSON.stringify({ address: `10.0.0.${index + 1}`, port: 80, ...fields })),
         modRevision: ++this.#revision,
       }),
     );
-    this.catalog.load(this.#layout, keyValues, ++this.#revision);
+    this.#load();
+  }
+
+  /** Replaces all traffic rules: `{ web: { balance: 'least' } }`. */
+  setRules(rules: Readonly<Record<string, object | string>>): void {
+    this.#rules = Object.entries(rules).map(([name, value]) =>
+      KeyValue.create({
+        key: Buffer.from(`/rollcall/routing/rules/${name}`),
+        value: Buffer.from(typeof value === 'string' ? value : JSON.stringify(value)),
+        modRevision: ++this.#revision,
+      }),
+    );
+    this.#load();
+  }
+
+  #load(): void {
+    this.catalog.load(this.#layout, [...this.#rules, ...this.#instances], ++this.#revision);
+    this.balancer.review();
   }
 
   pick(destination: Destination = { service: 'web' }, tried: readonly InstanceLoad[] = []) {
@@ -87,4 +108,9 @@ export function countOf(values: readonly string[]): Record<string, number> {
   const counts: Record<string, number> = {};
   for (const value of values) counts[value] = (counts[value] ?? 0) + 1;
   return counts;
+}
+
+/** The rules that have only this split. */
+export function splitOf(percents: Readonly<Record<string, number>>) {
+  return { split: Object.entries(percents).map(([tag, percent]) => ({ tag, percent })) };
 }

@@ -276,3 +276,17 @@ async function standsStill(read: () => number): Promise<void> {
     return equal === 30;
   });
 }
+
+test("with --balance source, PostgreSQL's unanswered cancel requests all reach one instance", async (t) => {
+  const reached: string[] = [];
+  const server = (name: string) =>
+    startServer(t, (socket) => socket.on('data', () => reached.push(name) && socket.end()));
+  const routed = await Routed.start(t, [await server('a'), await server('b')]);
+  routed.registry.setRules({ web: { balance: 'source' } });
+  for (let count = 0; count < 8; count++) {
+    const client = await openClient(t, routed.port);
+    client.resume().write(Buffer.from('0000001004d2162e0000000100000002', 'hex'));
+    await nextEvent(client, 'end');
+  }
+  t.regex(reached.join(''), /^(a{8}|b{8})$/);
+});

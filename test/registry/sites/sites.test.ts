@@ -6,6 +6,7 @@ import type { InstanceLoad } from '../../../proxy/routes/instance-load.ts';
 import { formatEntry } from '../../../registry/follow/copy-format.ts';
 import { rankTiers } from '../../../registry/model/nearest-tier.ts';
 import { policyDefaults } from '../../../registry/model/service-policy.ts';
+import { splitOf } from '../../proxy/routes/registry.ts';
 import { ThreeSites } from './three-sites.ts';
 
 const failing = { status: 'critical' };
@@ -48,6 +49,19 @@ test('a client gets the nearest tier that has enough, or else the nearest that h
 
 for (const follow of ['all', 'used'] as const) {
   const title = (text: string) => `${text}, with --follow ${follow}`;
+
+  test(title("hidden instances are not enough for a place, and the client's split applies everywhere"), async (t) => {
+    const world = await ThreeSites.started(follow, (it) => {
+      usual(it);
+      it.put(32);
+      it.policy('web', { ...everywhere, minInstances: 2 });
+    });
+    t.deepEqual(await world.ask(), [11, 12]);
+    world.etcd.dc1.put('/rollcall/routing/rules/web', JSON.stringify(splitOf({ v2: 0 })));
+    t.deepEqual(await world.after(1_000), [31, 32]);
+    t.deepEqual(tried(world, { service: 'web' }).toSorted(), [11, 31, 32]);
+    t.deepEqual(await world.ask('v2.web.service'), [12]);
+  });
 
   test(title('answers go from zone to datacenter to other datacenters without a gap'), async (t) => {
     const world = await ThreeSites.started(follow, usual);
