@@ -77,16 +77,16 @@ export class CanaryJudge {
     for (const [tag, more] of counts) this.#whole.set(tag, added(this.#whole.get(tag) ?? noCounts, more));
     this.#recent = [...this.#recent, counts].slice(-Math.max(...windows));
     const spans = [
-      { looks: [this.#whole], excess: excessMin.whole },
-      ...windows.map((length) => ({ looks: this.#recent.slice(-length), excess: excessMin.window })),
+      { looks: [this.#whole], excess: excessMin.whole, when: '' },
+      ...windows.map((length) => ({ looks: this.#recent.slice(-length), excess: excessMin.window, when: 'lately ' })),
     ];
-    for (const { excess, looks } of spans) {
+    for (const { excess, looks, when } of spans) {
       for (const sample of this.#tags.map((tag) => sampleOf(looks, tag))) {
         if (isWorse(sample, excess) && chanceIfEqual(sample) < this.#chanceMax) {
-          return judgement('failed', sample, 'clearly more errors than the rest');
+          return judgement('failed', sample, `${when}clearly more errors than the rest`);
         }
         if (sample.tag === soleTag && mostlyFails(sample.own) && chanceIfTolerable(sample.own) < this.#chanceMax) {
-          return judgement('failed', sample, 'most requests fail');
+          return judgement('failed', sample, `${when}most requests fail`);
         }
       }
     }

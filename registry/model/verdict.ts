@@ -91,7 +91,7 @@ export function verdictOf(instance: Instance, circumstances: Circumstances = {})
 
 function hiddenLink(tag: string): ChainLink {
   const evidence = `hidden by the split (${tag}=0): clients must ask for it by a tag or its id`;
-  const advice = 'nothing, if that is wanted; "rollcall service split" gives the tag a share';
+  const advice = 'to return it again, give the tag a share with "rollcall service split"';
   return { link: 'answered', state: 'broken', sinceMs: undefined, evidence, advice };
 }
 

@@ -39,6 +39,12 @@ withTools('chromium')('an instance shows what is known of it, and offers only wh
   await instance('web-81').getByRole('button', { name: 'Drain…' }).waitFor();
   await instance('web-82').getByText('127.0.0.1:82 · v2 · weight 10').waitFor();
 
+  const rules = btoa('{"split":[{"tag":"v2","percent":0}]}');
+  await send('POST', `${server}/v3/kv/put`, { key: btoa('/rollcall/routing/rules/web'), value: rules });
+  await page.reload();
+  await page.locator('.rules').getByText('v2=0').waitFor();
+  await instance('web-82').locator('summary').getByText('hidden by the split').waitFor();
+
   await page.goto(`${agent}/ui/#/services/old`);
   await expand('127.0.0.9');
   await page.getByText('another system (skydns)').waitFor();

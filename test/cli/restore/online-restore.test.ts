@@ -50,6 +50,7 @@ for (const { name, declare, start } of servers) {
       Object.fromEntries([...coordination, '/rollcall-kv/delays/'].flatMap((at) => names.map((n) => [at + n, value])));
     const configuration = {
       '/rollcall/routing/policies/web': 'policy',
+      '/rollcall/routing/rules/web': 'rules',
       '/rollcall/routing/datacenters/dc2': 'datacenter',
       '/rollcall/services/db/static': '10.0.0.9:5432',
       '/rollcall/nodes/rds': 'node',
