@@ -39,7 +39,7 @@ function send(port: number, method: string): Promise<string> {
   });
 }
 
-test('the canary and the rolling deploy of the docs lose no request', async (t) => {
+test('the canary, the blue-green switch and the rolling deploy of the docs lose no request', async (t) => {
   t.timeout(180_000);
   const [client, peer, front, http, ...ports] = await freePorts(9);
   const endpoint = `http://127.0.0.1:${client}`;
@@ -74,7 +74,7 @@ test('the canary and the rolling deploy of the docs lose no request', async (t) 
   );
   const last = await Promise.all(Array.from({ length: clients }, () => send(http!, 'GET')));
 
-  t.regex(shell.stdout, /answered api\/canary at .*drained api\/canary.*drained api\/v1-b.*deployed/s);
+  t.regex(shell.stdout, /answered api\/canary at .*drained api\/canary.*drained api\/green.*drained api\/v1-b.*deployed/s);
   t.deepEqual([...new Set(answers.filter((answer) => !answer.startsWith('200 ')))], []);
   t.true(answers.includes('200 v1-a') && answers.includes('200 v2-a'));
   t.deepEqual(
