@@ -7,7 +7,9 @@ import type { LogFields } from '../../common/log.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import { isAtPort } from '../../registry/model/port-views.ts';
 import type { FaultKind } from '../../registry/model/proxy-reports.ts';
+import { isHiddenBy } from '../../registry/model/split.ts';
 import type { Outcome } from '../../registry/usage/traffic-reporter.ts';
 import type { Dialogue } from './dialogue.ts';
 import type { InstanceLoad } from './instance-load.ts';
@@ -26,6 +28,8 @@ const runLengths = { timeout: 3, broken: 3, error: 5 } as const;
 const overdueMs = { abandoned: 250, stalled: 5_000 } as const;
 /** An overdue request that has waited for this long counts like one that has timed out, but goes on. */
 const hungMs = 60_000;
+/** For this time after a blue-green switch, the old version shows how long a response may take. */
+const formerForMs = 60_000;
 
 export interface AttemptEnvironment extends TaskEnvironment {
   /** Probes an instance: resolves when it is not, or no longer, frozen. */
@@ -221,9 +225,11 @@ export class Attempt {
 
   /** Whether one of the service's instances has lately needed less than half of this time for every response. */
   #isOverdue(waitedMs: number, isComparable: (load: InstanceLoad) => boolean): boolean {
-    for (const load of this.#choice.rotation.loads())
-      if (2 * load.slowestMs < waitedMs && isComparable(load)) return true;
-    return false;
+    const { nowMs, rotation, service } = this.#choice;
+    const isFormer = ({ heardAtMs, instance }: InstanceLoad): boolean =>
+      nowMs - heardAtMs < formerForMs && isHiddenBy(rotation.split, instance) && isAtPort(instance);
+    const former = rotation.split.length > 0 && isAtPort(this.instance) ? [...service.loads()].filter(isFormer) : [];
+    return [...rotation.loads(), ...former].some((load) => 2 * load.slowestMs < waitedMs && isComparable(load));
   }
 
   #setStalled(isStalled: boolean): void {

@@ -41,8 +41,8 @@ export const priorityValueMax = 0xffff;
 const avoidedRank = priorityValueMax + 1;
 
 export class Rotation {
+  readonly split: Split;
   readonly #entries = new Map<InstanceLoad, InstanceContender>();
-  readonly #split: Split;
   readonly #random: Random;
   /** From 0 to 1: the point among the shares of the tags that had the latest turn. */
   #turn: number | undefined;
@@ -51,7 +51,7 @@ export class Rotation {
 
   /** Instances keep the credit that they have in `before`. */
   constructor(loads: readonly InstanceLoad[], before: Rotation | undefined, random: Random, split: Split = noSplit) {
-    this.#split = split;
+    this.split = split;
     this.#random = random;
     this.#turn = before === undefined ? undefined : before.#turn;
     for (const load of loads) {
@@ -115,7 +115,7 @@ export class Rotation {
     if (latest?.equals.length === equals.length && equals.every((it, at) => it === latest.equals[at]))
       return latest.tags;
     const loads = equals.map(({ load }) => load);
-    const portions = sharesOf(loads, this.#split).filter(({ share }) => share > 0);
+    const portions = sharesOf(loads, this.split).filter(({ share }) => share > 0);
     const tags = portions.map(({ members, share, shares, tag }) => {
       return { mark: slotMark(tag), share, shares, entries: members.map((load) => this.#entries.get(load)!) };
     });

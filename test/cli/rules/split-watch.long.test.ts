@@ -68,12 +68,14 @@ const broken: Record<string, readonly [shares: string, RequestListener]> = {
   fails: ['new=10', fails],
   hangs: ['new=20', () => {}],
   'fails-alone': ['new=100 old=0', fails],
+  'hangs-alone': ['new=100 old=0', () => {}],
 };
 
 for (const [name, [shares, listener]] of Object.entries(broken)) {
   test(`a version that ${name} is rolled back, and the history says why`, async (t) => {
     await deploy(t, name, listener);
     sendRequests(t, name);
+    await eventually('traffic', async () => /summed/.test((await run(`service traffic ${name} --duration 1s`)).stdout));
     const verb = await watching(`${name} ${shares}`);
     await run(`service rules set ${name} --idle-timeout 9m`);
     const { exitCode, stderr } = await verb.done;
