@@ -120,6 +120,7 @@ export class Board {
       flapsSince: flapping?.sinceMs,
       troubles: troubles.get(label)?.bySlot,
       vacantSince,
+      split: catalog.routing.rules.splitOf(label),
     });
   }
 }

@@ -3,6 +3,7 @@
 import { type Instance, isServing } from '../registry/model/instance.ts';
 import type { JournalEntry } from '../registry/model/journal-entry.ts';
 import { nodeNameOf } from '../registry/model/node.ts';
+import { isHiddenBy, noSplit, type Split } from '../registry/model/split.ts';
 import { problemOf, verdictOf } from '../registry/model/verdict.ts';
 import type { Trouble } from '../registry/usage/troubles.ts';
 import { type InstanceState, letterOf, severityOf, stateOf } from './instance-state.ts';
@@ -24,6 +25,7 @@ export interface ServiceFacts {
   /** By slot: the instances that fail for proxies. */
   readonly troubles?: ReadonlyMap<string, Trouble> | undefined;
   readonly vacantSince?: number | undefined;
+  readonly split?: Split | undefined;
 }
 
 /** An instance as the overview needs it, whatever it was read from. */
@@ -48,11 +50,13 @@ export function serviceRow({
   flapsSince,
   troubles,
   vacantSince,
+  split = noSplit,
 }: ServiceFacts): ServiceRow {
   const judged = instances.map((instance) =>
     judgedInstance(instance, unchecked?.has(instance.slot) === true, errorsOf(instance, troubles)),
   );
-  const row = judgedRow(label, name, [...judged, ...expired.map(judgedEntry)]);
+  const isEmptied = !instances.some((instance) => isServing(instance) && !isHiddenBy(split, instance));
+  const row = judgedRow(label, name, [...(isEmptied ? judged.map(asHidden) : judged), ...expired.map(judgedEntry)]);
   return {
     ...row,
     tags: tagsOf(instances),
@@ -104,6 +108,12 @@ function judgedInstance(instance: Instance, isUnchecked: boolean, errors: ProxyE
     state: isUnchecked ? 'unchecked' : stateOf(instance),
     isServing: isServing(instance),
   };
+}
+
+/** Hidden instances are no problem, unless clients get no other. The service is then down. */
+function asHidden(judged: Judged): Judged {
+  if (!judged.isServing) return judged;
+  return { ...judged, state: 'warning', isServing: false, problem: () => 'the split hides every available instance' };
 }
 
 /** An instance that disappeared. */

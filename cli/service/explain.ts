@@ -4,19 +4,17 @@
 import { printableLine } from '../../common/printable-text.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import { appliedRules } from '../../registry/catalog/applied-rules.ts';
-import type { RulesTable } from '../../registry/catalog/rules-table.ts';
 import { type Explanation, explain as explainService, goneForMs } from '../../registry/journal/explanation.ts';
 import { appliedRulesText } from '../../registry/model/applied-rule.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
-import { type Instance, isServing } from '../../registry/model/instance.ts';
+import type { Instance } from '../../registry/model/instance.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { deniedServices } from '../../registry/model/node.ts';
-import { isHiddenBy } from '../../registry/model/split.ts';
 import { obstacleText } from '../../registry/resolve/resolution.ts';
 import { exitCodes } from '../exit-error.ts';
 import { columns } from '../format/columns.ts';
 import { recordedLeases, recordedNodes } from '../reads/node-read.ts';
-import { type ListedInstance, readServiceNames } from '../reads/registry-read.ts';
+import { readServiceNames } from '../reads/registry-read.ts';
 import { readSyncs } from '../reads/sync-read.ts';
 import { serviceNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
@@ -31,8 +29,7 @@ import { explanationText } from './explanation-text.ts';
 import { readJournalIfPossible } from './journal-read.ts';
 import { suggestion } from './known-names.ts';
 import { probePorts } from './port-probes.ts';
-import { type JudgedService, judgedServices } from './service-rows.ts';
-import { byService } from './split-parts.ts';
+import { judgedServices } from './service-rows.ts';
 import { syncNotes } from './sync-notes.ts';
 import { readTroubles, withTroubles } from './usage-read.ts';
 import { readVacancies } from './vacancy-read.ts';
@@ -149,8 +146,7 @@ async function explainAll(session: Session): Promise<number> {
     instances.map(({ instance }) => instance),
   );
   const { rules } = (await readRoutingIfAllowed(session)).table;
-  const judged = withTroubles(judgedServices(instances, entries, nowMs, words), troubles);
-  const services = withSplits(judged, instances, rules);
+  const services = withTroubles(judgedServices(instances, entries, nowMs, words, rules), troubles);
   const wrong = services.filter(({ problem }) => problem !== undefined);
   const more = '"rollcall explain NAME" says more';
   if (printer.format === 'json') out.write(`${JSON.stringify({ services: wrong, unreadable, troubles })}\n`);
@@ -170,26 +166,6 @@ async function explainAll(session: Session): Promise<number> {
   for (const { key, problem } of unreadable)
     out.complain(`unreadable, so not ${errorWords('answered')}: ${key}: ${problem}`);
   return 0;
-}
-
-/** Hidden instances do not count as available, as in the explanation of one service. */
-function withSplits(
-  services: readonly JudgedService[],
-  listed: readonly ListedInstance[],
-  rules: RulesTable,
-): JudgedService[] {
-  const hidden = byService(
-    listed
-      .map(({ instance }) => instance)
-      .filter((it) => isServing(it) && isHiddenBy(rules.splitOf(labelOfService(it.service)), it)),
-  );
-  return services.map((judged) => {
-    const count = hidden.get(labelOfService(judged.service))?.length ?? 0;
-    if (count === 0) return judged;
-    const problem = [judged.problem, `the split hides ${count} of its instances`].filter(Boolean).join('; ');
-    if (count >= judged.passing) return { ...judged, problem, passing: 0, condition: 'down' };
-    return { ...judged, problem, passing: judged.passing - count, note: judged.note || `${count} hidden` };
-  });
 }
 
 async function nothingFound(session: Session, { service, similar }: Explanation, id: string | undefined) {

@@ -8,6 +8,7 @@ import { timeText } from '../format/wall-time.ts';
 import type { ListedInstance } from '../reads/registry-read.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
+import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 import { readAllLayouts } from './all-layouts.ts';
 import { journalStart, readJournal, readJournalIfPossible } from './journal-read.ts';
@@ -45,7 +46,8 @@ async function presentSummaries(session: Session, listed: readonly ListedInstanc
   const entries = await readJournalIfPossible(session, nowMs - goneForMs);
   const instances = listed.map(({ instance }) => instance);
   const troubles = await readTroubles(session, instances, { isLocal: true });
-  return summariesOf(withTroubles(judgedServices(listed, entries, nowMs, session.words), troubles));
+  const { rules } = (await readRoutingIfAllowed(session)).table;
+  return summariesOf(withTroubles(judgedServices(listed, entries, nowMs, session.words, rules), troubles));
 }
 
 /** As on the dashboard. Throws an ExitError if the journal does not reach back to that time. */

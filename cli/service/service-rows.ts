@@ -4,8 +4,10 @@
 import { absenceNote, type Condition, conditionOf } from '../../dashboard/condition.ts';
 import type { ServiceRow } from '../../dashboard/messages.ts';
 import { serviceRow } from '../../dashboard/service-row.ts';
+import type { RulesTable } from '../../registry/catalog/rules-table.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
 import { goneInstances } from '../../registry/journal/journal-queries.ts';
+import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { isLost, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import { reasonIn, type Wording } from '../../registry/model/wording.ts';
@@ -33,6 +35,7 @@ export function judgedServices(
   entries: readonly JournalEntry[],
   nowMs: number,
   words: Wording,
+  rules?: RulesTable,
 ): JudgedService[] {
   interface Facts {
     readonly name: string;
@@ -58,7 +61,9 @@ export function judgedServices(
   }
   return [...services]
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([label, facts]) => judgedRow(serviceRow({ label, strip: [], ...facts }), words));
+    .map(([label, facts]) =>
+      judgedRow(serviceRow({ label, strip: [], split: rules?.splitOf(labelOfService(label)), ...facts }), words),
+    );
 }
 
 /** A line of the dashboard's overview, in words. */

@@ -107,7 +107,8 @@ test.serial('explain and resolve follow a split, and other commands still see hi
   t.notRegex(await ok('service show web -w json'), /isHidden/);
   await ok('del /rollcall/services/web/g');
   await ok('service wait web');
-  t.regex(await ok('explain'), /web +down +0\/1 +the split hides 1/);
+  t.regex(await ok('explain'), /web +down +0\/1 .*the split hides every/);
+  t.regex(await ok('service list'), /web +0 +1 .*the split hides every/);
 });
 
 test.serial('doctor reports unreadable rules, hidden services and old hosts; only remove repairs', async (t) => {
