@@ -74,7 +74,10 @@ test('the canary, the blue-green switch and the rolling deploy of the docs lose 
   );
   const last = await Promise.all(Array.from({ length: clients }, () => send(http!, 'GET')));
 
-  t.regex(shell.stdout, /answered api\/canary at .*drained api\/canary.*drained api\/green.*drained api\/v1-b.*deployed/s);
+  t.regex(
+    shell.stdout,
+    /answered api\/canary at .*drained api\/canary.*drained api\/green.*drained api\/v1-b.*deployed/s,
+  );
   t.deepEqual([...new Set(answers.filter((answer) => !answer.startsWith('200 ')))], []);
   t.true(answers.includes('200 v1-a') && answers.includes('200 v2-a'));
   t.deepEqual(
