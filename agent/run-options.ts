@@ -32,6 +32,13 @@ export const options = defineOptions({
     section,
     help: 'id of this instance (default: <node>-<service>-<port>, or random without --port)',
   },
+  protocol: {
+    kind: 'string',
+    default: '',
+    placeholder: 'NAME',
+    section,
+    help: "tcp, udp, or an application protocol such as http (default: the service's rule, or else tcp)",
+  },
   tag: {
     kind: 'list',
     default: '',
@@ -84,7 +91,7 @@ export const options = defineOptions({
     default: '',
     placeholder: 'WHAT',
     section: checks,
-    help: 'http:/PATH, a URL, tcp, tcp:HOST:PORT, grpc, or none: then the instance is passing while the process runs (default: tcp, without a port none)',
+    help: 'http:/PATH, a URL, tcp, tcp:HOST:PORT, grpc, or none: then the instance is passing while the process runs (default: tcp, without a TCP port none)',
   },
   interval: {
     kind: 'duration',

@@ -47,6 +47,9 @@ export async function run(request: RunRequest): Promise<number> {
   const identity = resolveIdentity({ node: values.node, address: values.address }, '--address');
   const { clock, log, random } = environment;
   const flags = { ...values, service: serviceOf(values.service, environment) };
+  if (flags.port === undefined && flags.protocol.toLowerCase() === 'udp') {
+    throw new UsageError('--protocol: udp needs --port, because only TCP ports are found automatically');
+  }
   if (flags.port === undefined && process.platform !== 'linux') {
     throw new UsageError('--port: is required on this system, because only Linux shows where a process listens');
   }

@@ -4,53 +4,71 @@
 
 import { dnsLabel, labelProblem } from '../../registry/model/dns-label.ts';
 import { type NamedPort, namedPorts, namedPortsMax, portNameCharsMax } from '../../registry/model/named-ports.ts';
+import { namedProtocol, type StoredProtocol, storedProtocol } from '../../registry/model/named-protocol.ts';
 import { portKeys } from './definition-keys.ts';
 import type { FieldPath, FieldReader } from './field-reader.ts';
 import type { DefinitionFields, ServiceDefinition } from './service-definition.ts';
 
 const portFields = Object.keys(portKeys);
 const portRule = { min: 1, max: 65535 };
-const protocolRule = {
+export const protocolRule = {
   lengthMax: 32,
   pattern: /^[a-z][a-z0-9.+-]*$/i,
   expected: 'a protocol such as tcp, udp or http',
 };
 const nameRule = { lengthMax: portNameCharsMax, pattern: /^(?=.*\S)\P{Cc}+$/u, expected: 'a name such as http' };
 
-export interface Listening extends Pick<ServiceDefinition, 'ports' | 'protocol'> {
+export interface Listening extends Pick<ServiceDefinition, 'namesTcp' | 'ports' | 'protocol'> {
   /** 0 if the service has none; undefined if it cannot be read. */
   readonly port: number | undefined;
 }
 
-/** `fields` and `path` are those of the service. With `isLenient`, names need not be DNS labels. */
+interface PortRules {
+  /** Names need not be DNS labels. */
+  readonly isLenient: boolean;
+  /** The fields say `tcp` although their author has named no protocol. */
+  readonly hasDefaultTcp: boolean;
+}
+
+/** `fields` and `path` are those of the service. */
 export function readPorts(
   fields: DefinitionFields,
   path: FieldPath,
   reader: FieldReader,
-  isLenient: boolean,
+  { hasDefaultTcp, isLenient }: PortRules,
 ): Listening {
   const port = fields.port === undefined ? 0 : reader.integer(fields.port, [...path, 'port'], portRule);
-  const protocol = readProtocol(fields.protocol, [...path, 'protocol'], reader) ?? 'tcp';
-  if (fields.ports === undefined) return { port, protocol };
+  const common = readProtocol(fields.protocol, [...path, 'protocol'], reader);
+  const protocolOf = (named = common): StoredProtocol =>
+    storedProtocol(hasDefaultTcp && named === 'tcp' ? undefined : named);
+  if (fields.ports === undefined) return { port, ...protocolOf() };
   const ports = reader.faultless(() => readList(fields.ports, [...path, 'ports'], reader, isLenient));
-  if (ports === undefined) return { port: undefined, protocol };
+  if (ports === undefined) return { port: undefined, ...protocolOf() };
   const main = ports.find(({ isDefault }) => isDefault);
-  if (main === undefined) return { port, protocol };
+  if (main === undefined) return { port, ...protocolOf() };
   // Clients that have read a service register it again with both.
   if (port !== undefined && port !== 0 && port !== main.port) {
     const advice = 'leave it out, or make them equal';
     reader.fail([...path, 'port'], `is ${port}, but the default port "${main.name}" is ${main.port}; ${advice}`);
   }
-  const mainProtocol = main.protocol ?? protocol;
-  const stored = ports.map(({ protocol: own = protocol, ...each }) =>
-    own === mainProtocol ? each : { ...each, protocol: own },
-  );
-  return { port: main.port, protocol: mainProtocol, ...namedPorts({ ports: stored }) };
+  const ofMain = protocolOf(main.protocol);
+  const stored = ports
+    .map((each) => ({ ...each, ...protocolOf(each.protocol) }))
+    .map(({ protocol, ...each }) => (protocol === ofMain.protocol ? each : { ...each, protocol }));
+  return { port: main.port, ...ofMain, ...namedPorts({ ports: stored }) };
 }
 
-/** The same list in the form of a definition file. */
-export function portsAsFields(ports: readonly NamedPort[]): readonly DefinitionFields[] {
-  return ports.map(({ isDefault, ...rest }) => (isDefault ? { ...rest, default: true } : rest));
+/** The named ports in the form of a definition file, or else the protocol. Only named protocols are given. */
+export function portsAsFields({ ports, ...main }: Listening): DefinitionFields {
+  if (ports === undefined) return { protocol: namedProtocol(main) };
+  return {
+    ports: ports.map(({ isDefault, name, port, ...own }) => ({
+      name,
+      port,
+      default: isDefault,
+      protocol: namedProtocol({ protocol: main.protocol, ...own }),
+    })),
+  };
 }
 
 /** Two names may have one number, as TCP and UDP often do. */

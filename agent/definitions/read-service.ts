@@ -22,7 +22,13 @@ import { type FieldPath, type FieldReader, isMapping, shown } from './field-read
 import { readAccepted } from './read-accepted.ts';
 import { type CheckContext, readCheck } from './read-check.ts';
 import { readPorts } from './read-ports.ts';
-import { type DefinitionDefaults, definitionLimits, type ServiceDefinition } from './service-definition.ts';
+import { hasDefaultTcp } from './recovered-fields.ts';
+import {
+  type DefinitionDefaults,
+  type DefinitionFields,
+  definitionLimits,
+  type ServiceDefinition,
+} from './service-definition.ts';
 
 const serviceFields = Object.keys(serviceKeys);
 /** The fields of registrations over the API. */
@@ -59,7 +65,8 @@ function readFaultless(
     fields[field] === undefined ? 1 : (reader.integer(fields[field], at(field), uint16) ?? 1);
   const readAnyName = lenient ? readLenientName : readName;
   const service = readAnyName(fields.service, at('service'), reader, serviceOctetsMax);
-  const { port, ...listening } = readPorts(fields, path, reader, lenient);
+  const portRules = { isLenient: lenient, hasDefaultTcp: hasDefaultTcp(value as DefinitionFields) };
+  const { port, ...listening } = readPorts(fields, path, reader, portRules);
   const address = readAddress(fields.address, at('address'), reader);
   const id =
     fields.id === undefined

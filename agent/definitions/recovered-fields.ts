@@ -17,6 +17,8 @@ import type { DefinitionFields } from './service-definition.ts';
 /** Marks such a definition. Other versions of the agent ignore it. */
 const mark = 'recovered';
 const ofApi = 'registration';
+/** Marks one in which `tcp` was named. Agents up to 0.4.0 have saved the default too. */
+const tcpMark = 'names_tcp';
 /** A process that is gone must not stay in the registry because of a damaged disk. */
 const deregisterAfter = '1h';
 
@@ -67,8 +69,8 @@ export function recoveredFields(instance: Instance, { leaseTtlMs, nowMs, udpPort
     id,
     ...(onHostAddress ? {} : { address: givenAddressOf(instance) }),
     ...(port === 0 ? {} : { port }),
-    ...(instance.ports === undefined ? {} : { ports: portsAsFields(instance.ports) }),
-    protocol,
+    ...portsAsFields(instance),
+    ...([instance, ...(instance.ports ?? [])].some(({ namesTcp }) => namesTcp) ? { [tcpMark]: true } : {}),
     tags: instance.tags,
     meta,
     weight: instance.weight,
@@ -85,6 +87,11 @@ export function recoveredFields(instance: Instance, { leaseTtlMs, nowMs, udpPort
 
 export function isRecovered(fields: DefinitionFields): boolean {
   return fields[mark] === true || fields[mark] === ofApi;
+}
+
+/** Whether a protocol `tcp` in these fields is only the default. */
+export function hasDefaultTcp(fields: DefinitionFields): boolean {
+  return isRecovered(fields) && fields[tcpMark] !== true;
 }
 
 /** Whether the record that it was made from may have been that of a file or a container. */

@@ -19,6 +19,8 @@ export interface ServiceDefinition extends NamedPorts {
   readonly port: number;
   /** Lower case: `tcp`, `udp`, or an application protocol such as `http`. */
   readonly protocol: string;
+  /** As `Instance.namesTcp`. */
+  readonly namesTcp?: true;
   readonly tags: readonly string[];
   readonly meta: Readonly<Record<string, string>>;
   readonly weight: number;

@@ -9,6 +9,7 @@ import { isLoopback } from '../../common/config/host-port.ts';
 import { dnsLabel } from '../../registry/model/dns-label.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import { type FieldPath, FieldReader, formatProblem } from '../definitions/field-reader.ts';
+import { protocolRule } from '../definitions/read-ports.ts';
 import { readService } from '../definitions/read-service.ts';
 import { checkFields, flagOf, healthCheckFields, idleCheckSettings, type Place } from './container-checks.ts';
 import type { ContainerPort, InspectedContainer } from './inspected-container.ts';
@@ -60,7 +61,8 @@ export function containerServices(container: InspectedContainer, rules: Containe
       return [];
     }
     for (const note of settingNotes(settings)) notes.add(`${source}: ${note}`);
-    const fields = serviceFields({ container, port, place, settings, isGroup: reachable.length > 1, node: rules.node });
+    const facts = { container, port, place, settings, isGroup: reachable.length > 1, node: rules.node };
+    const fields = { ...serviceFields(facts), protocol: protocolOf(facts, reader) };
     const origin = (path: FieldPath): FieldPath => [
       (writtenSetting(settings, path) ?? path.join('.')).slice(0, shownLengthMax),
     ];
@@ -149,7 +151,6 @@ function serviceFields({ container, port, place, settings, isGroup, node }: Port
     id,
     address: place.address,
     port: place.port,
-    protocol: port.protocol,
     tags: [...publicTags(values.get('tags') ?? ''), ...(isUdp ? ['udp'] : [])],
     meta: Object.fromEntries([...values].filter(([name, value]) => !ownSettings.has(name) && !hasPassword(value))),
     drop_expired: flagOf(values.get('drop_expired')),
@@ -158,6 +159,19 @@ function serviceFields({ container, port, place, settings, isGroup, node }: Port
       ...(container.health === undefined ? [] : [healthCheckFields(id)]),
     ],
   };
+}
+
+/**
+ * The setting applies to TCP ports. A program may have a variable of this name for its own purposes,
+ * so it also stays in the meta, and a bad value is reported but does not cost the service.
+ */
+function protocolOf({ port, settings }: PortFacts, reader: FieldReader): string | undefined {
+  if (port.protocol !== 'tcp') return port.protocol;
+  const named = settings.values.get('protocol')?.toLowerCase();
+  if (!named) return undefined;
+  if (named !== 'udp' && named.length <= protocolRule.lengthMax && protocolRule.pattern.test(named)) return named;
+  const setting = settings.written.get('protocol')!.slice(0, shownLengthMax);
+  return reader.fail([setting], `has no effect on ${port.port}/tcp: expected a protocol such as http, grpc or tcp`);
 }
 
 /** `registry.example:5000/team/web:2` -> `web`. An image may also be named by its hash alone. */

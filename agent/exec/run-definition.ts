@@ -16,13 +16,15 @@ export interface RunFlags {
   readonly tag: readonly string[];
   /** Each has the form `name=value`. */
   readonly meta: readonly string[];
+  /** Empty if it names none. */
+  readonly protocol?: string;
   readonly weight?: number;
   readonly priority?: number;
   readonly dropExpired?: boolean;
   readonly zone?: string;
   /**
    * `http:/path`, `http://…`, `https://…`, `tcp`, `tcp:HOST:PORT`, `grpc`, `none`; empty for `tcp`,
-   * or without a port for `none`.
+   * or without a TCP port for `none`.
    */
   readonly check: string;
   /** ms */
@@ -47,7 +49,8 @@ export function unportedId({ port, service }: RunFlags, { mark, node }: RunDefau
 export function runDefinition(flags: RunFlags, defaults: RunDefaults): ServiceDefinition {
   const id = flags.id || unportedId(flags, defaults);
   const port = flags.port || undefined;
-  const check = checkTarget(flags.check, port);
+  const isUdp = flags.protocol?.toLowerCase() === 'udp';
+  const check = checkTarget(flags.check || (isUdp ? 'none' : ''), port);
   const timing = {
     interval: formatDuration(flags.interval),
     ...(flags.timeout === undefined ? {} : { timeout: formatDuration(flags.timeout) }),
@@ -58,6 +61,7 @@ export function runDefinition(flags: RunFlags, defaults: RunDefaults): ServiceDe
     ...(flags.service === '' ? {} : { service: flags.service }),
     ...(port === undefined ? {} : { port }),
     ...(id === '' ? {} : { id }),
+    protocol: flags.protocol || undefined,
     tags: flags.tag,
     weight: flags.weight,
     priority: flags.priority,

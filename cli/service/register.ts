@@ -24,6 +24,7 @@ import { registrationProblem } from '../../registry/model/instance-value.ts';
 import { instanceKey } from '../../registry/model/key-layout.ts';
 import { announceLease, sayGoodbye } from '../../registry/model/lease-announcement.ts';
 import { locality } from '../../registry/model/locality.ts';
+import { storedProtocol } from '../../registry/model/named-protocol.ts';
 import { ownNodeName } from '../../registry/model/own-node-name.ts';
 import { checkedZone } from '../../registry/sites/site-options.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
@@ -48,7 +49,7 @@ const registerOptions = {
   id: textFlag('', 'ID', 'id of the instance (default: <node>-<service>-<port>, without a port a random one)'),
   address: textFlag('', 'ADDR', 'address of the instance (default: the one that this host uses to reach the cluster)'),
   node: textFlag('', 'NAME', 'node that it runs on (default: the host name up to its first dot)'),
-  protocol: textFlag('tcp', 'NAME', 'tcp, udp, or an application protocol'),
+  protocol: textFlag('', 'NAME', "tcp, udp, or an application protocol (default: the service's rule, or else tcp)"),
   tag: { ...list, placeholder: 'TAG', help: 'tag of the instance; may be repeated' },
   meta: { ...list, placeholder: 'NAME=VALUE', help: 'free-form information; may be repeated' },
   weight: { kind: 'integer', default: 1, min: 0, max: 65535, section, help: 'weight in SRV records' },
@@ -140,7 +141,7 @@ function instanceOf(
     node,
     id: values.id === '' ? validId(`${node}-${service}-${values.port ?? randomMark(random)}`) : values.id,
     port: values.port ?? 0,
-    protocol: values.protocol,
+    ...storedProtocol(values.protocol || undefined),
     tags: values.tag,
     meta: Object.fromEntries(meta),
     weight: values.weight,

@@ -161,5 +161,6 @@ export function formatInstance(instance: Instance): string {
     origin: instance.origin,
     sourceNode: instance.sourceNode,
     servesWarning: instance.servesWarning,
+    namesTcp: instance.namesTcp,
   });
 }

@@ -11,6 +11,8 @@ export interface NamedPort {
   readonly isDefault?: true;
   /** Absent if it is `Instance.protocol`. */
   readonly protocol?: string;
+  /** As `Instance.namesTcp`, which a port does not inherit. */
+  readonly namesTcp?: true;
 }
 
 export interface NamedPorts {
@@ -25,11 +27,12 @@ export const portNameCharsMax = 63;
 export function namedPorts({ ports = [] }: { readonly ports?: readonly NamedPort[] | undefined }): NamedPorts {
   if (ports.length === 0) return {};
   return {
-    ports: ports.map(({ name, port, isDefault, protocol }) => ({
+    ports: ports.map(({ name, port, isDefault, protocol, namesTcp }) => ({
       name,
       port,
       ...(isDefault === true ? { isDefault } : {}),
       ...(typeof protocol === 'string' ? { protocol } : {}),
+      ...(namesTcp === true ? { namesTcp } : {}),
     })),
   };
 }

@@ -3,10 +3,10 @@
 
 import { dnsLabel } from './dns-label.ts';
 import type { NamedPorts } from './named-ports.ts';
+import type { StoredProtocol } from './named-protocol.ts';
 
-interface Listening extends NamedPorts {
+interface Listening extends NamedPorts, StoredProtocol {
   readonly port: number;
-  readonly protocol: string;
 }
 
 /**
@@ -15,9 +15,10 @@ interface Listening extends NamedPorts {
  */
 export function portViews<T extends Listening>(instance: T): ReadonlyMap<string, T> {
   const views = new Map<string, T>();
-  for (const { name, port, protocol = instance.protocol } of instance.ports ?? []) {
+  for (const { name, namesTcp, port, protocol = instance.protocol } of instance.ports ?? []) {
     const label = dnsLabel(name);
-    if (!views.has(label)) views.set(label, { ...instance, port, protocol: protocol.toLowerCase() });
+    const mark = namesTcp === instance.namesTcp ? undefined : { namesTcp };
+    if (!views.has(label)) views.set(label, { ...instance, ...mark, port, protocol: protocol.toLowerCase() });
   }
   return views;
 }

@@ -33,7 +33,7 @@ export interface Subject {
   readonly clusterName: string;
 }
 
-type Ports = Pick<SourceInstance, 'port' | 'protocol' | 'ports'>;
+type Ports = Pick<SourceInstance, 'port' | 'protocol' | 'namesTcp' | 'ports'>;
 
 /** Places that lack the default port are left out. */
 export function instancesOf(places: readonly Place[], subject: Subject): readonly SourceInstance[] {
@@ -53,22 +53,22 @@ export function instancesOf(places: readonly Place[], subject: Subject): readonl
 }
 
 function portsOf(available: Place['ports'], { service, settings }: Subject): Ports | undefined {
-  const named = service.ports.flatMap(({ name, protocol }) => {
+  const named = service.ports.flatMap(({ name, namesTcp, protocol }) => {
     const port = available.find((each) => each.name === name)?.port;
-    return port === undefined ? [] : { name, port, protocol };
+    return port === undefined ? [] : { name, port, protocol, ...(namesTcp && { namesTcp }) };
   });
   const choice = settings.port ?? service.ports[0]?.name;
   if (choice === undefined) return { port: 0, protocol: 'tcp' };
   const listed = named.find(({ name, port }) => name === choice || port === choice);
   const main = listed ?? (typeof choice === 'number' ? { name: 'default', port: choice, protocol: 'tcp' } : undefined);
   if (main === undefined) return undefined;
-  const { name, port, protocol } = main;
+  const { name, port, protocol, ...mark } = main;
   const others = named
     .filter((it) => it.name !== name && it.name !== '')
-    .map((it): NamedPort => (it.protocol === protocol ? { name: it.name, port: it.port } : it));
+    .map(({ protocol: own, ...it }): NamedPort => (own === protocol ? it : { ...it, protocol: own }));
   const isNamed = listed === undefined ? others.length > 0 : name !== '';
-  const ports = isNamed ? [{ name, port, isDefault: true } as const, ...others].slice(0, namedPortsMax) : [];
-  return { port, protocol, ...namedPorts({ ports }) };
+  const ports = isNamed ? [{ name, port, ...mark, isDefault: true } as const, ...others].slice(0, namedPortsMax) : [];
+  return { port, protocol, ...mark, ...namedPorts({ ports }) };
 }
 
 function instanceOf(place: Place, ports: Ports, subject: Subject): SourceInstance {

@@ -1,6 +1,7 @@
 // The parts of Kubernetes' objects that the sync uses. Pure. Only these are kept in memory, and a change
 // of anything else is no change.
 
+import { type StoredProtocol, storedProtocol } from '../../registry/model/named-protocol.ts';
 import { isOwnAnnotation } from './annotations.ts';
 
 /** A kind of object, and how to reduce one. */
@@ -24,13 +25,11 @@ export interface Metadata {
 
 export type Annotations = Readonly<Record<string, string>>;
 
-export interface ServicePort {
+export interface ServicePort extends StoredProtocol {
   /** Empty if the Service has only one port. */
   readonly name: string;
   readonly port: number;
   readonly nodePort: number | undefined;
-  /** As `Instance.protocol`. */
-  readonly protocol: string;
 }
 
 export interface KubeService {
@@ -140,7 +139,7 @@ export const services: Resource<KubeService> = {
       name: raw.name ?? '',
       port: raw.port,
       nodePort: raw.nodePort,
-      protocol: protocolOf(raw),
+      ...storedProtocol(protocolOf(raw)),
     })),
     externalIps: spec.externalIPs ?? [],
     loadBalancers: (status?.loadBalancer?.ingress ?? []).flatMap(({ hostname, ip }) => ip || hostname || []),
@@ -201,9 +200,9 @@ function isUsable(raw: RawPort): raw is RawPort & { readonly port: number } {
   return raw.protocol !== 'SCTP' && typeof raw.port === 'number';
 }
 
-/** `kubernetes.io/h2c` gives `h2c`. */
-function protocolOf({ appProtocol = '', protocol }: RawPort): string {
+/** `kubernetes.io/h2c` gives `h2c`. The transport TCP names no protocol. */
+function protocolOf({ appProtocol = '', protocol }: RawPort): string | undefined {
   if (protocol === 'UDP') return 'udp';
   const name = appProtocol.replace(/^kubernetes\.io\//, '').toLowerCase();
-  return /^[a-z][a-z0-9]{0,14}$/.test(name) && name !== 'udp' ? name : 'tcp';
+  return /^[a-z][a-z0-9]{0,14}$/.test(name) && name !== 'udp' ? name : undefined;
 }

@@ -265,3 +265,15 @@ test('a drained pod has its mark before it gets another name or port, and a pod 
   await world.run();
   t.false(world.etcd.rows.has(markOf()));
 });
+
+test('appProtocol names tcp, and the transport does not', async (t) => {
+  const world = new SyncWorld();
+  const ports = [
+    { name: 'a', port: 1, appProtocol: 'tcp' },
+    { name: 'b', port: 2, protocol: 'TCP' },
+  ];
+  world.kube.put('services', service('web', synced, { ports }));
+  world.kube.put('endpointslices', slice('web', ['10.0.0.1'], { ports }));
+  await world.start();
+  t.like(world.instances[0], { namesTcp: true, ports: [{ namesTcp: true }, { name: 'b', namesTcp: undefined }] });
+});

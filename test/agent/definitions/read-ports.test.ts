@@ -9,6 +9,8 @@ import { restore } from '../../../agent/state/restore.ts';
 import { entryKey } from '../../../agent/store/registration-store.ts';
 import type { Instance } from '../../../registry/model/instance.ts';
 import { parseInstance } from '../../../registry/model/key-layout.ts';
+import { namedProtocol } from '../../../registry/model/named-protocol.ts';
+import { portViews } from '../../../registry/model/port-views.ts';
 
 const defaults = { node: 'a' };
 const http = { Name: 'http', Port: 8080, Default: true };
@@ -85,4 +87,46 @@ test('a service that is recovered from its record has the same ports', (t) => {
   const { instance } = parseInstance(key, record.value) as { readonly instance: Instance };
   const recovered = restored(recoveredFields(instance, { leaseTtlMs: 15_000, udpPorts: new Set(), nowMs: 1 }));
   t.deepEqual([recovered?.protocol, recovered?.ports], ['udp', definition.ports]);
+});
+
+function published(definition: ServiceDefinition | undefined): Instance {
+  const { key, record } = instanceRecord({
+    definition: definition!,
+    address: '10.0.0.1',
+    checks: [],
+    node: 'a',
+    since: 1,
+  });
+  return (parseInstance(key, record.value) as { readonly instance: Instance }).instance;
+}
+
+const namedProtocols = (instance: Instance) => [instance, ...portViews(instance).values()].map(namedProtocol);
+
+test('readers know which protocol each port names, also after a recovery from the record', (t) => {
+  const choices = [undefined, 'tcp', 'http'];
+  const rows = choices.flatMap((a) => choices.flatMap((b) => choices.map((c) => [a, b, c])));
+  for (const [protocol, main, other] of rows) {
+    const list = [
+      { name: 'a', port: 1, default: true, protocol: main },
+      { name: 'b', port: 2, protocol: other },
+    ];
+    for (const ports of [list, undefined]) {
+      const text = JSON.stringify({ service: 'web', port: 1, protocol, ports });
+      const wanted = ports === undefined ? [protocol] : [main, main, other].map((own) => own ?? protocol);
+      const instance = published(parseDefinitions('web.json', text, defaults).services[0]);
+      const saved = recoveredFields(instance, { leaseTtlMs: 15_000, udpPorts: new Set(), nowMs: 1 });
+      t.deepEqual([instance, published(restored(saved))].map(namedProtocols), [wanted, wanted], text);
+      t.is(JSON.stringify(instance).includes('namesTcp'), wanted.includes('tcp'), text);
+    }
+  }
+});
+
+test('the tcp in a service that 0.4.0 has recovered is only the default', (t) => {
+  const saved = { recovered: true, service: 'web', id: 'w', port: 1, protocol: 'tcp' };
+  const ports = [
+    { name: 'a', port: 1, default: true },
+    { name: 'b', port: 2, protocol: 'tcp' },
+  ];
+  t.deepEqual(namedProtocols(published(restored(saved))), [undefined]);
+  t.deepEqual(namedProtocols(published(restored({ ...saved, protocol: 'udp', ports }))), ['udp', 'udp', undefined]);
 });

@@ -2,6 +2,7 @@ import test from 'ava';
 import { type ContainerRules, containerServices } from '../../../agent/docker/container-services.ts';
 import { inspectedContainer } from '../../../agent/docker/inspected-container.ts';
 import { splitTags } from '../../../agent/docker/service-settings.ts';
+import { namedProtocol } from '../../../registry/model/named-protocol.ts';
 import { type FakeContainer, inspectResponse } from './fake-engine.ts';
 
 const rules: ContainerRules = { node: 'host-a', internal: false, explicit: false };
@@ -296,4 +297,23 @@ test('a port that is published for IPv6 alone is not registered at an IPv4 addre
   t.is(at('10.0.0.5', ['::', 86], ['0.0.0.0', 84]), ':84');
   t.is(at('fd00::5', ['0.0.0.0', 84], ['::', 86]), ':86');
   t.is(at('fd00::5', ['::', 86]), ':86');
+});
+
+test('a label names the protocol of all TCP ports, or of one, and stays in the meta', (t) => {
+  const ports = { '53/udp': '0.0.0.0:53', '80/tcp': '0.0.0.0:80', '81/tcp': '0.0.0.0:81' };
+  t.deepEqual(mapped({ ports }).definitions.map(namedProtocol), ['udp', undefined, undefined]);
+  const { definitions, problems } = mapped({ ports, labels: { SERVICE_PROTOCOL: 'HTTP', SERVICE_81_PROTOCOL: 'tcp' } });
+  t.deepEqual([problems, definitions.map(namedProtocol)], [[], ['udp', 'http', 'tcp']]);
+  t.deepEqual(definitions[1]!.meta, { protocol: 'HTTP' });
+});
+
+test('a bad protocol is reported, and the port is registered without one', (t) => {
+  for (const value of ['HTTP/1.1', 'udp', 'h'.repeat(33)]) {
+    const { definitions, problems } = mapped({
+      ports: { '80/tcp': '0.0.0.0:80' },
+      env: [`SERVICE_80_PROTOCOL=${value}`],
+    });
+    t.deepEqual(definitions.map(namedProtocol), [undefined]);
+    t.regex(problems.join(), /^container shop: SERVICE_80_PROTOCOL: has no effect on 80\/tcp: expected a protocol/);
+  }
 });

@@ -60,3 +60,12 @@ for (const [change, message] of refused) {
     t.throws(() => runDefinition({ ...flags, ...change }, defaults), { instanceOf: UsageError, message });
   });
 }
+
+test('--protocol names a protocol, and a UDP port gets no TCP check', (t) => {
+  const named = (protocol: string) => runDefinition({ ...flags, protocol }, defaults);
+  t.like(named(''), { protocol: 'tcp', namesTcp: undefined });
+  t.like(named('TCP'), { protocol: 'tcp', namesTcp: true });
+  t.like(named('http'), { protocol: 'http', namesTcp: undefined });
+  t.deepEqual(named('udp').checks, []);
+  t.throws(() => named('http/2'), { instanceOf: UsageError, message: /^--protocol: expected a protocol such as/ });
+});
