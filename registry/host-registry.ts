@@ -7,6 +7,7 @@ import { readUserText } from '../common/files/user-file.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import { type Changes, toldTo, waitUntil } from '../common/runtime/wait.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
+import type { FullStore } from './catalog/keeper-patience.ts';
 import { layoutsOf, type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { createKeeper } from './create-keeper.ts';
 import { Datacenter } from './follow/datacenter.ts';
@@ -21,6 +22,7 @@ import {
 import type { RemoteLinkOptions } from './follow/remote-link.ts';
 import type { Keeper } from './keeper/keeper.ts';
 import type { Probes } from './keeper/probe-queue.ts';
+import { labelOfService } from './model/dns-label.ts';
 import type { KeyLayout } from './model/key-layout.ts';
 import { type Reporter, reporterName } from './model/usage-keys.ts';
 import { Resolver } from './resolve/resolver.ts';
@@ -96,7 +98,7 @@ export class HostRegistry {
       staleForMs,
       copy,
       isCandidate,
-      fullStore: () => this.#keeper.ownProbes,
+      fullStore: () => this.#fullStore(),
       onChange,
       pace: this.pace,
     });
@@ -233,6 +235,15 @@ export class HostRegistry {
       this.#keeper.see(hasKeeper);
     }
     this.status.confirmDrains();
+  }
+
+  #fullStore(): FullStore | undefined {
+    const probes = this.#keeper.ownProbes;
+    if (probes === undefined) return undefined;
+    return {
+      isAlive: (instance) => probes.isAlive(instance),
+      splitOf: (service) => this.resolver.rules.splitOf(labelOfService(service)),
+    };
   }
 
   #tell(): void {

@@ -1,8 +1,9 @@
 // How long a reader goes on returning an instance that has vanished, while it waits for the keeper
 // to hold it or to say that it has decided. Pure.
 
-import { isHeld } from '../keeper/hold-rule.ts';
+import { isHeld, viewsOf } from '../keeper/hold-rule.ts';
 import type { Instance } from '../model/instance.ts';
+import type { Split } from '../model/split.ts';
 
 /**
  * The wait if no keeper is in sight. A decision takes milliseconds, or some seconds if the keeper has
@@ -20,15 +21,16 @@ const unseenMaxMs = 6_000;
 /** `expected`: it is catching up, or this process is a candidate. `no room`: the store is too full to elect one. */
 export type KeeperState = 'none' | 'no room' | 'expected' | 'current';
 
-/** The instances that a reader has of one service, and how many of them wait for a decision. */
-export interface InstanceCounts {
-  readonly all: number;
-  readonly waiting: number;
+/** The instances that a reader has of one service, and those of them that wait for a decision. */
+export interface KnownInstances {
+  readonly all: readonly Instance[];
+  readonly waiting: readonly Instance[];
 }
 
 /** What a reader has instead of a keeper, while the store is too full to elect one. */
 export interface FullStore {
   isAlive(instance: Instance): boolean;
+  splitOf(service: string): Split;
 }
 
 export interface Wait {
@@ -45,6 +47,10 @@ export function spentAfter({ isUnseen, spent }: Wait, ms: number, keeper: Keeper
 }
 
 /** Agents cannot register again while the store is full, so a reader keeps what a keeper would hold. */
-export function wouldBeHeld(instance: Instance, { all, waiting }: InstanceCounts, store: FullStore): boolean {
-  return isHeld({ vanished: waiting, present: Math.max(0, all - waiting), fading: 0 }) && store.isAlive(instance);
+export function wouldBeHeld({ all, waiting }: KnownInstances, store: FullStore): (instance: Instance) => boolean {
+  const views = viewsOf(store.splitOf(waiting[0]?.service ?? '')).filter((isInView) => {
+    const vanished = waiting.filter(isInView).length;
+    return isHeld({ vanished, present: Math.max(0, all.filter(isInView).length - vanished), fading: 0 });
+  });
+  return (instance) => views.some((isInView) => isInView(instance)) && store.isAlive(instance);
 }

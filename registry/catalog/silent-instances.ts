@@ -8,6 +8,7 @@
 // writes `registry/held/web/…` -> web-1 is held. Without it, `registry/progress` = 9 deletes web-1.
 // If a snapshot lacks web-1, it stays in the same way, unless that shows a decision or a goodbye.
 
+import { grouped } from '../../common/runtime/grouped.ts';
 import { Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';
@@ -34,6 +35,7 @@ import {
   type Wait,
   wouldBeHeld,
 } from './keeper-patience.ts';
+import type { ServiceEntry } from './service-entry.ts';
 import { UndecidedNames } from './undecided-names.ts';
 
 /** While a name is in doubt, clients get errors, so that ends after a minute. */
@@ -62,7 +64,7 @@ interface WithoutRoom {
   readonly store: FullStore;
   readonly entries: {
     /** It is the same object for all instances of a service. */
-    serviceOf(key: Key): { readonly size: number } | undefined;
+    serviceOf(key: Key): ServiceEntry | undefined;
     registered(key: Key): Instance | undefined;
   };
 }
@@ -215,16 +217,13 @@ export class SilentInstances {
   }
 
   #keptWithoutRoom({ entries, store }: WithoutRoom): ReadonlySet<Key> {
-    const keys = [...this.#undecided.keys()];
-    const waiting = new Map<object | undefined, number>();
-    for (const service of keys.map((key) => entries.serviceOf(key)))
-      waiting.set(service, (waiting.get(service) ?? 0) + 1);
-    const isKept = (key: Key): boolean => {
-      const [instance, service] = [entries.registered(key), entries.serviceOf(key)];
-      const counts = { all: service?.size ?? 0, waiting: waiting.get(service)! };
-      return instance !== undefined && wouldBeHeld(instance, counts, store);
-    };
-    return new Set(keys.filter(isKept));
+    const known = [...this.#undecided.keys()].filter((key) => entries.registered(key) !== undefined);
+    const kept = [...grouped(known, (key) => entries.serviceOf(key)!)].flatMap(([service, keys]) => {
+      const all = Array.from(service.whole().members(), ({ instance }) => instance);
+      const isKept = wouldBeHeld({ all, waiting: keys.map((key) => entries.registered(key)!) }, store);
+      return keys.filter((key) => isKept(entries.registered(key)!));
+    });
+    return new Set(kept);
   }
 
   /** Whether the key is one of those that the keeper and operators write. */

@@ -9,6 +9,7 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import type * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type FullStore, type KeeperState, spentAfter, type Wait, wouldBeHeld } from '../catalog/keeper-patience.ts';
+import type { Instance } from '../model/instance.ts';
 import { parseInstance } from '../model/key-layout.ts';
 import type { LabelRecord } from '../model/service-labels.ts';
 import { keyOf, type ShownSlots, type Slot } from './shown-slots.ts';
@@ -60,6 +61,9 @@ interface Awaited {
   /** The revision at which its mark was deleted. */
   readonly unmarkedAt?: number | undefined;
 }
+
+/** In a full store, each doubt looks at all records of its service. */
+const parsedRecords = new WeakMap<m.KeyValue, ReturnType<typeof parseInstance>>();
 
 export class SlotDoubts {
   readonly #options: SlotDoubtsOptions;
@@ -190,12 +194,21 @@ export class SlotDoubts {
   }
 
   #isKeptWithoutRoom(slot: Slot): boolean {
-    const { fullStore, prefix } = this.#options;
-    const [kv, store] = [this.#shown.records.get(slot), fullStore?.()];
-    const parsed = kv && parseInstance(kv.key, kv.value, prefix);
-    if (store === undefined || parsed === undefined || !('instance' in parsed)) return false;
-    const waiting = [...this.#doubts.values(), ...this.#awaited.values()].filter(({ deletion }) => deletion);
-    return wouldBeHeld(parsed.instance, { all: this.#shown.records.size, waiting: waiting.length }, store);
+    const [[instance], store] = [this.#instancesAt([slot]), this.#options.fullStore?.()];
+    if (store === undefined || instance === undefined) return false;
+    const slots = [...this.#shown.records.keys()];
+    const waiting = this.#instancesAt(slots.filter((each) => this.deletionOf(each) !== undefined));
+    return wouldBeHeld({ all: this.#instancesAt(slots), waiting }, store)(instance);
+  }
+
+  #instancesAt(slots: readonly Slot[]): readonly Instance[] {
+    return slots.flatMap((slot) => {
+      const kv = this.#shown.records.get(slot);
+      if (kv === undefined) return [];
+      const parsed = parsedRecords.get(kv) ?? parseInstance(kv.key, kv.value, this.#options.prefix);
+      parsedRecords.set(kv, parsed);
+      return 'instance' in parsed ? parsed.instance : [];
+    });
   }
 
   #hasExpired(slot: Slot): boolean {

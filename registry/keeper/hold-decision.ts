@@ -1,6 +1,7 @@
 // Gathers the evidence for the hold rule (hold-rule.ts), and applies it to each service alone. If
 // the cluster does not give the evidence in time, the instances are held: a probe ends a needless
 // hold of a dead instance within a second, but nothing brings back one that was dropped.
+// The same goes for a service whose split is not known.
 
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
@@ -9,7 +10,7 @@ import { hasMarkHint } from '../model/drained-instances.ts';
 import type { Instance } from '../model/instance.ts';
 import { parseInstance, servicePrefix } from '../model/key-layout.ts';
 import { Evidence } from './evidence.ts';
-import { isHeld } from './hold-rule.ts';
+import { isHeld, type View, viewsOf } from './hold-rule.ts';
 import { keeperCall, type TermContext } from './keeper-calls.ts';
 import { LeaseWatch } from './lease-watch.ts';
 import { type Loss, serviceOf } from './losses.ts';
@@ -24,8 +25,8 @@ export interface HoldQuestion {
   readonly expiredKeys: ReadonlySet<string>;
   /** The losses before these within one lease time, by service. */
   readonly earlier: ReadonlyMap<string, readonly Loss[]>;
-  /** The services of the instances that the last keeper has held, if that may have been as recently. */
-  readonly inherited: readonly string[];
+  /** The instances that the last keeper has held, if that may have been as recently. */
+  readonly inherited: readonly Instance[];
   readonly rules: ServingRules;
   /** The keeper has seen all losses up to this revision. */
   readonly revision: number;
@@ -43,21 +44,23 @@ export async function lossesToHold(question: HoldQuestion, context: TermContext)
   const { earlier, expiredKeys, inherited, lost, revision, rules } = question;
   const evidence = new Evidence(context, evidenceMs);
   const leases = new LeaseWatch(context.service, evidence, longestTtl(lost));
-  const heldBefore = new Map<string, number>();
-  for (const name of inherited) heldBefore.set(name, (heldBefore.get(name) ?? 0) + 1);
-  const decide = async (name: string, losses: readonly Loss[]): Promise<readonly Loss[]> => {
+  const heldBefore = grouped(inherited, ({ service }) => service);
+  const decide = async (name: string, losses: readonly Loss[], isInView: View): Promise<readonly Loss[]> => {
     // `Evidence` logs the cause.
     const now = await readPresent({ name, revision: 0, heard: revision }, evidence, context).catch(() => undefined);
     if (now === undefined) return losses;
     const registered = now.present;
     const gone = [...losses, ...(earlier.get(name) ?? [])];
-    const passes = [...gone, ...registered].some(({ instance }) => rules.standingOf(instance) === 'always');
+    const passes = [...gone, ...registered].some(
+      ({ instance }) => isInView(instance) && rules.standingOf(instance) === 'always',
+    );
     const isReturned = ({ instance }: Loss | Present): boolean =>
-      rules.standingOf(instance) === (passes ? 'always' : 'last');
+      isInView(instance) && rules.standingOf(instance) === (passes ? 'always' : 'last');
     if (!losses.some(isReturned)) return [];
     const vanished = gone.filter(isReturned);
     const present = registered.filter((it) => isReturned(it) && !expiredKeys.has(it.key));
-    const others = registered.filter(isReturned).length - present.length + (heldBefore.get(name) ?? 0);
+    const others =
+      registered.filter(isReturned).length - present.length + (heldBefore.get(name)?.filter(isInView).length ?? 0);
     const counts = { vanished: vanished.length + others, present: present.length };
     if (isHeld({ ...counts, fading: 0 })) return vanished;
     const fading = await leases.fadingAmong(present.map(({ lease }) => lease));
@@ -71,7 +74,11 @@ export async function lossesToHold(question: HoldQuestion, context: TermContext)
     const expired = await leases.fadingAmong(missing.map(({ lease }) => lease));
     return isHeld({ ...counts, vanished: counts.vanished + expired, fading }) ? vanished : [];
   };
-  const held = await Promise.all([...grouped(lost, serviceOf)].map(([name, losses]) => decide(name, losses)));
+  const decisions = [...grouped(lost, serviceOf)].flatMap(([name, losses]) => {
+    const split = rules.splitOf(name);
+    return split === undefined ? Promise.resolve(losses) : viewsOf(split).map((view) => decide(name, losses, view));
+  });
+  const held = await Promise.all(decisions);
   evidence.close('cannot find out whether services have other instances: holding the expired ones');
   return new Set(held.flat());
 }

@@ -32,7 +32,10 @@ export class HoldInstances implements Duty {
   readonly #holds: Holds;
   readonly #rules: ServingRules;
   readonly #agents: ReturnedAgents;
-  readonly #succession = new Succession((instance) => this.#rules.standingOf(instance) === 'always');
+  readonly #succession = new Succession(
+    (instance) => this.#rules.standingOf(instance) === 'always',
+    (replacement) => this.#rules.hidesSuccessor(replacement),
+  );
   readonly #revisions = new RecentRevisions();
   readonly #losses = new RecentLosses();
   /** The revision of the first change after which none is missing; 0 before the first batch. */
@@ -149,7 +152,7 @@ export class HoldInstances implements Duty {
     for (const loss of lost) this.#losses.add(loss);
     const isNew = this.#context.clock.monotonicMs() < this.#beganMs + longestTtl(lost) * 1000;
     const keys = isNew ? this.#holds.keysWhere(({ expiredRevision }) => expiredRevision < this.#firstSeen) : [];
-    const inherited = keys.map((key) => this.#holds.get(key)!.instance.service);
+    const inherited = keys.map((key) => this.#holds.get(key)!.instance);
     const question = { lost, expiredKeys, earlier, inherited, rules: this.#rules, revision: batch.revision };
     const wanted = await lossesToHold(question, this.#context);
     await this.#hold(

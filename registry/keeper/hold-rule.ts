@@ -2,6 +2,21 @@
 // most likely a dead host, so its instances are dropped, as long as others remain. If most of a
 // service vanishes at once, or its last instance, the network is the more likely cause.
 
+import type { Instance } from '../model/instance.ts';
+import { isHiddenBy, type Split } from '../model/split.ts';
+
+/** Selects the instances that some clients of a service can reach. */
+export type View = (instance: Instance) => boolean;
+
+/**
+ * An instance is held if the rule says so for any view that has it. Tags lead to all instances, but
+ * the plain name only to those that the split does not hide.
+ */
+export function viewsOf(split: Split): readonly View[] {
+  const all: View = () => true;
+  return split.some(({ percent }) => percent === 0) ? [all, (instance) => !isHiddenBy(split, instance)] : [all];
+}
+
 /** The instances of one service that clients get. */
 export interface ServiceLoss {
   /** Those whose leases expired within one lease time. */

@@ -1,18 +1,21 @@
 // Says which instances clients get, as far as operators decide that: by the marks of drained
-// instances and nodes, and by the policies for warnings. It reads them once in a term and then
-// follows the changes, so a decision about holds needs no reads for them.
+// instances and nodes, by the policies for warnings, and by splits. It reads them once in a term and
+// then follows the changes, so a decision about holds needs no reads for them.
 
 import { copyOfKeyValue } from '../../common/client/event-copy.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { DrainMarks } from '../model/drain-marks.ts';
 import { drainedPrefix } from '../model/drained-instances.ts';
 import type { Instance } from '../model/instance.ts';
-import { drainedNodesPrefix, policiesPrefix } from '../model/key-kinds.ts';
+import { drainedNodesPrefix, policiesPrefix, rulesPrefix } from '../model/key-kinds.ts';
 import { instanceKey } from '../model/key-layout.ts';
 import { everyService, policyName } from '../model/routing-keys.ts';
 import { parsePolicy, policyDefaults, type WarningRule } from '../model/service-policy.ts';
+import { noRules, parseRules, type ServiceRules } from '../model/service-rules.ts';
+import { isHiddenBy, noSplit, type Split } from '../model/split.ts';
 import { eachBelow, type TermContext } from './keeper-calls.ts';
 import { revisionOf } from './newest-events.ts';
+import type { Replacement } from './succession.ts';
 
 /** Clients get the instance always, only if no other passes, or never. */
 export type Standing = 'always' | 'last' | 'never';
@@ -22,10 +25,12 @@ const standingOfWarnings: Readonly<Record<WarningRule, Standing>> = { use: 'alwa
 export class ServingRules {
   readonly #options: TermContext;
   readonly #policies: string;
+  readonly #rules: string;
   readonly #prefixes: readonly string[];
   readonly #marks: DrainMarks;
   /** By `policyName`. */
   readonly #warningRules = new Map<string, WarningRule>();
+  readonly #trafficRules = new Map<string, ServiceRules | 'unreadable'>();
   #loadedRevision = 0;
 
   constructor(options: TermContext) {
@@ -33,7 +38,8 @@ export class ServingRules {
     this.#options = options;
     this.#marks = new DrainMarks(prefix);
     this.#policies = policiesPrefix(prefix);
-    this.#prefixes = [drainedPrefix(undefined, prefix), drainedNodesPrefix(prefix), this.#policies];
+    this.#rules = rulesPrefix(prefix);
+    this.#prefixes = [drainedPrefix(undefined, prefix), drainedNodesPrefix(prefix), this.#policies, this.#rules];
   }
 
   /** Rejects if the cluster does not answer. */
@@ -47,11 +53,12 @@ export class ServingRules {
     }
     this.#marks.replace([]);
     this.#warningRules.clear();
+    this.#trafficRules.clear();
     for (const row of rows) this.#set(row, true);
     this.#loadedRevision = revision;
   }
 
-  /** Returns whether a mark or a policy has changed. */
+  /** Returns whether a mark, a policy or a rule has changed. */
   see(events: readonly Event[]): boolean {
     let hasChanged = false;
     for (const event of events) {
@@ -72,6 +79,23 @@ export class ServingRules {
     return standingOfWarnings[rule ?? policyDefaults.warning];
   }
 
+  /** Undefined while its rules are unreadable: each host then has the last split that it could read. */
+  splitOf(service: string): Split | undefined {
+    for (const name of [policyName(service), everyService]) {
+      const rules = this.#trafficRules.get(name) ?? noRules;
+      if (rules === 'unreadable') return undefined;
+      if (rules.split !== undefined) return rules.split;
+    }
+    return noSplit;
+  }
+
+  /** Whether the plain name may lead to `held`, but not to a successor that has all its tags. */
+  hidesSuccessor({ held, successor }: Replacement): boolean {
+    const split = this.splitOf(held.service);
+    if (split === undefined) return successor.tags.some((tag) => !held.tags.includes(tag));
+    return isHiddenBy(split, successor) && !isHiddenBy(split, held);
+  }
+
   /** A policy that cannot be read has the defaults. */
   #set(kv: KeyValue, isSet: boolean): void {
     const key = kv.key.toString();
@@ -80,6 +104,11 @@ export class ServingRules {
       const policy = isSet ? parsePolicy(kv.value) : undefined;
       if (policy === undefined) this.#warningRules.delete(name);
       else this.#warningRules.set(name, ('value' in policy ? policy.value : policyDefaults).warning);
+    } else if (key.startsWith(this.#rules)) {
+      const name = key.slice(this.#rules.length);
+      const rules = isSet ? parseRules(kv.value) : undefined;
+      if (rules === undefined) this.#trafficRules.delete(name);
+      else this.#trafficRules.set(name, 'value' in rules ? rules.value : 'unreadable');
     } else this.#marks.change(kv, isSet);
   }
 }

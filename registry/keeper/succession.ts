@@ -39,6 +39,8 @@ export interface NewKey {
   readonly revision: number;
 }
 
+export type Replacement = Readonly<Record<'held' | 'successor', Instance>>;
+
 /** The tags of an instance that serves; undefined if it does not. */
 type Role = readonly string[] | undefined;
 
@@ -77,10 +79,12 @@ export class Succession {
   readonly #occupants = new Map<string, string>();
   readonly #changed = new Set<HeldService>();
   readonly #isServing: (instance: Instance) => boolean;
+  readonly #isHidden: (replacement: Replacement) => boolean;
 
-  /** `isServing`: whether clients get the instance now. */
-  constructor(isServing: (instance: Instance) => boolean) {
+  /** `isServing`: whether clients get the instance now. `isHidden`: see `ServingRules.hidesSuccessor`. */
+  constructor(isServing: (instance: Instance) => boolean, isHidden: (replacement: Replacement) => boolean) {
     this.#isServing = isServing;
+    this.#isHidden = isHidden;
   }
 
   get hasHolds(): boolean {
@@ -171,7 +175,7 @@ export class Succession {
     if (held !== undefined) rememberFormer(held, key, former && this.#ownRoleOf(former));
   }
 
-  /** `isServing` may have other results now. */
+  /** `isServing` and `isHidden` may have other results now. */
   reconsider(): void {
     for (const held of this.#services.values()) this.#changed.add(held);
   }
@@ -240,7 +244,12 @@ export class Succession {
       const role = nameOf(held.tags);
       const found =
         successors.get(role) ??
-        newcomers.filter(({ instance, before }) => covers(instance.tags, held.tags) && !covers(before, held.tags));
+        newcomers.filter(
+          ({ instance, before }) =>
+            covers(instance.tags, held.tags) &&
+            !covers(before, held.tags) &&
+            !this.#isHidden({ held, successor: instance }),
+        );
       successors.set(role, found);
       const hasMoved =
         held.node !== '' && found.some(({ instance }) => instance.id === held.id && instance.node === held.node);

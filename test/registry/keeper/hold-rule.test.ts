@@ -1,5 +1,7 @@
 import test from 'ava';
+import { wouldBeHeld } from '../../../registry/catalog/keeper-patience.ts';
 import { isFading, isHeld } from '../../../registry/keeper/hold-rule.ts';
+import type { Instance } from '../../../registry/model/instance.ts';
 
 test('instances are held if more than half of a service vanishes, or the last one', (t) => {
   const held = (vanished: number, present: number, fading = 0) => isHeld({ vanished, present, fading });
@@ -19,4 +21,15 @@ test('a lease fades when a renewal is missing', (t) => {
   }
   t.true(isFading({ ttl: -1, grantedTtl: 0 }, 15), 'gone in the meantime');
   t.false(isFading({ ttl: 1_000, grantedTtl: 86_400 }, 15), 'a long lease of another program');
+});
+
+test('a reader without a keeper does not count on hidden instances either', (t) => {
+  const all = ['green', 'blue', 'blue'].map(
+    (tag): Partial<Instance> => ({ service: 'web', tags: [tag] }),
+  ) as Instance[];
+  const kept = (waiting: readonly Instance[], percent: number): number =>
+    waiting.filter(wouldBeHeld({ all, waiting }, { isAlive: () => true, splitOf: () => [{ tag: 'blue', percent }] }))
+      .length;
+  t.deepEqual([kept(all.slice(0, 1), 0), kept(all.slice(0, 1), 5)], [1, 0]);
+  t.deepEqual([kept(all.slice(1), 0), kept(all.slice(2), 0)], [2, 0]);
 });

@@ -2,10 +2,11 @@
 
 import test from 'ava';
 import { drainedKey, withMarkHint } from '../../../registry/model/drained-instances.ts';
-import { drainedNodesPrefix, policiesPrefix } from '../../../registry/model/key-kinds.ts';
+import { drainedNodesPrefix, policiesPrefix, rulesPrefix } from '../../../registry/model/key-kinds.ts';
 import { KeptStore } from './kept-store.ts';
 
 const warning = { status: 'warning' };
+const onlyGreen = '{"split":[{"tag":"green","percent":100},{"tag":"blue","percent":0}]}';
 const marksOf = (node: string) => [drainedKey('Web', node), drainedNodesPrefix() + node];
 
 test('a drained instance does not prevent a hold, also under the next keeper', async (t) => {
@@ -101,5 +102,44 @@ test('a warning counts as the policy of the service says, or else that of all se
     if (row.other !== undefined) store.register('Web/b', store.lease('b'), row.other);
     await store.expire(lease);
     t.deepEqual(store.below('held'), row.isHeld ? ['Web/a'] : [], JSON.stringify(row));
+  }
+});
+
+test('hidden instances do not prevent a hold, and are held as without a split', async (t) => {
+  const rows = [
+    { rules: { web: onlyGreen }, lost: ['green'], left: ['blue'], isHeld: true },
+    { rules: { '*': onlyGreen, web: '{}' }, lost: ['green'], left: ['blue'], isHeld: true },
+    { rules: { '*': onlyGreen, web: '{"split":[]}' }, lost: ['green'], left: ['blue'], isHeld: false },
+    { rules: { web: 'unreadable' }, lost: ['green'], left: ['blue'], isHeld: true },
+    { rules: { web: onlyGreen }, lost: ['green'], left: ['green', 'blue'], isHeld: false },
+    { rules: { web: onlyGreen }, lost: ['blue'], left: ['green'], isHeld: false },
+    { rules: { web: onlyGreen }, lost: ['blue'], left: [], isHeld: true },
+    { rules: { web: onlyGreen }, lost: ['blue', 'green'], left: ['green'], isHeld: true },
+  ];
+  for (const [index, row] of rows.entries()) {
+    const store = await KeptStore.start(t);
+    for (const [name, value] of Object.entries(row.rules)) store.etcd.put(rulesPrefix() + name, value);
+    const [silent, living] = [store.lease('a'), store.lease('b')];
+    for (const [at, tag] of row.lost.entries()) store.register(`Web/a${at}`, silent, { tags: [tag], port: 80 + at });
+    for (const [at, tag] of row.left.entries()) store.register(`Web/b${at}`, living, { tags: [tag], port: 90 + at });
+    if (index % 2 === 1) await store.replayFrom(store.etcd.revision);
+    await store.expire(silent);
+    t.is(store.below('held').length, row.isHeld ? row.lost.length : 0, JSON.stringify(row));
+  }
+});
+
+test('a hidden instance succeeds a hidden one, and any other only when the split is removed', async (t) => {
+  for (const tags of [[], ['blue']]) {
+    const store = await KeptStore.start(t);
+    const lease = store.lease('a');
+    store.etcd.put(`${rulesPrefix()}web`, onlyGreen);
+    store.register('Web/a', lease, { tags });
+    await store.expire(lease);
+    store.register('Web/b', store.lease('b'), { tags: ['blue'] });
+    await store.settle();
+    t.deepEqual(store.below('held'), tags.length === 0 ? ['Web/a'] : []);
+    store.etcd.delete(`${rulesPrefix()}web`);
+    await store.settle();
+    t.deepEqual(store.below('held'), []);
   }
 });
