@@ -34,13 +34,19 @@ async function host(t: ExecutionContext): Promise<Host> {
 /** A process that follows the registry. `clusterId` is what its client knows. */
 async function begin(
   { dataDir, clock, etcd, log }: Host,
-  { endpoint = 'http://10.0.0.1:2379', prefix = skydns, clusterId = 7n as bigint | undefined } = {},
+  {
+    endpoint = 'http://10.0.0.1:2379',
+    prefix = skydns,
+    clusterId = 7n as bigint | undefined,
+    follow = 'all' as 'all' | 'used',
+  } = {},
 ) {
   const values = { dataDir, staleFor: 24 * minuteMs, endpoints: [endpoint], discoverySrv: '' };
   const service = { ...etcd.service, clusterId };
   const copy = (await openRegistryCopy({ service, values, clock, random: seededRandom(1), log }))!;
   const feed = new Datacenter({
     name: 'dc1',
+    follow,
     layouts: [rollcallLayout(), skydnsLayout(prefix)],
     copy: Promise.resolve(copy),
     staleForMs: values.staleFor,
@@ -262,3 +268,26 @@ test('without a usable directory the process starts, and saves once the director
   });
   await end();
 });
+
+for (const follow of ['all', 'used'] as const) {
+  test(`a change of rules alone is saved, with --follow ${follow}`, async (t) => {
+    const here = await host(t);
+    const { clock, etcd } = here;
+    const key = '/rollcall/routing/rules/web';
+    etcd.put('/rollcall/registry/names/', '');
+    const { copy, end } = await begin(here, { follow });
+    t.teardown(end);
+    for (const value of ['{"balance":"least"}', '{"balance":"source"}', undefined]) {
+      if (value === undefined) etcd.delete(key);
+      else etcd.put(key, value);
+      // Without a change, the next save would come after more than two minutes.
+      const untilMs = clock.monotonicMs() + 2 * minuteMs;
+      await eventually('the copy has the change', async () => {
+        if (clock.monotonicMs() < untilMs) await clock.runFor(2_000);
+        const saved = await copy.read('/rollcall/', true);
+        return saved !== undefined && new Map(saved.routing).get(key) === value;
+      });
+    }
+    t.is((await copy.read('/rollcall/', true))?.isWhole, follow === 'all');
+  });
+}

@@ -38,7 +38,12 @@ for (const mutation of edgeMutations) {
     t.teardown(keepRejections());
     const search = seedBySeed(t, async (seed) => {
       const failure = await failureOf(
-        simulateEdge(seed, mutation.faults, 1, { hasSyncs: false, isCareless: false, ...mutation.world }),
+        simulateEdge(seed, mutation.faults, 1, {
+          hasSyncs: false,
+          isCareless: false,
+          hasRules: false,
+          ...mutation.world,
+        }),
       );
       return failure?.includes(mutation.breaks) ? failure : undefined;
     });

@@ -77,6 +77,12 @@ export class EdgeFaults {
           reader.kill();
           reader.start();
         }),
+      'start of a reader without the core': () => {
+        const reader = readers[this.#random.below(readers.length)]!;
+        reader.kill();
+        this.#cut([reader], leaseTtlMs);
+        reader.start();
+      },
       'full disk': (machine) => this.#spoil(machine, 'full'),
       'read-only disk': (machine) => this.#spoil(machine, 'readOnly'),
       'unreadable disk': (machine) => this.#spoil(machine, 'unreadable'),

@@ -8,6 +8,7 @@ import type { RegistryChange } from '../../../registry/model/registry-change.ts'
 import type { Site } from './machine.ts';
 import { leaseTtlMs } from './rules.ts';
 import type { Subject } from './subject.ts';
+import type { TrafficModel } from './traffic-model.ts';
 
 /** The leases of agents that go silent together expire up to this far apart. */
 const togetherMs = leaseTtlMs / 3 + 1_000;
@@ -26,13 +27,15 @@ interface Expiry {
 export class HoldModel {
   readonly #site: Site;
   readonly #subjects: readonly Subject[];
+  readonly #rules: TrafficModel;
   readonly #expiries = new Map<Subject, Expiry>();
   readonly #passing = new WeakMap<KeyValue, boolean>();
   #undecided: Subject[] = [];
 
-  constructor(site: Site, subjects: readonly Subject[]) {
+  constructor(site: Site, subjects: readonly Subject[], rules: TrafficModel) {
     this.#site = site;
     this.#subjects = subjects;
+    this.#rules = rules;
   }
 
   isUndecided(subject: Subject): boolean {
@@ -78,9 +81,11 @@ export class HoldModel {
     this.#undecided = this.#undecided.filter((subject) => !this.#expiries.get(subject)!.isDecided);
     for (const [subject, { isBack, successors }] of this.#expiries) {
       if (isBack || successors.size === 0) continue;
-      const missing = this.#missing(subject.service).filter(([{ live }]) => Number.isFinite(live.dueMs));
+      const alike = this.#missing(subject.service).filter(([{ offer }]) => `${offer.tags}` === `${subject.offer.tags}`);
+      const missing = alike.filter(([{ live }]) => Number.isFinite(live.dueMs));
       // One that began to pass under a drain takes its place when the drain ends.
-      const serving = (some: ReadonlySet<Subject>): Subject[] => [...some].filter((it) => !this.#isMarked(it));
+      const serving = (some: ReadonlySet<Subject>): Subject[] =>
+        [...some].filter((it) => !this.#isMarked(it) && this.#canReplace(it, subject));
       const hasMoved = serving(successors).some(({ offer }) => offer === subject.offer);
       const all = new Set(this.#missing(subject.service).flatMap(([, expiry]) => serving(expiry.successors)));
       if (hasMoved || (all.size > 0 && all.size >= missing.length)) subject.live.excuse();
@@ -100,11 +105,27 @@ export class HoldModel {
     this.#undecided = [];
   }
 
-  /** It is the last one that clients get, or more than half have gone silent together. */
-  #mustBeHeld({ service }: Subject, { atMs }: Expiry): boolean {
+  #canReplace(successor: Subject, held: Subject): boolean {
+    const hasTags = held.offer.tags.every((tag) => successor.offer.tags.includes(tag));
+    return hasTags && (this.#isHidden(held) || !this.#isHidden(successor));
+  }
+
+  #isHidden({ offer, service }: Subject): boolean {
+    return this.#rules.hides(service, offer.tags);
+  }
+
+  #mustBeHeld(subject: Subject, expiry: Expiry): boolean {
+    const all = this.#subjects.filter(({ service }) => service === subject.service);
+    const shown = all.filter((it) => !this.#isHidden(it));
+    return [all, shown].some((peers) => peers.includes(subject) && this.#isOutage(peers, expiry));
+  }
+
+  /** It is the last of these that clients get, or more than half have gone silent together. */
+  #isOutage(peers: readonly Subject[], { atMs }: Expiry): boolean {
     const { core, timeline } = this.#site;
-    const present = this.#subjects.filter((it) => it.service === service && this.isPassing(it) && !this.#isMarked(it));
-    const vanished = this.#missing(service).filter(
+    const present = peers.filter((it) => this.isPassing(it) && !this.#isMarked(it));
+    const missing = [...this.#expiries].filter(([it, { isBack }]) => peers.includes(it) && !isBack);
+    const vanished = missing.filter(
       ([{ gone, host, port }, other]) =>
         other.wasServing &&
         Math.abs(other.atMs - atMs) <= togetherMs &&

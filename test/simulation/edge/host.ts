@@ -183,6 +183,7 @@ export class SimHost extends Machine {
     if (agent === undefined || offer.isBusy) return;
     const { id, service } = offer;
     const Check = offer.hasTtl(port) ? { TTL: `${checkTtlMs}ms` } : { TCP: `${this.address}:${port}`, Interval: '2s' };
+    const tags = offer.tags.length > 0 && { Tags: offer.tags };
     offer.allow([port]);
     offer.registeredMs = this.site.timeline.nowMs;
     this.#changed(offer, port);
@@ -190,7 +191,7 @@ export class SimHost extends Machine {
       offer,
       port === none
         ? agent.registrations.deregister(id, { by: 'a client', why: 'it stops' })
-        : agent.registrations.register({ ID: id, Name: service, Port: port, Check }, { replacesChecks: true }),
+        : agent.registrations.register({ ID: id, Name: service, Port: port, ...tags, Check }, { replacesChecks: true }),
     );
     if (status === 200) offer.acknowledged(port);
     if (status === 500 && port === none) offer.unsavedRemovalMs = this.site.timeline.nowMs;
@@ -235,7 +236,7 @@ export class SimHost extends Machine {
   }
 }
 
-function textOf({ id, service }: Offer, port: number): string {
+function textOf({ id, service, tags }: Offer, port: number): string {
   const ports = [
     { name: 'main', port, default: true },
     { name: 'metrics', port: metricsPort },
@@ -243,6 +244,7 @@ function textOf({ id, service }: Offer, port: number): string {
   return JSON.stringify({
     service,
     id,
+    tags,
     ...(port % 2 === 0 ? { ports } : { port }),
     checks: [{ tcp: `:${port}`, interval: '2s' }],
   });

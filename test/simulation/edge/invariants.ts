@@ -18,6 +18,8 @@ import { checkTtlMs, keeperMs, leaseTtlMs, readMs, reportMs, rules, settleMs, sp
 import type { Sources } from './sources.ts';
 import { Subject } from './subject.ts';
 import { SyncInvariants } from './sync-invariants.ts';
+import { TrafficInvariants } from './traffic-invariants.ts';
+import { TrafficModel } from './traffic-model.ts';
 import { lookMs, Trouble } from './trouble.ts';
 
 /** Without its agent: the lease, and the time that a keeper takes. */
@@ -38,6 +40,8 @@ export class EdgeInvariants {
   readonly acls: AclInvariants;
   readonly syncs: SyncInvariants | undefined;
   readonly #holds: HoldModel;
+  readonly #rules: TrafficModel;
+  readonly #traffic = new Map<SimReader, TrafficInvariants>();
   readonly #site: Site;
   readonly #hosts: readonly HostInvariants[];
   readonly #readers: readonly SimReader[];
@@ -58,7 +62,10 @@ export class EdgeInvariants {
     );
     this.drains = new DrainModel(site.core.store, site.timeline);
     this.syncs = sources && new SyncInvariants(site, sources);
-    this.#holds = new HoldModel(site, this.subjects);
+    this.#rules = new TrafficModel(site.core.store, site.timeline);
+    if (site.hasRules)
+      for (const each of readers) this.#traffic.set(each, new TrafficInvariants(site, each, this.#rules));
+    this.#holds = new HoldModel(site, this.subjects, this.#rules);
     this.#site = site;
     this.#hosts = hosts.map((host) => new HostInvariants(site, host, this.subjects));
     this.#readers = readers;
@@ -98,6 +105,7 @@ export class EdgeInvariants {
       host.absence.set(!host.isServing, nowMs);
       if (host.link.isPaused || host.overload !== undefined) host.linkTrouble.note();
     }
+    this.#rules.update();
     this.#holds.update();
     if (this.#holds.hasUndecided) this.#doubt.note();
     for (const subject of this.subjects) {
@@ -137,6 +145,7 @@ export class EdgeInvariants {
       if (this.#isSettled(reader)) reader.syncedMs = timeline.nowMs;
       this.checkReader(reader, true);
       this.acls.check(reader, this.#isSettled(reader));
+      this.#traffic.get(reader)?.check(this.#isSettled(reader));
     }
   }
 

@@ -25,6 +25,8 @@ export interface Site {
   readonly core: EdgeCore;
   /** Whether its policies name another site. */
   readonly hasFallback: boolean;
+  /** Whether an operator sets traffic rules. */
+  readonly hasRules?: boolean;
   /** Whether a service accepts connections. */
   readonly isListening: (address: string, port: number) => boolean;
 }

@@ -8,9 +8,11 @@ import {
   type KeyValue,
   RequestOp,
 } from '../../../common/wire/api/generated/messages.ts';
+import { Rotation, type Wish } from '../../../proxy/routes/rotation.ts';
 import { AclTable } from '../../../registry/acl/acl-table.ts';
 import { RightsIndexes } from '../../../registry/acl/rights-indexes.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
+import { RoutingTable } from '../../../registry/catalog/routing-table.ts';
 import { SilentInstances } from '../../../registry/catalog/silent-instances.ts';
 import { UndecidedNames } from '../../../registry/catalog/undecided-names.ts';
 import { RegistryCopy } from '../../../registry/follow/registry-copy.ts';
@@ -338,5 +340,37 @@ export const edgeMutations: readonly EdgeMutation[] = [
     target: SilentInstances,
     member: 'hasUnseenExpiries',
     mutate: () => () => false,
+  },
+  {
+    title: 'the keeper counts on hidden instances',
+    breaks: rules.live,
+    faults: ['long partition of agents'],
+    world: { hasRules: true, hosts: 2, changes: ['definition'], changeEveryMs: 20_000, faultEveryMs: 12_000 },
+    target: ServingRules,
+    member: 'splitOf',
+    mutate: () => () => [],
+  },
+  {
+    title: 'a retry stays with the tag of its first attempt',
+    breaks: rules.split,
+    faults: [],
+    world: { hasRules: true, hosts: 3 },
+    target: Rotation,
+    member: 'next',
+    mutate: (original) =>
+      function (this: Inside, ...args: never[]) {
+        const next = original.apply(this, args) as ReturnType<Rotation['next']>;
+        const [{ tried }] = args as unknown as [Wish];
+        return tried.every(({ instance }) => instance.tags[0] === next?.instance.tags[0]) ? next : undefined;
+      },
+  },
+  {
+    title: 'the saved copy lacks the rules',
+    breaks: rules.lastRules,
+    faults: ['start of a reader without the core'],
+    world: { hasRules: true, hosts: 1, faultEveryMs: 12_000 },
+    target: RoutingTable,
+    member: 'rows',
+    mutate: () => () => [],
   },
 ];

@@ -13,6 +13,8 @@ export class Offer {
   readonly service: string;
   /** Two for each source. */
   readonly ports: readonly number[];
+  /** The same in all its definitions. */
+  tags: readonly string[] = [];
   file = none;
   container = none;
   /** What the API's registration may be, now or after a restart. */

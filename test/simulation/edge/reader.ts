@@ -7,6 +7,8 @@ import type { Catalog } from '../../../registry/catalog/catalog.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import type { CopyMedium } from '../../../registry/follow/registry-copy.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
+import type { Resolver } from '../../../registry/resolve/resolver.ts';
+import { everyInstance, type Selector, wholeService } from '../../../registry/resolve/selector.ts';
 import { secret } from './acl-operator.ts';
 import { type Life, Machine, type Site } from './machine.ts';
 import { Watcher } from './watcher.ts';
@@ -41,6 +43,15 @@ export class SimReader extends Machine {
     return this.#registry!.home.catalog;
   }
 
+  get resolver(): Resolver {
+    return this.#registry!.resolver;
+  }
+
+  /** Its clients see hidden instances too. traffic-invariants.ts has those of the plain name. */
+  get #selector(): Selector {
+    return this.site.hasRules ? everyInstance : wholeService;
+  }
+
   override get isKeeper(): boolean {
     return this.#registry?.isKeeper === true;
   }
@@ -52,7 +63,7 @@ export class SimReader extends Machine {
     const { hasFallback, random, timeline } = this.site;
     const { resolver } = this.#registry!;
     const query = { service, datacenter: hasFallback || random.below(2) === 0 ? resolver.home.datacenter : undefined };
-    const watcher = new Watcher({ name: this.name, timeline, resolver, query });
+    const watcher = new Watcher({ name: this.name, timeline, resolver, query: { ...query, selector: this.#selector } });
     this.#watchers.set(service, watcher);
     return watcher;
   }
@@ -60,7 +71,7 @@ export class SimReader extends Machine {
   /** The same for the clients of `web` that have a token. */
   clientsWithToken(): Watcher {
     const [{ resolver }, acls] = [this.#registry!, this.acls!];
-    const query = { service: 'web', datacenter: resolver.home.datacenter };
+    const query = { service: 'web', selector: this.#selector, datacenter: resolver.home.datacenter };
     const watcher =
       this.#watchers.get(secret) ??
       new Watcher({ name: this.name, timeline: this.site.timeline, resolver, query, acls });

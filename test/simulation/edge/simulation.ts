@@ -22,6 +22,7 @@ import { QuickTimeline } from './quick-timeline.ts';
 import { SimReader } from './reader.ts';
 import { readMs, rules } from './rules.ts';
 import { Sources } from './sources.ts';
+import { TrafficOperator } from './traffic-operator.ts';
 import { lookMs } from './trouble.ts';
 import { type ChangeKind, Workload } from './workload.ts';
 
@@ -65,6 +66,8 @@ export interface EdgeWorld {
   readonly hasSyncs?: boolean;
   /** An application fills the store. Default: in every third seed. */
   readonly isCareless?: boolean;
+  /** Instances have tags, and an operator sets traffic rules. Default: in odd seeds with one site. */
+  readonly hasRules?: boolean;
 }
 
 /** Throws `SimulationFailure` at the first broken rule. */
@@ -113,7 +116,7 @@ class EdgeRun {
 
   constructor(seed: number, sites: 1 | 2, world: EdgeWorld) {
     this.#seed = seed;
-    this.#world = { isCareless: seed % 3 === 0, ...world };
+    this.#world = { isCareless: seed % 3 === 0, hasRules: sites === 1 && seed % 2 === 1, ...world };
     this.#plan = seededRandom(seed);
     const timeline = new QuickTimeline();
     const shared = { timeline, journal: new Journal(() => timeline.nowMs, linesMax), random: this.#stream() };
@@ -146,6 +149,7 @@ class EdgeRun {
     }
     for (const machine of fleets.flatMap(machinesOf)) machine.start();
     await this.#runFor(startMs);
+    const traffic = this.site.hasRules ? this.#startTrafficOperator() : undefined;
     const { changeEveryMs, changes, faultEveryMs } = this.#world;
     const running = fleets.map((fleet) => {
       const invariants = new EdgeInvariants(fleet.site, { ...fleet, machines: machinesOf(fleet) });
@@ -184,6 +188,7 @@ class EdgeRun {
     for (const { acls, workload } of running) for (const each of [acls, workload]) each.stop();
     for (const each of faults) each.stop();
     careless?.stop();
+    traffic?.kill();
     await this.#runFor(healMs);
     for (const { workload } of running) await this.#outcomeOf(workload.undoDrains());
     for (const { acls } of running) await this.#outcomeOf(acls.checkRestored());
@@ -213,7 +218,7 @@ class EdgeRun {
     });
     const isListening = (address: string, port: number): boolean =>
       hosts.some((host) => host.address === address && host.isListening(port));
-    const site = { ...shared, core, isListening };
+    const site = { ...shared, core, isListening, hasRules: this.#world.hasRules === true };
     const hosts: SimHost[] = Array.from(
       { length: this.#world.hosts ?? hostCounts[random.below(hostCounts.length)]! },
       (_, at) => new SimHost(base + at + 1, site),
@@ -232,6 +237,14 @@ class EdgeRun {
 
   #stream(): Random {
     return seededRandom(this.#plan.below(2 ** 31));
+  }
+
+  /** Its stream is not drawn from the plan, so a seed has the same faults with rules and without. */
+  #startTrafficOperator(): TrafficOperator {
+    const operator = new TrafficOperator(this.site, seededRandom(~this.#seed >>> 0));
+    for (const { offers } of this.#fleets[0]!.hosts) for (const offer of offers) offer.tags = operator.drawTags();
+    operator.start();
+    return operator;
   }
 
   async #addSecondSite(): Promise<void> {

@@ -73,7 +73,7 @@ export class Watcher {
     if (acls === undefined) return answerOf(resolver, query);
     const rights = acls.holderOf(secret)?.rights;
     if (rights === undefined) return { kind: 'error', why: 'the token is unknown' };
-    const answer = answerOf(resolver, { ...query, selector: seenWith(wholeService, rights) });
+    const answer = answerOf(resolver, { ...query, selector: seenWith(query.selector ?? wholeService, rights) });
     return 'index' in answer
       ? { ...answer, index: acls.indexOf(secret, { subject: query.service, index: answer.index }) }
       : answer;
@@ -87,7 +87,11 @@ export class Watcher {
       !listed.some(({ ports }) => ports !== undefined)
     )
       return;
-    const named = answerOf(resolver, { ...query, datacenter, selector: atPort(wholeService, 'metrics') });
+    const named = answerOf(resolver, {
+      ...query,
+      datacenter,
+      selector: atPort(query.selector ?? wholeService, 'metrics'),
+    });
     if (!('returned' in named)) return;
     const wanted = listed.flatMap(({ ports, slot }) => (ports !== undefined && returned.includes(slot) ? slot : []));
     const isRight =
