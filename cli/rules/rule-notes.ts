@@ -1,6 +1,7 @@
 // The effects of new settings that an operator may not expect. Pure.
 
 import type { Instance } from '../../registry/model/instance.ts';
+import { namedProtocol } from '../../registry/model/named-protocol.ts';
 import { balanceHeader, type TrafficSettings, trafficSettings } from '../../registry/model/traffic-settings.ts';
 
 interface Circumstances {
@@ -13,7 +14,7 @@ export function ruleNotes(given: TrafficSettings, { instances, protocol }: Circu
   const notes: string[] = [];
   if (given.unmatchedTimeoutMs) notes.push('--unmatched-timeout also cuts the connections to an instance at a drain');
   const flags = httpFlags(given);
-  const protocols = instances.map((it) => (it.protocol === 'tcp' && !it.namesTcp ? protocol : it.protocol));
+  const protocols = instances.map((it) => namedProtocol(it) ?? protocol);
   if (flags.length > 0 && instances.length > 0 && !protocols.some((it) => it === 'http' || it === 'grpc')) {
     const cause = 'no instance has the protocol http or grpc';
     notes.push(`${cause}, so virtual names ignore ${flags.join(' and ')}; if they speak HTTP, set --protocol http`);

@@ -2,6 +2,7 @@
 // and the rules decide that, never the first bytes of a client. Pure.
 
 import type { Selection } from '../../registry/catalog/selection.ts';
+import { namedProtocol } from '../../registry/model/named-protocol.ts';
 import type { Known, Unavailable } from '../../registry/resolve/resolution.ts';
 
 /** What the proxy can speak to an instance. With `https`, the bytes are encrypted; `http2` may lack HTTP/1.1. */
@@ -26,7 +27,7 @@ function namingOf(selection: Selection): Naming {
   const before = known.get(selection);
   if (before?.version === selection.version) return before.naming;
   const others = [...selection.members()].filter(({ instance }) => !protocols.has(instance.protocol));
-  const isUnnamed = others.every(({ instance }) => instance.protocol === 'tcp' && !instance.namesTcp);
+  const isUnnamed = others.every(({ instance }) => namedProtocol(instance) === undefined);
   const naming = others.length === 0 ? 'http' : isUnnamed ? 'none' : 'other';
   known.set(selection, { version: selection.version, naming });
   return naming;
