@@ -9,6 +9,7 @@ import type { AnswerRecords } from './answer.ts';
 import type { Name } from './name.ts';
 import { RecordType } from './protocol.ts';
 import { instancesName, listening, octetsRecord, type Subject, targetOf, ttlOf } from './service-records.ts';
+import { withoutReserve } from './split-records.ts';
 
 /** RFC 9460 section 14.3.2. */
 const Parameter = { ALPN: 1, NO_DEFAULT_ALPN: 2, PORT: 3, IPV4HINT: 4, IPV6HINT: 6 } as const;
@@ -35,7 +36,7 @@ export function bindingRecords({ sources, name, selection }: Subject, type: numb
   const all = listening(sources.zone, selection);
   const members = type === RecordType.HTTPS ? all.filter(({ instance }) => isSecure(instance)) : all;
   return {
-    members,
+    members: withoutReserve(members, selection.split),
     isTiered: selection.traits.isTiered,
     split: selection.split,
     recordsOf({ instance }, weight = instance.weight) {

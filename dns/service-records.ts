@@ -15,6 +15,7 @@ import { type Name, nameFromText, nameOctetsMax, nameOf } from './name.ts';
 import { type Sources, Versions } from './owner.ts';
 import { RecordType } from './protocol.ts';
 import type { AnswerRecord, ResourceRecord } from './record.ts';
+import { withoutReserve } from './split-records.ts';
 import { txtRecord } from './text-record.ts';
 import type { Zone } from './zone.ts';
 
@@ -46,7 +47,8 @@ export function addressRecords({ sources, name, selection }: Subject, type: numb
     return addresses?.some((octets) => typeOf(octets) === type) ?? false;
   };
   if (traits.families[family] + traits.families[0] === 0) return [];
-  const members = traits.families[family] === serving.length ? serving : serving.filter(isFitting);
+  const fitting = traits.families[family] === serving.length ? serving : serving.filter(isFitting);
+  const members = withoutReserve(fitting, selection.split);
   if (members.length === 0 && isUnknown) return 'unknown';
   const ttl = ttlOf(sources.zone, selection);
   return {

@@ -2,7 +2,7 @@
 // has, so a tag keeps its percentage in an answer that is cut, or that has only one address family.
 
 import type { InstanceEntry } from '../registry/catalog/selection.ts';
-import type { Split } from '../registry/model/split.ts';
+import { remainderOf, type Split } from '../registry/model/split.ts';
 import { sharesOf } from '../registry/resolve/shares.ts';
 import type { InstanceRecords } from './answer.ts';
 import { tiersOf } from './client-order.ts';
@@ -26,4 +26,11 @@ export function* splitRecords(
       yield* portion.share > 0 ? records : records.map((record) => ({ ...record, share: reserve }));
     }
   }
+}
+
+/** For records without a weight: a client that sorts them, or uses them all, cannot tell a reserve from the others. */
+export function withoutReserve(members: readonly InstanceEntry[], split: Split | undefined): readonly InstanceEntry[] {
+  if (split === undefined || remainderOf(split) > 0) return members;
+  const portions = tiersOf(members).flatMap((tier) => sharesOf(tier, split));
+  return portions.flatMap((portion) => (portion.share > 0 ? portion.members : []));
 }

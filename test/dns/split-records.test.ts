@@ -25,10 +25,13 @@ for (const others of [1, 7, 300]) {
     t.is(Math.round((1_000 * weight(answer.filter((it) => has([it])))) / weight(answer)), 50);
   });
 
-  test(`a reserve of ${others} instances is never first`, (t) => {
+  test(`a reserve of ${others} instances is never first, and has addresses only while it is in use`, (t) => {
     const zone = zoneWith(others, { canary: 100 });
     for (let at = 0; at < 100; at++)
-      t.true(has(zone.ask('web.service', 'A', { from: `10.1.0.${at}` }).answer.slice(0, 1)));
+      t.true(has(zone.ask('web.service', 'SRV', { from: `10.1.0.${at}` }).answer.slice(0, 1)));
+    t.is(zone.ask('web.service').answer.length, 1);
+    zone.delete('/rollcall/services/web/new');
+    t.true(zone.ask('web.service').answer.length >= Math.min(others, 20));
   });
 }
 
