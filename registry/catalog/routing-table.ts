@@ -100,6 +100,21 @@ export class RoutingTable {
     for (const [key, value] of rows) this.put({ key: Buffer.from(key), value: Buffer.from(value) });
   }
 
+  /**
+   * Takes the rules of the last process, so that they stand in for records that are unreadable. Unless the
+   * table `isLoaded`, it takes all, and the first snapshot replaces them. Returns whether an answer may change.
+   */
+  recallRules(rows: readonly RoutingRow[], isLoaded: boolean): boolean {
+    const { version } = this;
+    for (const [key, value] of rows) {
+      const name = this.#rulesName(key);
+      if (name === undefined || this.rules.own.has(name)) continue;
+      if (!isLoaded) this.restore([[key, value]]);
+      else if (this.#rows.has(key) && this.rules.put(name, value) === undefined) this.version++;
+    }
+    return isLoaded && this.version !== version;
+  }
+
   /** Returns the problem, if there is one. Other keys are those of a newer version. */
   #read(key: string, value: string): string | undefined {
     const ruled = this.#rulesName(key);

@@ -6,6 +6,8 @@ import { noRules, parseRules, type ServiceRules } from '../model/service-rules.t
 import { noSplit, type Split } from '../model/split.ts';
 
 export class RulesTable {
+  /** Increases with every change. */
+  version = 0;
   readonly #own = new Map<string, ServiceRules>();
   /** For services in `#own`. */
   readonly #merged = new Map<string, ServiceRules>();
@@ -35,11 +37,12 @@ export class RulesTable {
     if ('problem' in parsed) return `${parsed.problem}; hosts keep the last rules that they could read`;
     this.delete(name);
     this.#own.set(name, parsed.value);
+    this.version++;
     return undefined;
   }
 
   delete(name: string): void {
-    this.#own.delete(name);
+    if (this.#own.delete(name)) this.version++;
     if (name === everyService) this.#merged.clear();
     else this.#merged.delete(name);
   }

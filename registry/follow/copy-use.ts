@@ -3,7 +3,7 @@
 // used does not get better.
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import type { RegistryCopy, RestoredRegistry } from './registry-copy.ts';
+import type { Legacy, RegistryCopy, RestoredRegistry } from './registry-copy.ts';
 
 /** How long the cluster gets. Most restarts happen while it works. */
 const loadMsMax = 1_000;
@@ -29,12 +29,12 @@ export class CopyUse {
     this.#options = options;
   }
 
-  /** Resolves with the services that the last process used. */
-  async start(): Promise<readonly string[]> {
-    const { clock, copy, takesPart } = this.#options;
-    if (copy === undefined) return [];
+  async start(): Promise<Legacy | undefined> {
+    const { clock, copy, prefix, takesPart } = this.#options;
+    if (copy === undefined) return undefined;
     this.#patience = clock.after(loadMsMax, () => void this.read());
-    return (takesPart && (await (await copy)?.usedLabels())) || [];
+    const legacy = await (await copy)?.legacy(prefix);
+    return legacy && { ...legacy, used: takesPart ? legacy.used : [] };
   }
 
   async read(): Promise<void> {

@@ -68,6 +68,7 @@ export class Datacenter implements Source {
   readonly #waits: Waits;
   readonly #copyUse: CopyUse;
   #feed: Feed | undefined;
+  #rulesVersion = 0;
   #started: Promise<unknown> | undefined;
   #slowUntilMs = Number.NEGATIVE_INFINITY;
   /** Runs while the keeper has yet to decide about something. */
@@ -293,7 +294,12 @@ export class Datacenter implements Source {
 
   /** Resolves when the services that the last process used have their subscriptions. */
   async #start(): Promise<void> {
-    for (const service of await this.#copyUse.start()) this.subscriptions.use({ service });
+    const { routing = [], used = [] } = (await this.#copyUse.start()) ?? {};
+    for (const service of used) this.subscriptions.use({ service });
+    this.#loads.after(() => {
+      const { catalog } = this;
+      if (catalog.routing.recallRules(routing, catalog.hasLoaded(catalog.layouts[0]!))) this.#changed();
+    });
   }
 
   #onConnection(layout: KeyLayout, state: MirrorState, error: Error | undefined): void {
@@ -352,6 +358,9 @@ export class Datacenter implements Source {
       log.info('the registry is up to date', { revision: this.catalog.revision, was: before });
     }
     if (this.freshness !== before && this.freshness !== 'expired') void copy?.then((opened) => opened?.keep(this));
+    const { version } = this.catalog.routing.rules;
+    if (before === 'live' && version !== this.#rulesVersion) void copy?.then((opened) => opened?.rulesChanged());
+    this.#rulesVersion = version;
     if (this.catalog.complete) this.#copyUse.cancel();
     if (this.#hearsKeeper && this.catalog.silent?.isWaiting === true) {
       this.#keeperTick ??= clock.every(keeperTickMs, () => this.#loads.after(() => this.#waitedForKeeper()));

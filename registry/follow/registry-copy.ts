@@ -30,6 +30,8 @@ import type { Datacenter } from './datacenter.ts';
 /** The pause between two saves grows with the copy, so that it takes a small part of the time. */
 const pauseMinMs = 10_000;
 const savedBytesPerSecond = 200_000;
+/** The part of that pause which a change of traffic rules waits for. */
+const urgentPausePart = 1 / 40;
 const retry = { minMs: pauseMinMs, maxMs: 60_000 } as const;
 /** The pause after the start, and if the cluster is lost, because the copy may soon be needed. */
 const shortPauseMs = 2_000;
@@ -69,6 +71,13 @@ export interface RegistryCopyOptions extends TaskEnvironment {
   readonly service: CopySource;
   /** The name of another datacenter; default: our own. */
   readonly datacenter?: string;
+}
+
+export interface Legacy {
+  /** The services that the last process used. */
+  readonly used: readonly string[];
+  /** Empty if the copy is of another cluster. */
+  readonly routing: readonly RoutingRow[];
 }
 
 /** The registry as an earlier process knew it. */
@@ -152,14 +161,16 @@ export class RegistryCopy {
     await this.#makeDirectory().catch((error: unknown) => this.#task.failed(error));
   }
 
-  /** The services that the last process used. Never rejects. */
-  async usedLabels(): Promise<readonly string[]> {
+  /** What a process needs of the last one even if it can read the cluster. Never rejects. */
+  async legacy(prefix: string): Promise<Legacy | undefined> {
     const { medium } = this.#options;
     try {
-      const [header = ''] = linesOf(await medium.decompress(await medium.read(this.#path)));
-      return (JSON.parse(header) as CopyHeader).used?.map(String) ?? [];
+      const [line = ''] = linesOf(await medium.decompress(await medium.read(this.#path)));
+      const header = JSON.parse(line) as CopyHeader;
+      const routing = this.#problemOf(header, prefix, 0) === undefined ? (header.routing ?? []) : [];
+      return { used: header.used?.map(String) ?? [], routing: routing.map(([key, value]) => [`${key}`, `${value}`]) };
     } catch {
-      return []; // they are followed from their next use
+      return undefined; // services are followed from their next use
     }
   }
 
@@ -202,6 +213,11 @@ export class RegistryCopy {
   keep(registry: FollowedRegistry): void {
     this.#registry = registry;
     this.#task.want(this.#savedAtMs + shortPauseMs - this.#options.clock.monotonicMs());
+  }
+
+  /** Saves at once, unless it has just done so: old rules could send all clients to a version that was taken out. */
+  rulesChanged(): void {
+    this.#task.want(this.#savedAtMs + this.#pauseMs * urgentPausePart - this.#options.clock.monotonicMs());
   }
 
   /** Saves once more. Never rejects. */
@@ -258,6 +274,10 @@ export class RegistryCopy {
       await medium.replace(this.#path, await medium.compress(this.#textOf(registry, home)));
       [this.#savedVersion, this.#savedAtMs] = [version, savedAtMs];
     }
+    return this.#pauseMs;
+  }
+
+  get #pauseMs(): number {
     return Math.max(pauseMinMs, (this.#savedBytes / savedBytesPerSecond) * 1000);
   }
 

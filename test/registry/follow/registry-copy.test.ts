@@ -269,21 +269,47 @@ test('without a usable directory the process starts, and saves once the director
   await end();
 });
 
+/** A keeper has listed all names and decided about everything, so a reader has no doubt that delays a save. */
+const keeperRows = [
+  ['/rollcall/registry/names/', ''],
+  ['/rollcall/registry/progress', '100'],
+  ['/rollcall/registry/keeper', '{"name":"a"}'],
+] as const;
+
 for (const follow of ['all', 'used'] as const) {
-  test(`a change of rules alone is saved, with --follow ${follow}`, async (t) => {
+  test(`the last readable rules outlast a restart beside a working cluster, with --follow ${follow}`, async (t) => {
+    const here = await host(t);
+    const { clock, etcd } = here;
+    const until = (what: string, isMet: () => boolean) => eventually(what, () => clock.runFor(10).then(isMet));
+    etcd.putAll(keeperRows);
+    for (const name of ['web', 'gone']) etcd.put(`/rollcall/routing/rules/${name}`, '{"balance":"least"}');
+    const first = await begin(here, { follow });
+    await until('the first process is live', () => first.feed.freshness === 'live');
+    await first.end();
+    etcd.put('/rollcall/routing/rules/web', '{');
+    etcd.delete('/rollcall/routing/rules/gone');
+
+    const { catalog, end, feed } = await begin(here, { follow });
+    t.teardown(end);
+
+    await until('the rules', () => feed.freshness === 'live' && catalog.routing.rules.own.has('web'));
+    t.deepEqual([...catalog.routing.rules.own], [['web', { balance: 'least' }]]);
+  });
+
+  test(`a change of rules alone is saved at once, with --follow ${follow}`, async (t) => {
     const here = await host(t);
     const { clock, etcd } = here;
     const key = '/rollcall/routing/rules/web';
-    etcd.put('/rollcall/registry/names/', '');
+    etcd.putAll(keeperRows);
     const { copy, end } = await begin(here, { follow });
     t.teardown(end);
     for (const value of ['{"balance":"least"}', '{"balance":"source"}', undefined]) {
       if (value === undefined) etcd.delete(key);
       else etcd.put(key, value);
-      // Without a change, the next save would come after more than two minutes.
-      const untilMs = clock.monotonicMs() + 2 * minuteMs;
+      // Other changes are saved every ten seconds.
+      const untilMs = clock.monotonicMs() + 5_000;
       await eventually('the copy has the change', async () => {
-        if (clock.monotonicMs() < untilMs) await clock.runFor(2_000);
+        await clock.runFor(clock.monotonicMs() < untilMs ? 100 : 0);
         const saved = await copy.read('/rollcall/', true);
         return saved !== undefined && new Map(saved.routing).get(key) === value;
       });

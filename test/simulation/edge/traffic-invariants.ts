@@ -34,9 +34,6 @@ interface Process {
   readonly watchers: readonly Watcher[];
   /** By service: the instances and the split when clients last asked. */
   readonly asked: Map<string, string>;
-  /** The names for which it has had rules. */
-  readonly ruled: Set<string>;
-  hasReadCore: boolean;
 }
 
 export class TrafficInvariants {
@@ -63,7 +60,6 @@ export class TrafficInvariants {
     if (!reader.isServing) return;
     if (isSettled && reader.disk.isFaultless) this.#savedMs = this.#site.timeline.nowMs - saveMs;
     const process = this.#currentProcess();
-    process.hasReadCore ||= reader.resolver.status.freshness === 'live';
     for (const watcher of process.watchers) watcher.check(watcher.ask());
     for (const service of ruledServices) {
       const answer = reader.clientsOf(service).ask();
@@ -90,27 +86,24 @@ export class TrafficInvariants {
     const { timeline } = this.#site;
     const clients = new TrafficClients(resolver, process!, this.#random);
     const watchers = ruledServices.map((service) => new Watcher({ name, timeline, resolver, query: { service } }));
-    this.#process = { resolver, clients, watchers, asked: new Map(), ruled: new Set(), hasReadCore: false };
+    this.#process = { resolver, clients, watchers, asked: new Map() };
     return this.#process;
   }
 
   /** The write that the reader has: one that was stored since its last contact, or that it kept instead of a corrupt one. */
-  #checkedRecord(name: string, { hasReadCore, resolver, ruled }: Process): Written | undefined {
+  #checkedRecord(name: string, { resolver }: Process): Written | undefined {
     const own = resolver.rules.own.get(name);
     const readable = this.#model.storedSince(name).filter((stored) => stored !== 'corrupt');
     const record = readable.findLast((stored) => stored?.idleTimeoutMs === own?.idleTimeoutMs);
     const sinceMs = Math.max(this.#reader.syncedMs, this.#savedMs) - readMs;
     const stored = this.#model.storedSince(name, sinceMs);
     const isKept = (this.#hadMs.get(record ?? name) ?? longAgo) >= sinceMs;
-    // A limit of the product: a process that can read the core at its start does not use its saved copy.
-    const cannotKnow = own === undefined && hasReadCore && !ruled.has(name);
     demand(
-      stored.includes(record) || (stored.includes('corrupt') && (isKept || cannotKnow)),
+      stored.includes(record) || (stored.includes('corrupt') && isKept),
       () =>
         `${rules.lastRules}: ${this.#reader.name} has ${JSON.stringify(own)} for ${name}, not ${JSON.stringify(stored)}`,
     );
     this.#hadMs.set(record ?? name, this.#site.timeline.nowMs);
-    if (own !== undefined) ruled.add(name);
     return record;
   }
 
@@ -122,7 +115,8 @@ export class TrafficInvariants {
           .filter(({ tags }) => roleUnder(split, tags) === role)
           .map(({ address, port }) => (way === 'addresses' ? address : `${address}:${port}`));
       const [used, given] = [placesOf('used'), clients[way](name)];
-      const shown = [...used, ...placesOf('reserve')];
+      // Addresses have no weights, so they have the reserve only while it is in use.
+      const shown = way === 'addresses' && used.length > 0 ? used : [...used, ...placesOf('reserve')];
       const broken = (rule: string) => () =>
         `${name.tag === undefined ? rule : rules.tagged}: ${this.#reader.name} has the ${way} [${given}], not [${shown}], for ${JSON.stringify({ ...name, split })}`;
       demand(
