@@ -54,6 +54,9 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   #status = 0;
   #isContinued = false;
   #isAnswered = false;
+  #hasLength = false;
+  /** The client takes more of the response. */
+  #hasRoom = true;
   /** After an upgrade. */
   #joined: JoinedSockets | undefined;
   /** The instances have seen that the client has ended its side. */
@@ -128,6 +131,11 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     return this.#maySend && this.body.isAwaited && this.#joined === undefined;
   }
 
+  /** A response without a length may be a stream that never ends. */
+  isOwed(): boolean {
+    return this.#hasLength && this.#hasRoom && !this.#isAnswered;
+  }
+
   header(lowerName: string): string | undefined {
     return fieldValue(this.#request.head.fields, lowerName);
   }
@@ -171,6 +179,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   // Called by the client.
 
   clientDrained(): void {
+    this.#hasRoom = true;
     this.#connection?.resumeInTurn();
   }
 
@@ -197,6 +206,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     this.#request.sendHead(head);
     if (status < 200 && status !== 101) return;
     this.#status = status;
+    this.#hasLength = typeof head.framing === 'number' && head.framing > 0;
     leg.answered();
     leg.judged(status >= 500 ? `status ${status}` : undefined);
     this.body.forget();
@@ -214,6 +224,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   settled(connection: UpstreamConnection, hasTime = true): void {
     this.#connection = connection;
     const hasRoom = this.#request.flush();
+    this.#hasRoom = hasRoom;
     if (!hasRoom || !hasTime) connection.pause();
     if (hasRoom && !hasTime) connection.resumeInTurn();
   }

@@ -36,6 +36,8 @@ export interface AttemptEnvironment extends TaskEnvironment {
   readonly thawed?: ((place: Place) => Promise<void>) | undefined;
   /** For operators. It has no effect on the choice of instances. */
   readonly onOutcome?: ((service: ServiceLoad, load: InstanceLoad, outcome: Outcome) => void) | undefined;
+  /** See `Attempt.unserved`. */
+  readonly onUnserved?: ((instance: Instance, outcome: Outcome) => void) | undefined;
 }
 
 interface Choice {
@@ -182,6 +184,28 @@ export class Attempt {
   /** The same, but nobody waits for the response any more. */
   abandoned(afterMs: number): void {
     if (afterMs >= overdueMs.abandoned && this.#isOverdue(afterMs, () => true)) this.#count('overdue', false);
+  }
+
+  /** The rest of a response, or the first answer on a connection, has been missing for so long. */
+  owing(forMs: number): void {
+    if (this.#isCompared && forMs >= overdueMs.stalled && this.#isOverdue(forMs, () => true)) this.unserved();
+  }
+
+  /**
+   * The client has gone without its answer. It may only have been impatient, so that is no evidence. But it
+   * is an error in the traffic of a service with a split, whose tags have the same clients.
+   */
+  unserved(): void {
+    if (!this.#isCompared) return;
+    const outcome = { isFirst: this.#outcome === 'unknown', fault: 'overdue', latencyMs: undefined } as const;
+    this.#outcome = 'bad';
+    this.#environment.onUnserved?.(this.instance, outcome);
+  }
+
+  /** Some protocols have no answers at all. */
+  get #isCompared(): boolean {
+    const { rotation, service } = this.#choice;
+    return rotation.split.length > 0 && this.#outcome !== 'bad' && (this.#isRequest || service.bytesReceived > 0);
   }
 
   /** How long the instance has been frozen; 0 if it is not. */

@@ -150,6 +150,7 @@ export class Attempts implements LegOwner, TimedLoop {
 
   answered(leg: Leg): void {
     if (this.legs.length > 1) this.#abandon(this.legs.filter((other) => other !== leg));
+    if (leg !== this.legs[0]) this.legs[0]?.attempt?.unserved();
     this.#journey.answered(leg);
     leg.attempt?.opened();
     for (const other of this.legs) if (other !== leg) this.#end(other);
@@ -182,7 +183,10 @@ export class Attempts implements LegOwner, TimedLoop {
     this.#deadlines.stop();
     this.#release?.();
     this.#abandon(this.legs);
-    for (const leg of this.legs) this.#end(leg);
+    for (const leg of this.legs) {
+      if (leg.silentMs > 0 && (this.#isDue || this.#work.isOwed?.(leg))) leg.attempt?.unserved();
+      this.#end(leg);
+    }
     this.#work.ended(this.#journey.latest?.attempt?.instance.service ?? '');
     if (!this.#journey.isSaved) this.#context.accessLog?.write(this.#journey.line(this.#work.record(), problem));
   }
@@ -238,8 +242,13 @@ export class Attempts implements LegOwner, TimedLoop {
     return this.#openNext();
   }
 
+  /** A request waits for its response to begin. */
+  get #isDue(): boolean {
+    return !this.isAnswered && this.#work.isRequest && !this.#work.isClientsTurn;
+  }
+
   #abandon(legs: readonly Leg[]): void {
-    if (this.isAnswered || !this.#work.isRequest || this.#work.isClientsTurn) return;
+    if (!this.#isDue) return;
     for (const leg of legs) if (leg.isConnected) leg.attempt?.abandoned(leg.silentMs);
   }
 

@@ -133,6 +133,7 @@ export class Deadlines {
     if (leg.unheardMs % awayLookMs < tickMs && this.#isDead(leg, frozenForMs)) {
       leg.lost('timeout', 'instance: it is no longer available, and its machine does not answer');
     }
+    if (this.#work.isOwed?.(leg)) leg.attempt?.owing(leg.silentMs);
     if (!isDue || !this.#loop.legs.includes(leg)) return;
     if (isRequest) leg.attempt?.waiting(leg.silentMs);
     if (repeat !== 'safe') return;

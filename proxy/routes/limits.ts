@@ -59,10 +59,12 @@ export function underRules(limits: Limits, rules: TrafficSettings): Limits {
 function withSettings(limits: Limits, settings: GivenSettings): Limits {
   const { way = 'tcp' } = limits;
   const { connectTimeoutMs, frozenTimeoutMs, hedgeAfterMs, idleTimeoutMs, proxyProtocol, responseTimeoutMs } = settings;
+  // A call is still connecting while a frozen instance does not finish the handshake of HTTP/2.
+  const handshakeMs = way === 'call' && frozenTimeoutMs ? Math.max(limits.connectMs, frozenTimeoutMs) : Infinity;
   return {
     ...limits,
     connectMs: connectTimeoutMs ?? limits.connectMs,
-    lastConnectMs: connectTimeoutMs ?? limits.lastConnectMs,
+    lastConnectMs: connectTimeoutMs ?? Math.min(handshakeMs, limits.lastConnectMs ?? limits.connectMs),
     ...(way === 'request' && {
       hedgeMs: hedgeAfterMs ?? limits.hedgeMs,
       responseMs: responseTimeoutMs ?? limits.responseMs,

@@ -3,10 +3,11 @@
 
 import { shownName } from '../../common/runtime/holder-names.ts';
 import type { Limit } from '../../common/runtime/limit-list.ts';
+import { serviceLimitName } from '../../registry/model/traffic-settings.ts';
 import type { Balancer } from './balancer.ts';
 
 export class ServiceConnections implements Limit {
-  readonly name = 'connections of a service';
+  readonly name = serviceLimitName;
   readonly #balancer: Balancer;
 
   constructor(balancer: Balancer) {

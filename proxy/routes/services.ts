@@ -68,6 +68,7 @@ export function followServices(
       if (outcome.fault !== undefined) complaints?.failed(load, outcome);
       traffic?.count(load.instance, outcome);
     },
+    onUnserved: (instance, outcome) => traffic?.count(instance, outcome),
     thawed: (place) => probes.thawed(place),
     resolve: (host) => hosts.addresses(host.toLowerCase()),
     clock,

@@ -80,6 +80,10 @@ export class Tunnel implements Work {
     return this.#firstBytes.isKept ? 'safe' : 'never';
   }
 
+  isOwed({ bytesSent, isHeard }: Leg): boolean {
+    return bytesSent > 0 && !isHeard && this.#sockets?.dialogue.isCancel === false;
+  }
+
   open(leg: Leg): void {
     const { client } = this.#parts;
     const instance = openInstance(leg, {

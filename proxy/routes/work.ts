@@ -28,6 +28,8 @@ export interface Work {
   readonly repeat: Repeat;
   /** The instance has taken all that the client has sent, and needs more. */
   readonly isClientsTurn: boolean;
+  /** Whether the client certainly waits for more from the instance that it stays with. */
+  isOwed?(leg: Leg): boolean;
   /** Starts the work on this leg, and sets `leg.cancel`. */
   open(leg: Leg): void;
   /** The loop has given up and cancelled all legs. Informs the client. */

@@ -162,3 +162,6 @@ export const trafficSettings: Readonly<Record<SettingField, TrafficSetting>> = {
 };
 
 export const settingFields = Object.keys(trafficSettings) as readonly SettingField[];
+
+/** The name of `max-connections` among the limits of a host. */
+export const serviceLimitName = 'connections of a service';

@@ -251,3 +251,11 @@ test("a route's own max-connections comes before the rule", (t) => {
     [undefined, 'full', undefined],
   );
 });
+
+test('frozen-timeout also ends a gRPC call whose instance never finishes the handshake', async (t) => {
+  const { clock, registry, start } = world({ 'web/a': {} });
+  registry.setRules({ web: { frozenTimeoutMs: 2_000 } });
+  const call = start('', 'unprocessed', limitsFor('call'));
+  await clock.runFor(3_000);
+  t.is(call.failure?.kind, 'no instance');
+});
