@@ -5,12 +5,14 @@ import { limitMetric } from '../../common/metrics/limit-metrics.ts';
 import { nearShare } from '../../common/runtime/limit-list.ts';
 import { storeLimitName } from '../../common/wire/api/space-report.ts';
 import { type LimitProblem, limitProblemText, parseLimitProblem } from '../../registry/model/limit-problems.ts';
+import { serviceLimitName } from '../../registry/model/traffic-settings.ts';
 import { type Finding, problem, shortened, warning } from './finding.ts';
 import { samplesOf } from './metric-samples.ts';
 import type { ProcessProblems } from './task-findings.ts';
 import type { MemberReport } from './upkeep-findings.ts';
 
-const advice = 'stop or correct that client, which is refused first: see "Limits" in docs/sizing.md';
+const ruleAdvice = 'this is the rule --max-connections of that service: see "rollcall service rules show"';
+const clientAdvice = 'stop or correct that client, which is refused first: see "Limits" in docs/sizing.md';
 
 export function limitFindings(processes: readonly ProcessProblems[]): Finding[] {
   return shortened(
@@ -31,5 +33,6 @@ export function memberLimitFindings(reports: readonly MemberReport[]): Finding[]
 }
 
 function findingOf(name: string, near: LimitProblem): Finding {
+  const advice = near.limit === serviceLimitName ? ruleAdvice : clientAdvice;
   return (near.percent < 100 ? warning : problem)('limits', `${name}: ${limitProblemText(near)}`, advice);
 }

@@ -10,16 +10,20 @@ interface Circumstances {
   readonly instances: readonly Instance[];
 }
 
-export function ruleNotes(given: TrafficSettings, { instances, protocol }: Circumstances): string[] {
+export function ruleNotes(given: TrafficSettings, circumstances: Circumstances): string[] {
   const notes: string[] = [];
   if (given.unmatchedTimeoutMs) notes.push('--unmatched-timeout also cuts the connections to an instance at a drain');
   const flags = httpFlags(given);
-  const protocols = instances.map((it) => namedProtocol(it) ?? protocol);
-  if (flags.length > 0 && instances.length > 0 && !protocols.some((it) => it === 'http' || it === 'grpc')) {
-    const cause = 'no instance has the protocol http or grpc';
+  if (flags.length > 0 && !speaksHttp(circumstances)) {
+    const cause = 'not every instance has the protocol http or grpc';
     notes.push(`${cause}, so virtual names ignore ${flags.join(' and ')}; if they speak HTTP, set --protocol http`);
   }
   return notes;
+}
+
+/** Whether the plain virtual name is balanced by request. */
+export function speaksHttp({ instances, protocol }: Circumstances): boolean {
+  return instances.map((it) => namedProtocol(it) ?? protocol).every((it) => it === 'http' || it === 'grpc');
 }
 
 /** The flags that turn on something that needs requests. */

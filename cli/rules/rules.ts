@@ -106,6 +106,7 @@ async function set(session: Session, service: string, settings: TrafficSettings)
   const notes = ruleNotes(settings, { protocol, instances: instances ?? [] });
   if (instances?.length === 0) {
     notes.push(`${service} has no instance yet${await similarServices(session, service).catch(() => '')}`);
+    if (service.includes('.')) notes.push('rules belong to a whole service, so name it without a tag or a domain');
   }
   for (const note of notes) session.out.complain(`Note: ${note}`);
 }

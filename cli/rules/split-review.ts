@@ -2,7 +2,7 @@
 
 import { dnsLabel, quoted } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
-import { type Split, type TagShare, tagShareOf } from '../../registry/model/split.ts';
+import { remainderOf, type Split, type TagShare, tagShareOf } from '../../registry/model/split.ts';
 import { listed } from '../format/columns.ts';
 import { byService, emptiedServices, firstChoice } from '../service/split-parts.ts';
 
@@ -28,6 +28,11 @@ export function splitWarnings(split: Split, instances: readonly Instance[]): str
     if (preferred.some(belongs) || !available.some(belongs)) return [];
     return `${share.tag} gets no traffic while instances with a better priority or in a nearer datacenter are enough`;
   });
+  if (remainderOf(split) > 0 && preferred.length > 0 && available.every((it) => tagShareOf(it, split) !== undefined)) {
+    warnings.push(
+      `no available instance is left for the other ${remainderOf(split)} %, so the listed tags get that too`,
+    );
+  }
   const away = available[0]?.datacenter === undefined ? preferred[0]?.datacenter : undefined;
   if (away === undefined) return warnings;
   return [...warnings, `this split hides every available instance of this datacenter, so clients go to ${away}`];

@@ -12,11 +12,12 @@ import { noSplit, type Split } from '../../registry/model/split.ts';
 import type { TrafficLook } from '../../registry/usage/traffic-look.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readAnySpelling } from '../service/all-layouts.ts';
-import { emptiedServices, partName, tagOf } from '../service/split-parts.ts';
+import { emptiedServices, partName, tagOf, wantedShares } from '../service/split-parts.ts';
 import { readTroubles } from '../service/usage-read.ts';
 import type { Session } from '../session.ts';
 import { type Judgement, watchedTags } from './canary-judge.ts';
 import { withConfirmedLook } from './confirmed-look.ts';
+import { speaksHttp } from './rule-notes.ts';
 import { printChange } from './rules-output.ts';
 import { changeRules, readOwnRules } from './rules-record.ts';
 import {
@@ -32,6 +33,7 @@ import { SplitTrial } from './split-trial.ts';
 
 /** Finding frozen instances reads a record of every host, so not every look does it. */
 const looksPerFrozenRead = 3;
+const baselineLooks = 3;
 
 export interface WatchOptions {
   readonly service: string;
@@ -65,6 +67,10 @@ export function watchSplit(session: Session, options: WatchOptions): Promise<voi
   session.onInterrupt(() => interruption.abort());
   return withConfirmedLook(session, name, async (look) => {
     const common = await readOwnRules(session, everyService).catch(() => noRules);
+    if ([...wantedShares(split, options.instances).values()].includes(1)) {
+      session.out.complain('no other tag will have traffic to compare with, so measuring the present errors first');
+      await sleep(session.clock, Math.min(forMs, baselineLooks * look.periodMs), signal);
+    }
     if (signal.aborted) throw new ExitError(exitCodes.interrupted, 'interrupted; nothing has changed');
     const change = await changeRules(session, { name }, () => ({ split }));
     await printChange(session, name, change);
@@ -73,6 +79,11 @@ export function watchSplit(session: Session, options: WatchOptions): Promise<voi
     const watch = { ...options, change: { name, ...change }, earlier, tags, look, signal };
     session.out.complain(`watching ${tags.map(partName).join(', ')} for ${formatDuration(forMs)}`);
     for (const note of rollbackNotes(watch)) session.out.complain(`Note: ${note}`);
+    if (!speaksHttp({ instances: options.instances, protocol: change.after.protocol ?? common.protocol })) {
+      const blind = 'a connection to a virtual name counts as one request, and its error statuses are not seen';
+      const advice = `if ${name} speaks HTTP, run "rollcall service rules set ${name} --protocol http"`;
+      session.out.complain(`Warning: without the protocol http or grpc, ${blind}; ${advice}`);
+    }
     await finish(session, watch, await follow(session, watch));
   });
 }

@@ -1,13 +1,13 @@
 // Traffic rules at the HTTP port: how exact a split is, what it costs, and how `--balance least`
 // treats a slow instance beside HAProxy's `leastconn`.
 
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { Agent, createServer, get, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { memoryDirectory, spawnProgram } from '../../harness/rollcall.ts';
 import { listening } from '../../proxy/http/port.ts';
 import { splitOf } from '../../proxy/routes/registry.ts';
@@ -162,9 +162,10 @@ async function percentsAt({ port, run }: Site, service: string): Promise<Record<
 /** Sends a POST, so that no retry hides a failure. */
 async function ask(port: number, service: string, agent?: Agent): Promise<string> {
   const headers = { host: `${service}.service.rollcall.internal` };
-  const [response] = (await once(get({ host: '127.0.0.1', port, method: 'POST', headers, agent }), 'response')) as [
-    IncomingMessage,
-  ];
+  const [response] = (await nextEvent(
+    get({ host: '127.0.0.1', port, method: 'POST', headers, agent }),
+    'response',
+  )) as [IncomingMessage];
   const body = await text(response);
   return response.statusCode === 200 ? body : 'failed';
 }

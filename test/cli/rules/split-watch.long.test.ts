@@ -1,7 +1,6 @@
 // `service split --watch` and the shares of `service traffic`, with a real proxy. The tests run together,
 // each with a service of its own.
 
-import { once } from 'node:events';
 import { createServer, get, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
@@ -12,21 +11,24 @@ import { loadOptions } from '../../../common/config/load-options.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { memoryDirectory, serverArgs, startRollcall } from '../../harness/rollcall.ts';
 import { RunningVerb, recordedEnvironment } from '../verb-run.ts';
 
 let endpoint: string;
 let proxyPort: number;
+let routePort: number;
 const teardowns: (() => unknown)[] = [];
 
 test.before(async () => {
   const scope = { teardown: (end: () => unknown) => void teardowns.unshift(end) };
   endpoint = await rollcallEndpoint(scope);
-  proxyPort = (await freePorts(1))[0]!;
+  [proxyPort, routePort] = (await freePorts(2)) as [number, number];
   await startRollcall(scope, [
     ...['host', `--endpoints=http://${endpoint}`, '--node=host-a', '--advertise=127.0.0.1'],
     ...['http-addr', 'dns-listen', 'proxy-listen-addr'].map((name) => `--${name}=127.0.0.1:0`),
     `--proxy-http-listen=127.0.0.1:${proxyPort}`,
+    `--proxy-route=${routePort}=hangs-routed`,
   ]);
 });
 
@@ -43,7 +45,7 @@ const fails: RequestListener = (_, response) => void response.writeHead(500).end
 async function deploy(t: ExecutionContext, service: string, canary: RequestListener): Promise<void> {
   for (const [tag, listener] of Object.entries({ old: works, new: canary })) {
     const server = createServer(listener).listen(0, '127.0.0.1');
-    await once(server, 'listening');
+    await nextEvent(server, 'listening');
     t.teardown(() => server.close().closeAllConnections());
     const instance = { address: '127.0.0.1', port: (server.address() as AddressInfo).port, tags: [tag] };
     await run(`put /rollcall/services/${service}/${tag} ${JSON.stringify(instance)}`);
@@ -52,7 +54,8 @@ async function deploy(t: ExecutionContext, service: string, canary: RequestListe
 }
 
 function sendRequests(t: ExecutionContext, service: string): void {
-  const target = { host: '127.0.0.1', port: proxyPort, headers: { host: `${service}.service.rollcall.internal` } };
+  const way = service === 'hangs-routed' ? { port: routePort, agent: false } : { port: proxyPort };
+  const target = { host: '127.0.0.1', ...way, headers: { host: `${service}.service.rollcall.internal` } };
   const send = () => get({ ...target, signal: AbortSignal.timeout(1_500) }, (it) => it.resume()).on('error', () => {});
   const timer = setInterval(send, 20);
   t.teardown(() => clearInterval(timer));
@@ -64,16 +67,22 @@ async function watching(line: string): Promise<RunningVerb> {
   return verb;
 }
 
-const broken: Record<string, readonly [shares: string, RequestListener]> = {
+let answers = 0;
+const broken: Record<string, readonly [shares: string, RequestListener, rule?: string]> = {
+  stalls: ['new=20', (_, response) => void response.writeHead(200, { 'content-length': 100 }).write('x')],
+  'hangs-hedged': ['new=20', () => {}, '--hedge-after 100ms'],
+  'hangs-routed': ['new=20', () => {}],
+  'often-fails-alone': ['new=100 old=0', (_, response) => void response.writeHead(++answers % 3 ? 200 : 500).end()],
   fails: ['new=10', fails],
   hangs: ['new=20', () => {}],
   'fails-alone': ['new=100 old=0', fails],
   'hangs-alone': ['new=100 old=0', () => {}],
 };
 
-for (const [name, [shares, listener]] of Object.entries(broken)) {
+for (const [name, [shares, listener, rule]] of Object.entries(broken)) {
   test(`a version that ${name} is rolled back, and the history says why`, async (t) => {
     await deploy(t, name, listener);
+    if (rule !== undefined) await run(`service rules set ${name} ${rule}`);
     sendRequests(t, name);
     await eventually('traffic', async () => /summed/.test((await run(`service traffic ${name} --duration 1s`)).stdout));
     const verb = await watching(`${name} ${shares}`);
@@ -103,7 +112,8 @@ test('a good canary stays, and service traffic shows its share', async (t) => {
 
 test('without traffic, the split stays unjudged', async (t) => {
   await deploy(t, 'quiet', works);
-  const { exitCode, stdout } = await run('service split quiet new=5 --watch 1s');
+  const { exitCode, stderr, stdout } = await run('service split quiet new=5 --watch 1s');
+  t.regex(stderr, /error statuses are not seen.*--protocol http/);
   t.is(exitCode, 0);
   t.regex(stdout, /too little traffic to judge.*\nthe split new=5 stays/);
 });
