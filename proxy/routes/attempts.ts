@@ -5,6 +5,7 @@
 // An instance that has certainly not processed the work costs nothing: the next one is tried.
 // Otherwise the work is delivered twice at most, and only within the retry budget of its service.
 
+import { noRules } from '../../registry/model/service-rules.ts';
 import type { UseMark } from '../../registry/usage/use-mark.ts';
 import { Deadlines, type TimedLoop } from './deadlines.ts';
 import type { InstanceLoad } from './instance-load.ts';
@@ -26,6 +27,10 @@ export class Attempts implements LegOwner, TimedLoop {
   legs: readonly Leg[] = [];
   /** That of the plan, with the tag that the client's header names. */
   target: Target;
+  /** Those of the plan under `#rules`. */
+  limits: Limits;
+  /** Those of the service, at the start or at the latest tick. */
+  #rules = noRules;
   readonly #context: AttemptsContext;
   readonly #work: Work;
   readonly #plan: Plan;
@@ -51,6 +56,7 @@ export class Attempts implements LegOwner, TimedLoop {
     this.#work = work;
     this.#plan = plan;
     this.target = plan.target;
+    this.limits = plan.limits;
     this.#journey = new Journey(context.clock, plan);
     this.#deadlines = new Deadlines(context, work, this);
   }
@@ -59,16 +65,12 @@ export class Attempts implements LegOwner, TimedLoop {
     return this.#journey.isAnswered;
   }
 
-  /** Those that apply now, under the rules of the service. */
-  get limits(): Limits {
-    const { limits, target } = this.#plan;
-    return 'service' in target ? underRules(limits, this.#context.balancer.rulesOf(target)) : limits;
-  }
-
   start(): void {
     if (!this.#takeSockets(false)) return;
     this.#whenKnown(() => {
-      if ('service' in this.target) this.target = this.#context.balancer.forClient(this.target, this.#plan);
+      if (this.#rules.tagHeader !== undefined && 'service' in this.target) {
+        this.target = this.#context.balancer.forClient(this.target, this.#plan);
+      }
       const cause = this.#whyFull();
       if (cause !== undefined) this.abort({ kind: 'full', cause });
       else if (!this.#openNext()) this.#giveUp('');
@@ -102,10 +104,10 @@ export class Attempts implements LegOwner, TimedLoop {
 
   /** Undefined if the rules allow one more leg. A route with a limit of its own has applied that instead. */
   #whyFull(): string | undefined {
-    const [{ balancer }, { limits, target }] = [this.#context, this.#plan];
-    if (!('service' in target) || limits.fixed?.maxConnections !== undefined) return undefined;
-    const max = balancer.rulesOf(target).maxConnections;
-    if (max === undefined || balancer.openAt(target) < max) return undefined;
+    const { limits, target } = this.#plan;
+    const max = this.#rules.maxConnections;
+    if (max === undefined || limits.fixed?.maxConnections !== undefined) return undefined;
+    if (!('service' in target) || this.#context.balancer.openAt(target) < max) return undefined;
     return `the service has reached its rule max-connections=${max} at this proxy`;
   }
 
@@ -116,12 +118,19 @@ export class Attempts implements LegOwner, TimedLoop {
       if (this.#isOver) return;
       this.#use = 'service' in target && !this.#plan.isProbe ? this.#context.balancer.useOf(target) : undefined;
       this.#use?.set(this.#plan.address);
+      this.#readRules();
       this.#deadlines.start();
       next();
     };
     const pending = this.#ask();
     if (pending === undefined) begin();
     else void pending.then(begin);
+  }
+
+  #readRules(): void {
+    const { limits, target } = this.#plan;
+    if ('service' in target) this.#rules = this.#context.balancer.rulesOf(target);
+    this.limits = underRules(limits, this.#rules);
   }
 
   #ask(): Promise<unknown> | undefined {
@@ -133,6 +142,7 @@ export class Attempts implements LegOwner, TimedLoop {
   /** A connection that stays open is a use that lasts. */
   lasted(ms: number): void {
     this.#use?.set(this.#plan.address);
+    this.#readRules();
     this.#unaskedMs += ms;
     if (this.#unaskedMs >= askAgainMs) void this.#ask();
   }

@@ -36,7 +36,7 @@ type TimedLimit = (typeof timedLimits)[number];
 
 export interface TimedLoop {
   readonly target: Target;
-  /** They may change at any time. */
+  /** `lasted` may change them. */
   readonly limits: Limits;
   /** Those that are open. */
   readonly legs: readonly Leg[];
@@ -83,8 +83,8 @@ export class Deadlines {
     const tickMs = Math.max(tickMsMin, Math.ceil(shortestMs / 4));
     this.#timer = this.#context.clock.after(tickMs, () => {
       this.#ageMs += tickMs;
-      this.#follow(this.#loop.limits);
       this.#loop.lasted(tickMs);
+      this.#follow(this.#loop.limits);
       for (const leg of this.#loop.legs) if (this.#loop.legs.includes(leg)) this.#tick(leg, tickMs);
       if (!this.#isStopped) this.#wait();
     });
