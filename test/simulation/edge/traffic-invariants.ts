@@ -98,8 +98,10 @@ export class TrafficInvariants {
     const sinceMs = Math.max(this.#reader.syncedMs, this.#savedMs) - readMs;
     const stored = this.#model.storedSince(name, sinceMs);
     const isKept = (this.#hadMs.get(record ?? name) ?? longAgo) >= sinceMs;
+    // If both the record and the disk are broken, the rules exist nowhere.
+    const isLost = own === undefined && !this.#reader.disk.isFaultless;
     demand(
-      stored.includes(record) || (stored.includes('corrupt') && isKept),
+      stored.includes(record) || (stored.includes('corrupt') && (isKept || isLost)),
       () =>
         `${rules.lastRules}: ${this.#reader.name} has ${JSON.stringify(own)} for ${name}, not ${JSON.stringify(stored)}`,
     );
