@@ -159,9 +159,8 @@ export class Handover {
   }
 }
 
-/** One socket may have ended in both directions while the other still writes. */
-function departureOf({ client, dialogue, instance, owner }: JoinedSockets): Departure {
-  const writers = [client, instance].filter(({ socket }) => !socket.destroyed);
+function departureOf(joined: JoinedSockets): Departure {
+  const [{ dialogue, owner }, writers] = [joined, joined.remaining()];
   return { writers, work: writers.length === 2 ? owner.attempts.save() : undefined, dialogue: dialogue.save() };
 }
 

@@ -89,6 +89,15 @@ export class JoinedSockets {
     }
   }
 
+  /** The sockets that the next process gets. One may have ended in both directions while the other still writes. */
+  remaining(): readonly SocketWriter[] {
+    const [client, instance] = [this.client.socket, this.instance.socket];
+    // A socket that was reset in this turn has not reported its close yet.
+    if (client.destroyed) passClose(client, instance, client.errored !== null);
+    else if (instance.destroyed) passClose(instance, client, instance.errored !== null);
+    return [this.client, this.instance].filter(({ socket }) => !socket.destroyed);
+  }
+
   #follow(side: string, from: Socket, to: Socket, pass: (chunk: Buffer) => boolean): void {
     const resume = (): void => void (to.writableNeedDrain || from.resume());
     const resumeInTurn = (): void => (this.owner.turns === undefined ? resume() : this.owner.turns.wait(resume));
@@ -103,9 +112,7 @@ export class JoinedSockets {
       this.#problem ??= `${side}: ${error.message}`;
     });
     const closed = (hadError: boolean): void => {
-      if (hadError) resetSocket(to);
-      // Closed by us: after a normal end, the other side closes by itself.
-      else if (!from.readableEnded || !from.writableFinished) cutSocket(to);
+      passClose(from, to, hadError);
       if (--this.#open > 0) return;
       this.#table?.delete(this.client.socket);
       this.owner.attempts.finish(this.#problem);
@@ -117,6 +124,12 @@ export class JoinedSockets {
     else from.prependOnceListener('end', ended);
     from.resume();
   }
+}
+
+function passClose(from: Socket, to: Socket, hadError: boolean): void {
+  if (hadError) resetSocket(to);
+  // Closed by us: after a normal end, the other side closes by itself.
+  else if (!from.readableEnded || !from.writableFinished) cutSocket(to);
 }
 
 /** For a socket that has reported the end of its stream. */

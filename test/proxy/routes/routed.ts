@@ -4,6 +4,7 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
+import type { JoinedTable } from '../../../proxy/routes/joined-sockets.ts';
 import { parseRoute, type Route } from '../../../proxy/routes/route.ts';
 import { RouteTable } from '../../../proxy/routes/route-table.ts';
 import { inTime, nextEvent } from '../../harness/next-event.ts';
@@ -15,11 +16,12 @@ const balancerClock: Clock = { ...realClock, monotonicMs: () => realClock.monoto
 
 export class Routed {
   readonly registry = new Registry(1, balancerClock);
+  readonly joined: JoinedTable = new Map();
   readonly table: RouteTable;
 
   private constructor(clock: Clock) {
     const { balancer, log } = this.registry;
-    this.table = new RouteTable({ balancer, clock, log, accessLog: undefined });
+    this.table = new RouteTable({ balancer, clock, log, accessLog: undefined, joined: this.joined });
   }
 
   /** `spec` is a route to `web` on any port, with these settings: `idle-timeout=1s`. */

@@ -290,3 +290,17 @@ test("with --balance source, PostgreSQL's unanswered cancel requests all reach o
   }
   t.regex(reached.join(''), /^(a{8}|b{8})$/);
 });
+
+test('a reset in the turn of a handover leaves the next process nothing to end in order', async (t) => {
+  const routed = await Routed.start(t, [await startServer(t, (socket) => socket.write('hello'))]);
+  const client = await openClient(t, routed.port);
+  await nextEvent(client, 'data');
+  const [joined] = routed.joined.values();
+  t.is(joined!.remaining().length, 2);
+
+  client.resetAndDestroy();
+  await nextEvent(joined!.client.socket, 'error');
+
+  t.false(joined!.instance.socket.destroyed, 'the close is not reported yet');
+  t.is(joined!.remaining().length, 0);
+});
