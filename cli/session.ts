@@ -151,7 +151,11 @@ export function createSession(
     errorWords: terminals?.stderr ? manualWords : scriptWords,
     get client() {
       shared ??= usesRegistry
-        ? withFormatGuard(connect(knownEndpoints()), { ...environment, log: silentLogger })
+        ? withFormatGuard(connect(knownEndpoints()), {
+            ...environment,
+            log: silentLogger,
+            patienceMs: global.commandTimeout,
+          })
         : connect(knownEndpoints());
       return shared;
     },

@@ -28,6 +28,8 @@ export interface FormatGuardOptions {
   readonly log: Logger;
   /** The prefix of the registry; default `/rollcall/`. */
   readonly prefix?: string;
+  /** How long calls may wait for the format to be read, if that is longer than the default. */
+  readonly patienceMs?: number;
 }
 
 /** The same client, whose calls of keys reject with NewerKeyFormat. */
@@ -69,11 +71,12 @@ class FormatGuard {
 
   /** Calls share a read, but none waits beyond its deadline. */
   #readFor(call: Call): Promise<void> {
-    const leftMs = call.timeoutMs ?? timeoutMs;
-    if (leftMs < timeoutMs && this.#reading !== undefined)
+    const sharedMs = Math.max(timeoutMs, this.#options.patienceMs ?? 0);
+    const leftMs = call.timeoutMs ?? sharedMs;
+    if (leftMs < sharedMs && this.#reading !== undefined)
       return withDeadline(this.#options.clock, leftMs, this.#reading);
-    if (leftMs < timeoutMs) return this.#read(call);
-    this.#reading ??= this.#read(outgoingCall({ timeoutMs })).finally(() => (this.#reading = undefined));
+    if (leftMs < sharedMs) return this.#read(call);
+    this.#reading ??= this.#read(outgoingCall({ timeoutMs: sharedMs })).finally(() => (this.#reading = undefined));
     return this.#reading;
   }
 
