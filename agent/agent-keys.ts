@@ -2,7 +2,7 @@
 
 import type { BodyReader } from '../common/port/gateway/request-body.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import type { KeyPort, TokenRights } from '../dashboard/key-routes.ts';
+import type { KeyPort, TokenRights } from '../dashboard/key-door.ts';
 import type { HostAcls } from '../registry/acl/host-acls.ts';
 import type { ConsulUpstream } from './forward/consul-upstream.ts';
 import { Refusal } from './refusal.ts';

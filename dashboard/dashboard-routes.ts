@@ -16,8 +16,10 @@ import { labelOfService } from '../registry/model/dns-label.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
 import type { DashboardViews, WantedView } from './dashboard-views.ts';
 import { dnsAnswer, virtualAnswer } from './dns-answer.ts';
+import { addFolderRoutes } from './folder-routes.ts';
 import { changeInstance, drainProgressOf, instanceVerbs } from './instance-actions.ts';
-import { addKeyRoutes, type KeyPort } from './key-routes.ts';
+import type { KeyPort } from './key-door.ts';
+import { addKeyRoutes } from './key-routes.ts';
 import type { Datacenters, ServiceDetails } from './messages.ts';
 import { addPageRoutes } from './page-routes.ts';
 import { rowsAt } from './past.ts';
@@ -178,6 +180,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       return (await drainProgressOf(readerOf(view, caller), { service: String(service), slot: String(slot) })) ?? null;
     }),
   );
+  addFolderRoutes(router, { ...options, answer });
   addKeyRoutes(router, { ...options, answer });
 }
 

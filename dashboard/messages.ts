@@ -179,6 +179,10 @@ export interface Hello {
   readonly datacenter?: string | undefined;
   /** ACLs may hide some services or nodes. */
   readonly isPartial?: boolean;
+  /** ACLs are on, so a token may show and allow more. */
+  readonly hasAcls?: boolean;
+  /** The most that the client may do with any key. Absent: as `mayWrite` says. */
+  readonly keys?: 'none' | 'read' | 'write';
 }
 
 export interface Datacenters {
@@ -295,6 +299,8 @@ export interface ServiceDetails {
   readonly virtual?: VirtualAnswer | undefined;
   /** The command that shows the same. */
   readonly command: string;
+  /** What the client may do with the instances. Absent: as `Hello.mayWrite` says. */
+  readonly may?: { readonly drain: boolean; readonly remove: boolean };
 }
 
 /** The registry as it was at a time that the journal covers. */
