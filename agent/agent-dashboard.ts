@@ -4,24 +4,31 @@
 import type { IncomingMessage } from 'node:http';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
+import type { BodyReader } from '../common/port/gateway/request-body.ts';
 import type { Routes } from '../common/port/routes/routes.ts';
+import { messageOf } from '../common/runtime/error-text.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
 import type { TaskEnvironment } from '../common/runtime/task.ts';
 import { productVersion } from '../common/version.ts';
+import { ApiError, Status } from '../common/wire/api/status.ts';
 import type { PageCaller } from '../dashboard/dashboard.ts';
 import { addDashboardRoutes } from '../dashboard/dashboard-routes.ts';
 import { DashboardViews } from '../dashboard/dashboard-views.ts';
 import type { CommandAccess } from '../dashboard/messages.ts';
 import { anonymousToken } from '../registry/acl/acl-records.ts';
 import type { Holder } from '../registry/acl/host-acls.ts';
-import { type AgentKeysOptions, agentKeys } from './agent-keys.ts';
+import type { ConsulUpstream } from './forward/consul-upstream.ts';
 import { coreSource } from './monitoring/core-source.ts';
 import type { RegistryReader } from './registry-reader.ts';
 import type { ApiAccess } from './requests/api-access.ts';
+import type { Caller } from './requests/caller.ts';
+import { withoutKvRight } from './requests/kv-answers.ts';
 
 const timeoutMs = 3_000;
 
-export interface AgentDashboardOptions extends TaskEnvironment, AgentKeysOptions {
+export interface AgentDashboardOptions extends TaskEnvironment {
+  readonly bodies: BodyReader;
+  readonly upstream?: ConsulUpstream | undefined;
   readonly node: string;
   readonly cluster: ClusterClient;
   readonly registry: RegistryReader;
@@ -38,7 +45,7 @@ export interface AgentDashboard {
 }
 
 export function agentDashboard(options: AgentDashboardOptions): AgentDashboard {
-  const { access, cluster, node, registry } = options;
+  const { access, bodies, cluster, node, registry, upstream } = options;
   const views = new DashboardViews({
     ...options,
     hello: {
@@ -56,21 +63,30 @@ export function agentDashboard(options: AgentDashboardOptions): AgentDashboard {
     foreignLayouts: registry.foreignLayouts,
     datacenters: async () => (await registry.current('routing')).routing.datacenters,
   });
-  const callerOf = (message: IncomingMessage): PageCaller => ({
-    service: cluster,
-    mayWrite: access.refusal('write', message) === undefined,
-    name: `${nameOf(access.callerOf(message, 'the dashboard').holder)} at ${message.socket.remoteAddress ?? 'this host'}`,
-    holder: [
-      `address ${message.socket.remoteAddress ?? 'of this host'}`,
-      nameOf(access.callerOf(message, 'the dashboard').holder),
-    ],
-    partialRights: () => access.callerOf(message, 'the dashboard').partialRights,
-    onRightsChange: (review) => access.whileReading(review),
-    call: () => outgoingCall({ timeoutMs }),
-    rights: () => ({ id: '', service: cluster }),
-  });
+  const callerOf = (message: IncomingMessage): PageCaller => {
+    const caller = (): Caller => access.callerOf(message, 'the dashboard');
+    const [name, address] = [nameOf(caller().holder), message.socket.remoteAddress];
+    return {
+      service: cluster,
+      call: () => outgoingCall({ timeoutMs }),
+      mayWrite: access.refusal('write', message) === undefined,
+      name: `${name} at ${address ?? 'this host'}`,
+      holder: [`address ${address ?? 'of this host'}`, name],
+      access: () => caller().access,
+      onRightsChange: access.whileReading,
+      whenCurrent: () =>
+        caller()
+          .whenKnown()
+          .catch((error: unknown) => Promise.reject(new ApiError(Status.UNAVAILABLE, messageOf(error)))),
+      permit(...needs) {
+        const denial = caller().denial(...needs);
+        if (denial !== undefined) throw new ApiError(Status.PERMISSION_DENIED, denial);
+      },
+    };
+  };
+  const keys = { bodies, host: { isForwarding: upstream !== undefined, withoutRight: withoutKvRight(node) } };
   return {
-    addRoutes: (router) => addDashboardRoutes(router, { ...options, views, callerOf, keys: agentKeys(options) }),
+    addRoutes: (router) => addDashboardRoutes(router, { ...options, views, callerOf, keys }),
     close: () => views.close(),
   };
 }

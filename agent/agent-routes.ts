@@ -13,8 +13,9 @@ import type { BrowserPolicy } from '../common/port/routes/browser-policy.ts';
 import { Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Declaration } from '../common/runtime/route-declaration.ts';
+import type { Access } from '../registry/acl/access.ts';
 import type { HostAcls } from '../registry/acl/host-acls.ts';
-import { toRead, toWrite } from '../registry/acl/rights.ts';
+import { toRead, toReadAll, toWrite } from '../registry/acl/rights.ts';
 import { reads, writes } from '../registry/acl/route-needs.ts';
 import { addCatalogRoutes } from './api/catalog-routes.ts';
 import { addCheckRoutes } from './api/check-routes.ts';
@@ -140,7 +141,7 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
   const isAllowed = (request: IncomingMessage, response: ServerResponse, { services }: HotAnswer): boolean =>
     browsers.judge(request, response) === undefined &&
     access.refusal('read', request) === undefined &&
-    (!access.hasAcls || access.callerOf(request, '').seesAll(services));
+    (!access.hasAcls || seesAll(access.callerOf(request, '').access, services));
   const listener = (request: IncomingMessage, response: ServerResponse): void => {
     const answer = hot.find(request);
     if (answer === undefined || !isAllowed(request, response, answer)) {
@@ -152,6 +153,12 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
     scheduleHotAnswer(() => answer.send(response, index));
   };
   return Object.assign(listener, { declarations: [...forwarded.declarations, ...router.declarations] });
+}
+
+/** Whether nothing would be left out of an answer about these services, or about all. */
+function seesAll({ has, rules }: Access, services: readonly string[] | undefined): boolean {
+  if (rules?.showsAll()) return true;
+  return has(toReadAll('node')) && services?.every((name) => has(toRead('service', name))) === true;
 }
 
 /** As in Consul, a slash too many (`//v1/agent/self`) leads to the right path. */

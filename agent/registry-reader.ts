@@ -45,9 +45,10 @@ export class RegistryReader implements RegistryView {
     return this.resolver.status.lostForMs;
   }
 
-  /** For the dashboard, which shows everything. */
+  /** For the dashboard, which shows everything, or during an outage what this host knows. */
   get freshness(): Freshness {
-    return this.#registry.isWhole ? this.resolver.status.freshness : 'loading';
+    const { freshness } = this.resolver.status;
+    return this.#registry.isWhole || freshness === 'stale' ? freshness : 'loading';
   }
 
   get problem(): string | undefined {

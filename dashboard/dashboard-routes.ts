@@ -1,26 +1,34 @@
-// The data of the dashboard over HTTP, below /ui/data. The port decides who may read and who may write.
+// The data of the dashboard over HTTP, below /ui/data. The port says who the client is, and its `Access` decides.
 // Each read is answered by the view for the caller's rights and for the datacenter in the query.
 
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
+import { withCalls } from '../common/client/with-calls.ts';
+import { hiddenSecret } from '../common/consul/consul-api.ts';
 import type { Logger } from '../common/log.ts';
 import { errorAnswer, errorJson } from '../common/port/routes/error-answer.ts';
 import type { Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
+import { apiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import { toRead, toWrite } from '../registry/acl/rights.ts';
+import { type Need, toReadAny } from '../registry/acl/rights.ts';
 import { reads, writes } from '../registry/acl/route-needs.ts';
+import { limitsOf, seesEverywhere } from '../registry/acl/sight.ts';
+import { refusingService } from '../registry/acl/visible-registry.ts';
 import { labelOfService } from '../registry/model/dns-label.ts';
+import { defaultPrefix } from '../registry/model/key-kinds.ts';
+import { withoutSecrets } from '../registry/model/secret-fields.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
 import type { DashboardViews, WantedView } from './dashboard-views.ts';
 import { dnsAnswer, virtualAnswer } from './dns-answer.ts';
 import { addFolderRoutes } from './folder-routes.ts';
-import { changeInstance, drainProgressOf, instanceVerbs } from './instance-actions.ts';
+import { allowedActions, changeInstance, drainProgressOf, instanceVerbs, permitAction } from './instance-actions.ts';
 import type { KeyPort } from './key-door.ts';
 import { addKeyRoutes } from './key-routes.ts';
-import type { Datacenters, ServiceDetails } from './messages.ts';
+import type { Datacenters, Hello, ServiceDetails } from './messages.ts';
+import { toSeeKey, toSeeTraffic } from './page-needs.ts';
 import { addPageRoutes } from './page-routes.ts';
 import { rowsAt } from './past.ts';
 import { leasesOf, serviceDetails, whyUnchangeable } from './service-details.ts';
@@ -35,7 +43,12 @@ export interface DashboardRoutesOptions {
 }
 
 /** A token that may see nothing is asked for another one. */
-const overview = reads(() => [{ ...toRead('service'), isAny: true, orElse: { ...toRead('key'), isAny: true } }]);
+const overview = reads(({ query }) => [
+  {
+    ...toReadAny('service'),
+    orElse: { ...toReadAny('key'), orElse: { ...toReadAny('service'), datacenter: String(query.site ?? '') } },
+  },
+]);
 
 /** The latest ones; `rollcall service history` prints all. */
 const eventsMax = 500;
@@ -52,7 +65,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
     context.set({ 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' });
     context.type = 'application/json';
     try {
-      const body = await read(callerOf(context.req));
+      const body = await read(withoutSecretFields(callerOf(context.req)));
       if (body !== undefined) context.body = JSON.stringify(body);
     } catch (error) {
       const refusal = errorAnswer(error, log, context.path);
@@ -63,7 +76,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
   // `dc` and `datacenter` are Consul's, and the agent's guard judges them.
   const wantedBy = ({ query }: Context, caller: PageCaller): WantedView => ({
     datacenter: String(query.site ?? ''),
-    rights: caller.partialRights?.(),
+    rights: limitsOf(caller.access(), String(query.site ?? '')),
     holder: caller.holder,
   });
   const show = (context: Context, read: (view: Dashboard, caller: PageCaller) => Promise<unknown>): Promise<void> =>
@@ -74,21 +87,25 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
   router.get('/ui/data/stream', overview, (context) =>
     answer(context, async (caller) => {
       const { res } = context;
-      const digest = caller.partialRights?.()?.digest;
+      const standing = (): string => {
+        const now = callerOf(context.req);
+        return JSON.stringify([wantedBy(context, now).rights?.digest, offersTo(now, views.home.hello)]);
+      };
+      const first = standing();
       const dashboard = await views.of(wantedBy(context, caller));
       if (!dashboard.hasRoomFor(caller.holder))
         throw new ApiError(Status.RESOURCE_EXHAUSTED, 'too many dashboards are open on this node');
       context.respond = false;
       if (context.req.socket.destroyed) return;
       // The page connects again, and then gets the view that is right for it.
-      const review = (): void => void (caller.partialRights?.()?.digest === digest || res.end());
+      const review = (): void => void (standing() === first || res.end());
       const check = async (): Promise<void> => {
         await caller.check?.();
         // The page learns why its view is gone when it connects again.
         const view = await views.of(wantedBy(context, caller)).catch(() => undefined);
-        if (view !== dashboard || callerOf(context.req).mayWrite !== caller.mayWrite) res.end();
+        if (view !== dashboard || standing() !== first) res.end();
       };
-      dashboard.open(res, { ...caller, check });
+      dashboard.open(res, { ...caller, check }, offersTo(caller, dashboard.hello));
       if (caller.onRightsChange !== undefined) res.once('close', caller.onRightsChange(review));
       review();
     }),
@@ -114,11 +131,12 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
         throw new ApiError(Status.NOT_FOUND, 'this service has no instance that your token may see');
       if (details === undefined)
         throw new ApiError(Status.NOT_FOUND, 'this service is not registered, and was not in the last day');
-      // The responder answers for its own datacenter, and with its own token.
-      if (dashboard !== views.home) return details satisfies ServiceDetails;
+      const may = allowedActions(client, catalog, details.name);
+      // The responder answers with its own token, and may fail over.
+      if (dashboard !== views.home || !seesEverywhere(client.access(), catalog)) return { ...details, may };
       const [asked, responder] = [labelOfService(details.name), dns?.()];
       const answers = { dns: await dnsAnswer(asked, responder), virtual: await virtualAnswer(asked, responder) };
-      return { ...details, ...answers } satisfies ServiceDetails;
+      return { ...details, ...answers, may } satisfies ServiceDetails;
     }),
   );
   router.get('/ui/data/callers/:label', overview, (context) =>
@@ -127,10 +145,12 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
   router.get('/ui/data/traffic/:label', overview, (context) =>
     show(context, async (view, caller) => {
       refuseRemote(view);
-      const [label, rights] = [context.params.label ?? '', caller.rights()];
-      if (view === views.home) return view.usage.traffic(label, rights);
+      const isAllowed = caller.access().may(toSeeTraffic);
       // The request for reports is a write, and the reports must pass the view.
-      return view.usage.traffic(label, { ...rights, service: { ...rights.service, watch: view.service.watch } });
+      const service = isAllowed
+        ? withCalls(caller.service, { watch: view.service.watch })
+        : refusingService(() => apiError('permissionDenied'));
+      return view.usage.traffic(context.params.label ?? '', { id: String(isAllowed), service });
     }),
   );
   router.get('/ui/data/map', overview, (context) =>
@@ -159,7 +179,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
   );
   router.post(
     '/ui/data/instance/:verb',
-    writes(({ query }) => [toWrite('service', String(query.service))]),
+    writes(() => [{ ...toReadAny('service'), level: 'write' }]),
     (context) =>
       show(context, async (dashboard, caller) => {
         refuseRemote(dashboard);
@@ -168,9 +188,10 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
         const { service, slot } = context.query;
         const subject = { service: String(service), slot: String(slot) };
         const writer = dashboard.hello.name;
+        const permit = await permitAction(caller, { verb, ...subject });
         const refusal = whyUnchangeable(dashboard.registry.catalog, { verb, ...subject });
         if (refusal !== undefined) throw new ApiError(Status.FAILED_PRECONDITION, refusal);
-        await changeInstance(caller, { verb, ...subject, by: caller.name, writer, nowMs: clock.wallMs() });
+        await changeInstance(caller, { verb, ...subject, by: caller.name, writer, nowMs: clock.wallMs(), permit });
         return {};
       }),
   );
@@ -182,6 +203,29 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
   );
   addFolderRoutes(router, { ...options, answer });
   addKeyRoutes(router, { ...options, answer });
+}
+
+/** What the page may offer to this client. */
+function offersTo(caller: PageCaller, { role }: Pick<Hello, 'role'>): Partial<Hello> {
+  const { may, mode } = caller.access();
+  const mayAny = (level: Need['level']): boolean => may({ ...toReadAny('key'), level });
+  const keys =
+    caller.mayWrite && mayAny('write')
+      ? 'write'
+      : mayAny('read') || toSeeKey(Buffer.from(defaultPrefix)).every(may)
+        ? 'read'
+        : 'none';
+  return { mayWrite: caller.mayWrite, keys, ...(role === 'agent' && mode !== 'off' && { hasAcls: true }) };
+}
+
+function withoutSecretFields(caller: PageCaller): PageCaller {
+  const service = withCalls(caller.service, {
+    async range(request, call) {
+      const { kvs, ...rest } = await caller.service.range(request, call);
+      return { ...rest, kvs: kvs.map((kv) => ({ ...kv, value: withoutSecrets(kv.key, kv.value, hiddenSecret) })) };
+    },
+  });
+  return { ...caller, service };
 }
 
 function refuseRemote({ hello }: Dashboard): void {

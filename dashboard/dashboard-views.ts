@@ -8,11 +8,12 @@ import { FairShare, type Holder } from '../common/runtime/fair-share.ts';
 import { type Changes, waitUntil } from '../common/runtime/wait.ts';
 import { apiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import type { Rights } from '../registry/acl/rights.ts';
+import type { Need, Rules } from '../registry/acl/rights.ts';
+import { visibleCatalog } from '../registry/acl/visible-catalog.ts';
 import { visibleRegistry } from '../registry/acl/visible-registry.ts';
 import type { DatacenterRecord } from '../registry/model/datacenter-record.ts';
 import type { KeyLayout } from '../registry/model/key-layout.ts';
-import { OnDemandRegistry } from '../registry/on-demand-registry.ts';
+import { OnDemandRegistry, type OnDemandRegistryOptions } from '../registry/on-demand-registry.ts';
 import { type AccessFiles, type RemoteAccess, remoteAccess } from '../registry/sites/remote-access.ts';
 import { Dashboard, type DashboardOptions } from './dashboard.ts';
 
@@ -33,7 +34,7 @@ export interface WantedView {
   /** Empty for the own one. */
   readonly datacenter: string;
   /** Undefined if nothing is hidden. */
-  readonly rights: Rights | undefined;
+  readonly rights: Rules | undefined;
   /** A view counts for the client that has asked for it first. */
   readonly holder: Holder;
 }
@@ -113,9 +114,14 @@ export class DashboardViews {
     const whole = client ?? options.service;
     // The user of a link may read only the registry.
     const foreignLayouts = record === undefined ? options.foreignLayouts : [];
-    const service =
-      rights === undefined ? whole : visibleRegistry(whole, (need) => rights.decide(need).isAllowed, foreignLayouts);
-    const registry = new OnDemandRegistry({ clock, log, random, service, foreignLayouts });
+    const sees = (need: Need): boolean => rights?.decide({ ...need, datacenter: record?.name }).isAllowed ?? true;
+    const service = rights === undefined ? whole : visibleRegistry(whole, sees, foreignLayouts);
+    const lastKnown: OnDemandRegistryOptions['lastKnown'] = () => {
+      const { resolver } = options.registry;
+      const known = record === undefined ? resolver?.status : resolver?.remotes.get(record.name);
+      return known?.freshness === 'stale' ? visibleCatalog(known.catalog, sees, known.lostForMs) : undefined;
+    };
+    const registry = new OnDemandRegistry({ clock, log, random, service, foreignLayouts, lastKnown });
     const remote = record && { datacenter: record.name, endpoints: record.urls.join(), access: { cacert: 'CA_FILE' } };
     const dashboard = new Dashboard({
       ...options,

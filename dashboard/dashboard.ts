@@ -5,7 +5,8 @@ import type { ServerResponse } from 'node:http';
 import { FairShare, type Holder } from '../common/runtime/fair-share.ts';
 import type { TaskEnvironment } from '../common/runtime/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import type { Rights } from '../registry/acl/rights.ts';
+import type { Access } from '../registry/acl/access.ts';
+import type { Need } from '../registry/acl/rights.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
@@ -20,7 +21,6 @@ import type { Hello, SiteFacts, Timeline } from './messages.ts';
 import { type PageSource, PageStreams, pagesMax } from './page-streams.ts';
 import { timelineOf } from './past.ts';
 import { siteFacts } from './site-facts.ts';
-import type { ClientRights } from './traffic-looks.ts';
 import { TroubleFollower, type Troubles } from './trouble-follower.ts';
 import { type Vacancies, VacancyFollower } from './vacancy-follower.ts';
 
@@ -31,7 +31,8 @@ const sitesPeriodMs = 1_000;
 
 /** What the client of a page may see and do. */
 export interface PageCaller extends KeyAccess, ActionAccess {
-  readonly service: KeyAccess['service'] & ActionAccess['service'];
+  /** It has the rights of this process, so a route must ask `access` first. */
+  readonly service: Service;
   readonly mayWrite: boolean;
   /** For the journal: `somebody at 10.0.0.7`. */
   readonly name: string;
@@ -39,12 +40,14 @@ export interface PageCaller extends KeyAccess, ActionAccess {
   readonly holder: Holder;
   /** Who has signed in. */
   readonly person?: string | undefined;
-  /** The ACL rules of this moment, if they hide a part of the registry. */
-  readonly partialRights?: () => Rights | undefined;
+  /** By the rules of this moment. */
+  access(): Access;
+  /** Throws an ApiError unless all needs are met. */
+  permit(...needs: readonly Need[]): void;
+  /** For what asks the cluster anyway: resolves when the rules are those of the cluster. */
+  whenCurrent(): Promise<void>;
   /** Calls `review` whenever those may have changed, until the returned function is called. */
   readonly onRightsChange?: (review: () => void) => () => void;
-  /** For asking proxies for their traffic, which is a write. */
-  readonly rights: () => ClientRights;
   /**
    * Rejects with the reason if it may no longer read the registry. For ports that do not learn when
    * a right ends: an open page is asked about every few seconds.
@@ -142,12 +145,16 @@ export class Dashboard implements PageSource {
   }
 
   /** Sends everything, then changes, until the page disconnects or `check` rejects. */
-  open(response: ServerResponse, caller: Pick<PageCaller, 'check' | 'holder' | 'mayWrite' | 'person'>): void {
+  open(
+    response: ServerResponse,
+    caller: Pick<PageCaller, 'check' | 'holder' | 'mayWrite' | 'person'>,
+    own?: Partial<Hello>,
+  ): void {
     const { check, holder, mayWrite, person } = caller;
     this.#pages.add(holder);
     response.once('close', () => this.#pages.remove(holder));
     const { command } = this.#options;
-    const hello: Hello = { ...this.hello, mayWrite, person, ...(command === undefined ? {} : { command }) };
+    const hello: Hello = { ...this.hello, ...own, mayWrite, person, ...(command === undefined ? {} : { command }) };
     this.#streams.add(response, JSON.stringify(hello), check);
   }
 

@@ -15,6 +15,8 @@ import {
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { createdAt, isUnchanged, put, remove } from '../common/wire/api/txn.ts';
+import { registeredNames } from '../registry/acl/sight.ts';
+import type { Catalog } from '../registry/catalog/catalog.ts';
 import { noteOperation, withOptionalNote } from '../registry/model/change-note.ts';
 import {
   covers,
@@ -24,12 +26,17 @@ import {
   formatDrainedMark,
   parseMark,
 } from '../registry/model/drained-instances.ts';
+import { heldKey, parseHeldRecord } from '../registry/model/held-record.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import { formatInstance } from '../registry/model/instance.ts';
-import { instanceKey, parseInstance } from '../registry/model/key-layout.ts';
+import { parseInstanceValue } from '../registry/model/instance-value.ts';
+import { instanceKey, parseInstance, servicePrefix } from '../registry/model/key-layout.ts';
+import { givenNameOf } from '../registry/model/service-name.ts';
 import { bridgeProgress, concernedBridges } from '../registry/presence/bridge-progress.ts';
 import { confirmationSpreadMs, drainProgress } from '../registry/presence/drain-progress.ts';
-import type { DrainState } from './messages.ts';
+import type { PageCaller } from './dashboard.ts';
+import type { DrainState, ServiceDetails } from './messages.ts';
+import { toChangeInstance } from './page-needs.ts';
 
 export const instanceVerbs = ['remove', 'drain', 'resume'] as const;
 export type InstanceVerb = (typeof instanceVerbs)[number];
@@ -46,11 +53,44 @@ export interface InstanceAction {
   /** The process that makes the change, as the owner of the note. */
   readonly writer: string;
   readonly nowMs: number;
+  /** Throws unless the client may write this key. */
+  readonly permit?: (key: Buffer) => void;
 }
 
 export interface ActionAccess {
   readonly service: Pick<Service, 'range' | 'txn' | 'leaseGrant'>;
   call(): Call;
+}
+
+type Client = ActionAccess & Pick<PageCaller, 'access' | 'mayWrite' | 'permit'>;
+
+/** What the page offers for the instances of a service. */
+export function allowedActions(client: Client, catalog: Catalog, service: string): NonNullable<ServiceDetails['may']> {
+  const may = (prefix: string): boolean =>
+    client.mayWrite &&
+    registeredNames(catalog, service).some((name) => client.access().may(toChangeInstance(name, prefix, 'any')));
+  return { drain: may(drainedPrefix(service)), remove: may(servicePrefix(service)) };
+}
+
+/** Rejects unless the client may do this. Resolves with `InstanceAction.permit`. */
+export async function permitAction(
+  client: Client,
+  { service, slot, verb }: Pick<InstanceAction, 'service' | 'slot' | 'verb'>,
+): Promise<(key: Buffer) => void> {
+  const [stored, held] = await Promise.all([instanceKey, heldKey].map((keyOf) => read(client, keyOf(service, slot))));
+  const parsed = parseInstanceValue(stored?.value ?? (held && parseHeldRecord(held.value)?.value) ?? '', {
+    service,
+    id: slot,
+  });
+  const name = 'instance' in parsed ? givenNameOf(parsed.instance) : service;
+  const permit = (key: Buffer | string): void => {
+    if (client.access().may(toChangeInstance(name, key))) return;
+    // The refusal must not tell how a hidden service is spelled.
+    client.permit(toChangeInstance(service, key));
+    throw new ApiError(Status.PERMISSION_DENIED, 'Permission denied: this instance belongs to another service');
+  };
+  permit((verb === 'remove' ? instanceKey : drainedKey)(service, slot));
+  return permit;
 }
 
 /** Rejects with an ApiError if the instance does not exist or belongs to a process. */
@@ -118,6 +158,7 @@ async function replace(
   operation: RequestOp,
 ): Promise<void> {
   const { key, createRevision, modRevision } = stored;
+  action.permit?.((operation.requestPut ?? operation.requestDeleteRange)!.key);
   const unchanged = action.verb === 'drain' ? createdAt(key, createRevision) : isUnchanged(key, modRevision);
   const note = noteOperation(action.writer, { by: action.by, why: `${pastOf[action.verb]} on the dashboard` });
   const { succeeded } = await withOptionalNote(note, (notes) =>

@@ -7,34 +7,23 @@ import type { Handler, Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { isApiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import { type Need, toRead, toReadAll, toWrite } from '../registry/acl/rights.ts';
-import { keyLabel, reads, wholeCatalog, writes } from '../registry/acl/route-needs.ts';
-import { dataPrefix, defaultPrefix, eventsPrefix } from '../registry/model/key-kinds.ts';
+import { type Need, toWrite } from '../registry/acl/rights.ts';
+import { reads, writes } from '../registry/acl/route-needs.ts';
+import { dataPrefix, defaultPrefix } from '../registry/model/key-kinds.ts';
 import type { PageCaller } from './dashboard.ts';
 import { entryName, scopeOf } from './key-scope.ts';
+import { toChangeKey, toSeeAnyBelow, toSeeKey } from './page-needs.ts';
 
-/** What Consul's ACLs let the client of one request do. */
-export interface TokenRights {
-  sees(need: Need): boolean;
-  /** Asks without the report of a denial. */
-  may(need: Need): boolean;
-  /** Throws an ApiError unless all needs are met. */
-  permit(needs: readonly Need[]): void;
-}
-
-/** A host uses the cluster with its own user, so it decides itself what its clients get. */
 export interface HostKeys {
   /** Its clients use the keys of a real Consul. */
   readonly isForwarding: boolean;
   /** What to say if the cluster does not let the host use Consul's KV. */
   readonly withoutRight: string;
-  /** Rejects with an ApiError. */
-  rightsOf(context: Context): Promise<TokenRights>;
 }
 
 export interface KeyPort {
   readonly bodies: BodyReader;
-  /** Absent on a core node, where etcd's permissions decide. */
+  /** Absent on a core node. */
   readonly host?: HostKeys;
 }
 
@@ -78,22 +67,21 @@ export interface KeyDoor {
   readonly change: AddRoute;
 }
 
-const allRights: TokenRights = { sees: () => true, may: () => true, permit: () => {} };
-
 export function keyDoor(router: Routes, options: KeyRoutesOptions): KeyDoor {
+  const add =
+    (method: 'get' | 'post', needsOf: (subject: Subject, key: Buffer) => readonly Need[]): AddRoute =>
+    (path, subject, handle) => {
+      const needs = (context: Context): readonly Need[] => needsOf(subject, keyIn(context, subject));
+      router[method](path, (method === 'get' ? reads : writes)(needs), handlerOf(options, subject, needs, handle));
+    };
+  // As in Consul's API, a list of entries is filtered, and never refused.
+  const toList = (prefix: Buffer): readonly Need[] =>
+    options.keys.host === undefined ? [toSeeAnyBelow(prefix)] : entryName(prefix) === undefined ? toSeeKey(prefix) : [];
   return {
-    read(path, subject, handle) {
-      const needs = (context: Context): readonly Need[] => {
-        const key = keyIn(context, subject);
-        return subject === 'any' || (subject === 'prefix' && entryName(key) !== undefined) ? [] : readNeeds(key);
-      };
-      router.get(path, reads(needs), handlerOf(options, subject, needs, handle));
-    },
-    change(path, subject, handle) {
-      const needs = (context: Context): readonly Need[] =>
-        subject === 'key' ? [writeNeed(keyIn(context, 'key'))] : [];
-      router.post(path, writes(needs), handlerOf(options, subject, needs, handle));
-    },
+    read: add('get', (subject, key) => (subject === 'any' ? [] : (subject === 'key' ? toSeeKey : toList)(key))),
+    change: add('post', (subject, key) =>
+      subject === 'key' ? toChangeKey(key) : [{ ...toWrite('key'), isAny: true }],
+    ),
   };
 }
 
@@ -110,48 +98,48 @@ function handlerOf(
       if (!/^[\w+/-]*={0,2}$/.test(String(context.query[subject] ?? '')) || (subject === 'key' && key.length === 0)) {
         throw new ApiError(Status.INVALID_ARGUMENT, `${subject}: expected a name in base64url`);
       }
-      if (host !== undefined && subject !== 'any') refuseOnHost(host, key);
-      const token = (await host?.rightsOf(context)) ?? allRights;
-      // The guard may have decided by the rules that the host had saved.
-      token.permit(needs(context));
-      const rights: KeyRights = {
-        sees: (each) => readNeeds(each).every((need) => token.sees(need)),
-        maySeeBelow: () => true,
-        mayChange: (each) => scopeOf(each) !== 'own' && caller.mayWrite && token.may(writeNeed(each)),
-        permitChange: (each) => token.permit([writeNeed(each)]),
-      };
-      return handle({ context, caller, key, rights }).catch((error: unknown) => {
+      if (subject !== 'any' && !isOffered(host, key)) throw notOffered(key);
+      await caller.whenCurrent();
+      // The guard may have decided by the rules that a host had saved.
+      caller.permit(...needs(context));
+      return handle({ context, caller, key, rights: keyRights(caller, host) }).catch((error: unknown) => {
         const lacksRight = host && isApiError(error, 'permissionDenied') && entryName(key) !== undefined;
         throw lacksRight ? new ApiError(Status.PERMISSION_DENIED, host.withoutRight) : error;
       });
     });
 }
 
+function keyRights(caller: PageCaller, host: HostKeys | undefined): KeyRights {
+  const { may, sees } = caller.access();
+  return {
+    sees: (key) => isOffered(host, key) && toSeeKey(key).every(sees),
+    maySeeBelow(prefix) {
+      const isOwn = scopeOf(prefix) === 'own' && !dataPrefix.startsWith(prefix.toString('latin1'));
+      return isOwn ? toSeeKey(prefix).every(may) : may(toSeeAnyBelow(prefix));
+    },
+    mayChange: (key) =>
+      isOffered(host, key) && scopeOf(key) !== 'own' && caller.mayWrite && toChangeKey(key).every(may),
+    permitChange(key) {
+      if (!isOffered(host, key)) throw notOffered(key);
+      caller.permit(...toChangeKey(key));
+    },
+  };
+}
+
 /** A host shows what a client can read in its API as well. */
-function refuseOnHost({ isForwarding }: HostKeys, key: Buffer): void {
-  const isInKv = entryName(key) !== undefined;
-  if (isInKv && isForwarding) {
-    throw new ApiError(Status.FAILED_PRECONDITION, "this host forwards keys to Consul: use Consul's page for them");
+function isOffered(host: HostKeys | undefined, key: Buffer): boolean {
+  if (host === undefined) return true;
+  return entryName(key) === undefined ? key.toString('latin1').startsWith(defaultPrefix) : !host.isForwarding;
+}
+
+function notOffered(key: Buffer): ApiError {
+  if (entryName(key) !== undefined) {
+    return new ApiError(Status.FAILED_PRECONDITION, "this host forwards keys to Consul: use Consul's page for them");
   }
-  if (isInKv || key.toString('latin1').startsWith(defaultPrefix)) return;
   const message = `a host shows only keys below ${defaultPrefix} and ${dataPrefix}; the dashboard of a core node shows all`;
-  throw new ApiError(Status.PERMISSION_DENIED, message);
+  return new ApiError(Status.PERMISSION_DENIED, message);
 }
 
 export function keyIn(context: Context, name: string): Buffer {
   return Buffer.from(String(context.query[name] ?? ''), 'base64url');
-}
-
-/** Our own keys include the ACLs and the events. */
-function readNeeds(key: Buffer): readonly Need[] {
-  const name = entryName(key);
-  if (name !== undefined) return [toRead('key', keyLabel(name))];
-  const ofEvents = key.toString('latin1').startsWith(eventsPrefix) ? [toReadAll('event')] : [];
-  return [...wholeCatalog, toRead('acl'), ...ofEvents];
-}
-
-/** A host changes no other keys than entries, whatever the token. */
-function writeNeed(key: Buffer): Need {
-  const name = entryName(key);
-  return name === undefined ? toWrite('acl') : toWrite('key', keyLabel(name));
 }

@@ -4,7 +4,7 @@
 import type { Call } from '../common/wire/api/call.ts';
 import type { KeyValue } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import { dataPrefix, keyKinds } from '../registry/model/key-kinds.ts';
+import { dataPrefix, ownPrefixes } from '../registry/model/key-kinds.ts';
 import { type KvContent, readStoredValue } from '../registry/model/kv-entry.ts';
 import type { KeyScope } from './key-messages.ts';
 
@@ -14,9 +14,6 @@ export interface KeyAccess {
   /** A new call with the client's credentials. */
   call(): Call;
 }
-
-/** `/rollcall/`, `/rollcall-kv/` and so on. Later releases may add kinds below them. */
-const ownPrefixes = [...new Set(keyKinds.map(({ prefix }) => prefix.slice(0, prefix.indexOf('/', 1) + 1)))];
 
 export function scopeOf(key: Buffer): KeyScope {
   if (entryName(key)) return 'entry';

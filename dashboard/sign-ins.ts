@@ -22,12 +22,16 @@ export const signInsMax = 1_000;
 export const sessionsOfUserMax = 20;
 const limitName = 'sign-ins';
 const idChars = 12;
+/** Stands before the stored kind of a record with roles. Otherwise, 0.4.0 would give its holder all keys. */
+const limitedMark = 'limited ';
 
 export interface SignInRecord {
   readonly kind: 'link' | 'session';
   /** The person, for the history. */
   readonly name: string;
   readonly mayWrite: boolean;
+  /** Named roles, which limit a link and its session. */
+  readonly roles?: readonly string[] | undefined;
   readonly createdMs: number;
   readonly expiresMs: number;
   /** The user who showed a password, and a digest of the stored password. Absent for links and their sessions. */
@@ -113,7 +117,8 @@ export class SignIns {
       call(),
     );
     const [secret, createdMs] = [newSecret(random), clock.wallMs()];
-    const record: SignInRecord = { ...fields, createdMs, expiresMs: createdMs + ttlMs };
+    const kind = fields.roles === undefined ? fields.kind : limitedMark + fields.kind;
+    const record = { ...fields, kind, createdMs, expiresMs: createdMs + ttlMs };
     const request = TxnRequest.create({
       compare: link === undefined ? [] : [isUnchanged(link.key, link.modRevision)],
       success: [put(keyOf(secret), JSON.stringify(record), lease.id), ...replaced.map(({ key }) => remove(key))],
@@ -132,7 +137,8 @@ export class SignIns {
     const record = objectIn(value) as SignInRecord | undefined;
     if (typeof record?.name !== 'string' || !(record.expiresMs > this.#options.clock.wallMs())) return [];
     const id = key.toString('latin1', signInsPrefix.length, signInsPrefix.length + idChars);
-    return [{ ...record, id, key, modRevision }];
+    const kind = String(record.kind).replace(limitedMark, '') as SignIn['kind'];
+    return [{ ...record, kind, id, key, modRevision }];
   }
 }
 

@@ -112,7 +112,7 @@ export async function serve(
   const members = memberFeed({ ...environment, service, bootstrap, news });
   const rights =
     acls &&
-    new DnsRights(acls, clock, (lack) => {
+    new DnsRights(acls, (lack) => {
       resolver.outdate();
       registry.status.setDnsLack(lack);
     });

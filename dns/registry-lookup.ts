@@ -3,8 +3,9 @@
 // here: the response then is an error or waits, unless another reading of the name finds instances.
 // What ACLs hide does not exist.
 
-import { type Need as AclNeed, toRead } from '../registry/acl/rights.ts';
-import { lackFor, seenWith } from '../registry/acl/sight.ts';
+import { type Access, fullAccess } from '../registry/acl/access.ts';
+import { toRead } from '../registry/acl/rights.ts';
+import { seenWith, seesEverywhere, toSee } from '../registry/acl/sight.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import { emptySelection, type Selection, versioned } from '../registry/catalog/selection.ts';
 import type { Need, Obstacle } from '../registry/catalog/source.ts';
@@ -17,7 +18,7 @@ import { atPort, type Selector } from '../registry/resolve/selector.ts';
 import type { Asked } from '../registry/usage/demands.ts';
 import type { HostUsage } from '../registry/usage/host-usage.ts';
 import type { UseMark } from '../registry/usage/use-mark.ts';
-import type { DnsRights, Limits } from './dns-rights.ts';
+import type { DnsRights } from './dns-rights.ts';
 import { isSearched } from './search-names.ts';
 
 const withoutRules: Unavailable = {
@@ -37,7 +38,7 @@ export class RegistryLookup {
   readonly #resolver: Resolver;
   readonly #datacenter: string | undefined;
   readonly #rights: Pick<DnsRights, 'current'> | undefined;
-  readonly #limits: Limits | 'unknown' | undefined;
+  readonly #access: Access;
   /** The reading of the name that the client most likely means. */
   #meant: Asked | undefined;
   /** 0: no such service. 1: it has no such instance. 2: it has. */
@@ -52,7 +53,7 @@ export class RegistryLookup {
     rights?: Pick<DnsRights, 'current'>,
   ) {
     this.#rights = rights;
-    this.#limits = rights?.current();
+    this.#access = rights?.current() ?? fullAccess;
     this.#resolver = resolver;
     this.#datacenter = datacenter;
     this.mayWait = mayWait;
@@ -65,7 +66,7 @@ export class RegistryLookup {
 
   /** The instances of a service that the name stands for. `port`: the label of a named port. */
   select(service: string, selector: Selector, port?: string, datacenter = this.#datacenter): Selection {
-    return this.#ask({ service, selector: atPort(selector, port), datacenter }, this.#limits, selector.tag);
+    return this.#ask({ service, selector: atPort(selector, port), datacenter }, this.#access, selector.tag);
   }
 
   /** Undefined if the name means no prepared query. */
@@ -75,7 +76,7 @@ export class RegistryLookup {
     if (execution === undefined) return undefined;
     return {
       execution,
-      selection: this.#ask(execution.question, this.#rights?.current(execution.query.Token), undefined),
+      selection: this.#ask(execution.question, this.#rights?.current(execution.query.Token) ?? fullAccess, undefined),
     };
   }
 
@@ -85,22 +86,19 @@ export class RegistryLookup {
   }
 
   list(need: Need): Catalog | undefined {
-    const listing =
-      this.#limits === 'unknown' ? withoutRules : this.#resolver.list(need, this.#datacenter, this.mayWait);
+    const listing = this.#access.isRefused ? withoutRules : this.#resolver.list(need, this.#datacenter, this.mayWait);
     if (listing.kind === 'found') return listing.catalog;
     this.#note(listing);
     return undefined;
   }
 
   sees(instance: Instance): boolean {
-    return typeof this.#limits !== 'object' || this.#passes(lackFor(this.#limits.rights, instance));
+    return this.#access === fullAccess || !this.#access.lack(...toSee(instance, this.#datacenter));
   }
 
   /** The same node, unless it is hidden. */
   seenNode(node: Node | undefined): Node | undefined {
-    if (node === undefined || typeof this.#limits !== 'object') return node;
-    const need = toRead('node', node.name);
-    return this.#limits.rights.decide(need).isAllowed || this.#passes(need) ? node : undefined;
+    return node && this.#access.lack(toRead('node', node.name, this.#datacenter)) ? undefined : node;
   }
 
   /** Further lookups are about the names above that of the query. */
@@ -129,14 +127,11 @@ export class RegistryLookup {
     this.#fit = fit;
   }
 
-  #ask(
-    query: Query & { readonly selector: Selector },
-    limits: Limits | 'unknown' | undefined,
-    tag: string | undefined,
-  ): Selection {
-    const isLimited = typeof limits === 'object' && limits.isEnforced;
-    const seen = isLimited ? { ...query, selector: seenWith(query.selector, limits.rights) } : query;
-    const resolution = limits === 'unknown' ? withoutRules : this.#resolver.resolve(seen, this.mayWait);
+  #ask(query: Query & { readonly selector: Selector }, access: Access, tag: string | undefined): Selection {
+    const { isRefused, rules } = access;
+    const isWhole = rules === undefined || seesEverywhere(access, this.#resolver.status.catalog);
+    const seen = isWhole ? query : { ...query, selector: seenWith(query.selector, rules) };
+    const resolution = isRefused ? withoutRules : this.#resolver.resolve(seen, this.mayWait);
     if (resolution.kind !== 'pending' && !this.#isFinished) this.#consider(query, resolution, tag);
     if (resolution.kind === 'pending' || resolution.kind === 'unavailable') {
       this.#note(resolution);
@@ -145,14 +140,8 @@ export class RegistryLookup {
     const { dependsOn, kind, tier } = resolution;
     if (kind === 'found') this.obstacle = undefined;
     this.isStale ||= tier.isStale;
-    if (typeof limits === 'object') reportHidden(tier.whole, limits);
+    if (rules?.showsAll(tier.datacenter) === false) reportHidden(tier.whole, access, tier.datacenter);
     return dependsOn === tier.selection ? tier.selection : versioned(tier.selection, dependsOn);
-  }
-
-  #passes(lack: AclNeed | undefined): boolean {
-    if (lack === undefined || typeof this.#limits !== 'object') return true;
-    this.#limits.report(lack);
-    return !this.#limits.isEnforced;
   }
 
   #note(blocked: Pending | Unavailable): void {
@@ -166,9 +155,9 @@ export class RegistryLookup {
   }
 }
 
-function reportHidden(all: Selection, limits: Limits): void {
+function reportHidden(all: Selection, access: Access, datacenter: string): void {
   for (const { instance } of all.members()) {
-    const lack = lackFor(limits.rights, instance);
-    if (lack !== undefined) return void limits.report(lack);
+    const needs = toSee(instance, datacenter);
+    if (!needs.every(access.has)) return void access.lack(...needs);
   }
 }

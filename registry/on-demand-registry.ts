@@ -7,6 +7,7 @@ import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Catalog } from './catalog/catalog.ts';
 import type { Freshness } from './catalog/source.ts';
 import { Datacenter } from './follow/datacenter.ts';
+import type { RestoredRegistry } from './follow/registry-copy.ts';
 import { defaultDatacenter } from './model/datacenter-record.ts';
 import { type KeyLayout, rollcallLayout } from './model/key-layout.ts';
 
@@ -18,6 +19,8 @@ export interface OnDemandRegistryOptions extends TaskEnvironment {
   readonly service: Service;
   /** Registries of other systems, to read beside our own. */
   readonly foreignLayouts?: readonly KeyLayout[];
+  /** What this process still knows while the cluster is away. */
+  readonly lastKnown?: () => RestoredRegistry | undefined;
 }
 
 export class OnDemandRegistry {
@@ -35,6 +38,7 @@ export class OnDemandRegistry {
       layouts: [rollcallLayout(), ...(options.foreignLayouts ?? [])],
       staleForMs,
       onChange: () => {
+        queueMicrotask(() => this.#recall());
         for (const listener of this.#listeners) listener();
       },
     });
@@ -63,6 +67,7 @@ export class OnDemandRegistry {
     this.#listeners.add(onChange);
     if (!this.#isReading) this.#datacenter.connect(service);
     this.#isReading = true;
+    this.#recall();
     return () => {
       if (!this.#listeners.delete(onChange) || this.#listeners.size > 0) return;
       this.#ending = clock.after(lingerMs, () => this.close());
@@ -74,5 +79,11 @@ export class OnDemandRegistry {
     this.#ending?.cancel();
     this.#isReading = false;
     this.#datacenter.pause();
+  }
+
+  #recall(): void {
+    const isUnread = this.#isReading && !this.catalog.hasLoaded(this.catalog.layouts[0]!);
+    const known = isUnread && this.#options.lastKnown?.();
+    if (known) this.#datacenter.recall(known);
   }
 }

@@ -163,6 +163,7 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
       needsCertificate: () => config.node.clientCertAuth && joined?.guests.isOpen !== true,
       foreignLayouts: config.foreignLayouts,
       lanes,
+      audit: setup.audit.forNode,
       sessionTtlMs: config.dashboard.sessionTtlMs,
     },
     environment,

@@ -57,7 +57,7 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
   const answer =
     (handle: (context: RouterContext) => unknown): Handler =>
     async (context) => {
-      if (acls.rules.mode === 'off') throw new Refusal(401, noAcls);
+      if (!acls.isOn) throw new Refusal(401, noAcls);
       const body = await handle(context);
       if (body === undefined) answerDone(context);
       else context.body = body;
@@ -196,7 +196,7 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
     writes(() => [toWrite('agent', node)]),
     change((name, { body, caller }) => {
       // Otherwise, everybody could choose the default token while the rules are only logged.
-      if (!caller.may(toWrite('agent', node))) caller.permit(toWrite('agent', node), toWrite('acl'));
+      if (!caller.access.has(toWrite('agent', node))) caller.permit(toWrite('agent', node), toWrite('acl'));
       const secret = JsonFields.read(body, (fields) => fields.text('Token'));
       if (secret === hiddenSecret) throw new Refusal(400, `Token: ${hiddenSecretText}`);
       if (name === 'default' || name === 'acl_token') acls.setDefault('default', secret);

@@ -108,7 +108,10 @@ export function addCatalogRoutes(
         pretty,
       ]);
       let view = caller.view();
-      const keyOf = ({ chosen }: ReadState): string => `${view.key} ${chosen?.key ?? ''} ${asked}`;
+      const keyOf = ({ chosen, datacenter: place }: ReadState): string => {
+        const reader = view.mode === 'off' || view.rules?.showsAll(place) ? '' : `${view.mode} ${view.rules?.digest}`;
+        return `${reader} ${chosen?.key ?? ''} ${asked}`;
+      };
       const isCached = (state: ReadState): boolean => cacheOf(state.catalog).has(state.catalog.version, keyOf(state));
       if (!isCached(source.state()) && !turns.hasRoom()) {
         await turns.next();

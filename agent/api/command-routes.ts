@@ -13,8 +13,7 @@ import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError } from '../../common/wire/api/status.ts';
 import { leaseJson, type ReaderFacts, rangeJson, readPaths, statusHeader } from '../../registry/acl/command-reads.ts';
-import type { HostAcls } from '../../registry/acl/host-acls.ts';
-import { toRead, toReadAll } from '../../registry/acl/rights.ts';
+import { toRead, wholeCatalog } from '../../registry/acl/rights.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
 import type { Sees } from '../../registry/acl/visible-records.ts';
 import { visibleRegistry } from '../../registry/acl/visible-registry.ts';
@@ -34,7 +33,6 @@ const pageBytes = 2 * 1024 * 1024;
 const timeoutMs = 10_000;
 
 export interface CommandRoutesOptions {
-  readonly acls: HostAcls | undefined;
   readonly clock: Clock;
   readonly datacenter: string;
   readonly limitList?: LimitList | undefined;
@@ -46,21 +44,20 @@ export interface CommandRoutesOptions {
 }
 
 export function addCommandRoutes(router: Routes, options: CommandRoutesOptions): void {
-  const { acls, clock, values } = options;
+  const { clock, values } = options;
   const layouts = foreignLayoutsOf(values);
   const running = new FairShare({ name: 'reads for commands', max: requestsMax });
   options.limitList?.add(running);
 
-  const sightOf = (context: Context): Sees => {
-    const caller = callerOf(context);
-    const view = caller.view();
+  const sightOf = (context: Context, datacenter?: string): Sees => {
+    const { may, sees } = callerOf(context).view();
     // The rules ask for everything only to choose how much of a record to show, which is no denial to report.
-    return (need) => (need.isTree ? acls?.rules.mode !== 'enforce' || caller.may(need) : view.sees(need));
+    return (need) => (need.isTree ? may : sees)({ ...need, datacenter });
   };
   const registryOf = async (context: Context): Promise<Service> => {
     const other = otherDatacenter(datacenterIn(context.query), options.datacenter);
     if (other === undefined) return visibleRegistry(options.service, sightOf(context), layouts);
-    return visibleRegistry(await options.remote(other), sightOf(context));
+    return visibleRegistry(await options.remote(other), sightOf(context, other));
   };
   const add = (path: string, answer: (context: Context, call: Call) => Promise<string>): void => {
     router.get(path, reads('per row'), async (context) => {
@@ -88,7 +85,7 @@ export function addCommandRoutes(router: Routes, options: CommandRoutesOptions):
 
   add(readPaths.facts, async (context) => {
     const { goZeroKeys, grpcPrefix, kratosPrefix, skydnsPrefix, zone } = values;
-    const isFiltered = ![toReadAll('service'), toReadAll('node')].every(sightOf(context));
+    const isFiltered = !wholeCatalog.every(sightOf(context));
     const facts: ReaderFacts = { zone, goZeroKeys, grpcPrefix, kratosPrefix, skydnsPrefix, isFiltered };
     return JSON.stringify(facts);
   });
@@ -106,9 +103,9 @@ export function addCommandRoutes(router: Routes, options: CommandRoutesOptions):
   });
   add(readPaths.virtual, async (context) => {
     const addresses = await options.virtualAddresses();
-    const sees = sightOf(context);
+    const { sees } = callerOf(context).view();
     return JSON.stringify(
-      addresses.filter(({ isQuery, service }) => sees(toRead(isQuery ? 'query' : 'service', service))),
+      addresses.filter((it) => sees(toRead(it.isQuery ? 'query' : 'service', it.service, it.datacenter))),
     );
   });
 }

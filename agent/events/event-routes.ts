@@ -57,7 +57,7 @@ export function addEventRoutes(router: Routes, options: EventRoutesOptions): { c
     const named = (): readonly FiredEvent[] => events.all.filter((event) => !name || event.name === name);
     const isKnown = (): boolean => {
       // The guard refuses a token that has ended.
-      const sees = caller.isRefused ? () => false : caller.view().sees;
+      const { sees } = caller.access;
       return indexOf(named().filter((event) => sees(toRead('event', event.name)))) === index;
     };
     await events.follow();

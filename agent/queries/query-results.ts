@@ -4,12 +4,10 @@ import { isIP } from 'node:net';
 import type { Context } from 'koa';
 import { unmappedAddress } from '../../common/host/address-octets.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { toRead } from '../../registry/acl/rights.ts';
+import { toSee } from '../../registry/acl/sight.ts';
 import type { Selection } from '../../registry/catalog/selection.ts';
 import type { Source } from '../../registry/catalog/source.ts';
 import type { Instance } from '../../registry/model/instance.ts';
-import { shownNodeOf } from '../../registry/model/node.ts';
-import { givenNameOf } from '../../registry/model/service-name.ts';
 import { tagShareOf } from '../../registry/model/split.ts';
 import { type Execution, executionOf } from '../../registry/queries/execution.ts';
 import type { SelectedTier } from '../../registry/resolve/choice.ts';
@@ -133,10 +131,8 @@ export class AskedQuery implements Watched, DatedRead {
     const { query, question, targets } = this.execution();
     const caller = callerOf(context).executing(query.Token);
     const view = caller.view();
-    const isSeen = (instance: Instance): boolean =>
-      !isForMesh &&
-      view.sees(toRead('service', givenNameOf(instance))) &&
-      view.sees(toRead('node', shownNodeOf(instance)));
+    const isSeen = (instance: Instance, place?: string): boolean =>
+      !isForMesh && toSee(instance, place).every(view.sees);
     const resolution = this.#resolver.resolve(
       { ...question, selector: narrowed(question.selector, '', isSeen) },
       false,

@@ -34,8 +34,8 @@ export interface QueryRoutesOptions
 }
 
 export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): void {
-  const { acls, bodies, clock, registry } = options;
-  const isManager = (caller: Caller): boolean => acls?.rules.mode !== 'enforce' || caller.may(toWrite('acl'));
+  const { bodies, clock, registry } = options;
+  const isManager = ({ access }: Caller): boolean => !access.isEnforced || access.has(toWrite('acl'));
   const [store, waits, turns] = [new QueryStore(options), new QueryWaits(options), new SharedTurns(clock)];
   const changes = new QueryChanges({ ...options, store, isManager });
   options.limitList?.add(queriesInUse(() => registry.catalog.routing.queries));
@@ -57,7 +57,9 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
   router.get('/v1/query', reads('per row'), async (context) => {
     const [all, caller] = [(await definitions(context)).all(), callerOf(context)];
     const named = all.filter((query) => !isUnnamed(query));
-    const seen = caller.may(toWrite('acl')) ? all : caller.visible(context, named, (it) => toRead('query', it.Name));
+    const seen = caller.access.has(toWrite('acl'))
+      ? all
+      : caller.visible(context, named, (it) => toRead('query', it.Name));
     answerJson(context, (isManager(caller) ? all : seen).map(queryShape));
   });
   router.post('/v1/query', writes('per change'), async (context) => {
@@ -93,8 +95,9 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
     const age = new ReadAge({ bases: () => [{ source: asked.origin() }], prepare: () => asked.readDefinitions() });
     await age.limit(read);
     const [{ query }, caller] = [asked.execution(), callerOf(context)];
-    if (!isManager(caller) && isUnnamed(query)) caller.permit(toWrite('acl'));
-    permitReading(caller, query);
+    const datacenter = asked.origin().name;
+    if (caller.access.isEnforced && isUnnamed(query)) caller.permit({ ...toWrite('acl'), datacenter });
+    permitReading(caller, query, datacenter);
     context.set('X-Consul-Index', '1');
     context.set(ageHeaders(context, read, { ageMs: age.ageMs, lostForMs: asked.origin().lostForMs }));
     answerJson(context, { Query: queryShape(query) });
@@ -121,8 +124,8 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
 }
 
 /** As in Consul, `acl = "write"` reads all queries. */
-function permitReading(caller: Caller, query: StoredQuery): void {
-  if (!isUnnamed(query) && !caller.may(toWrite('acl'))) caller.permit(toRead('query', query.Name));
+function permitReading(caller: Caller, query: StoredQuery, datacenter?: string): void {
+  if (!isUnnamed(query)) caller.permit({ ...toRead('query', query.Name, datacenter), orElse: toWrite('acl') });
 }
 
 function queryShape(query: StoredQuery): unknown {

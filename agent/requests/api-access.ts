@@ -51,7 +51,7 @@ export class ApiAccess {
   }
 
   get hasAcls(): boolean {
-    return (this.#options.acls?.rules.mode ?? 'off') !== 'off';
+    return this.#options.acls?.isOn === true;
   }
 
   get knowsAcls(): boolean {

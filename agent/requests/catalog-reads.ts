@@ -298,8 +298,9 @@ export function hasTags({ tags }: Instance, query: ReadQuery): boolean {
 }
 
 /** `service` is empty for the node itself. */
-function isSeen({ sees }: CatalogQuery, node: string, service = ''): boolean {
-  return sees === undefined || (sees(toRead('node', node)) && (service === '' || sees(toRead('service', service))));
+function isSeen({ datacenter, sees }: CatalogQuery, node: string, service = ''): boolean {
+  if (sees === undefined) return true;
+  return sees(toRead('node', node, datacenter)) && (service === '' || sees(toRead('service', service, datacenter)));
 }
 
 function hasMeta({ meta }: CatalogNode, { nodeMeta }: CatalogQuery): boolean {
@@ -334,8 +335,8 @@ function serviceTags(catalog: Catalog, query: CatalogQuery): Record<string, read
   for (const members of groups) {
     for (const member of members) {
       const { service: name, tags } = member.instance;
-      if (query.sees?.(toRead('service', givenNameOf(member.instance))) === false || (!isWhole && !isChosen(member)))
-        continue;
+      const isHidden = query.sees?.(toRead('service', givenNameOf(member.instance), query.datacenter)) === false;
+      if (isHidden || (!isWhole && !isChosen(member))) continue;
       const known = tagsOf.get(name) ?? new Set();
       for (const tag of tags) known.add(tag);
       tagsOf.set(name, known);

@@ -11,8 +11,8 @@ const hiddenService = '(hidden)';
 export interface Sight {
   /** Equal for clients that see the same. */
   readonly key: string;
-  seesService(name: string): boolean;
-  seesNode(name: string): boolean;
+  seesService(name: string, datacenter?: string): boolean;
+  seesNode(name: string, datacenter?: string): boolean;
 }
 
 /** Undefined for a client from whom nothing is hidden. */
@@ -27,7 +27,8 @@ export function withHiddenServices(text: string, { seesNode, seesService }: Sigh
     const [name, node] = ['service', 'node'].map((wanted) =>
       labels.find(([, label]) => label === wanted)?.[2]?.replace(/\\(.)/g, '$1'),
     );
-    if (name === undefined || (seesService(name) && (node === undefined || seesNode(node)))) {
+    const place = name && /[{,]datacenter="([^"]*)"/.exec(line)?.[1];
+    if (name === undefined || (seesService(name, place) && (node === undefined || seesNode(node, place)))) {
       lines.set(line, undefined);
       continue;
     }

@@ -10,6 +10,7 @@ import {
   type BindingRule,
   builtInPolicies,
   type Links,
+  type Policy,
   parseAclRecord,
   type Token,
 } from './acl-records.ts';
@@ -124,18 +125,15 @@ export class AclTable {
     return this.#byDigest.get(digest);
   }
 
+  /** `datacenter` is the own one. As in Consul, a local token counts as the anonymous token in all others. */
   rightsOf(token: Token, datacenter: string): Rights {
-    const key = JSON.stringify([
-      datacenter,
-      token.policies,
-      token.roles,
-      token.serviceIdentities,
-      token.nodeIdentities,
-    ]);
+    const { isLocal, nodeIdentities, policies, roles, serviceIdentities } = token;
+    const key = JSON.stringify([datacenter, isLocal, policies, roles, serviceIdentities, nodeIdentities]);
     let rights = this.#rights.get(key);
     if (rights === undefined) {
       if (this.#rights.size >= cachedRightsMax) this.#rights.clear();
-      rights = new Rights(this.#grantsOf(token, datacenter));
+      const abroad = isLocal ? this.#grantsOf(this.get('tokens', anonymousToken.id) ?? anonymousToken) : undefined;
+      rights = new Rights(this.#grantsOf(token), datacenter, abroad);
       this.#rights.set(key, rights);
     }
     return rights;
@@ -166,12 +164,12 @@ export class AclTable {
     for (const digest of digestsOf(before)) if (this.#byDigest.get(digest) === before) this.#byDigest.delete(digest);
     if (row === undefined && stored === undefined) records.delete(id);
     else records.set(id, stored);
-    if (list !== 'tokens') this.#rights.clear();
-    else for (const digest of digestsOf(stored)) this.#byDigest.set(digest, stored as Stored<Token>);
+    if (list !== 'tokens' || id === anonymousToken.id) this.#rights.clear();
+    for (const digest of digestsOf(stored)) this.#byDigest.set(digest, stored as Stored<Token>);
   }
 
   /** None if a link leads to a value that cannot be read, because that may have a `deny`. */
-  #grantsOf(token: Token, datacenter: string): readonly Grant[] {
+  #grantsOf(token: Token): readonly Grant[] {
     const roles = token.roles.flatMap((id) => this.get('roles', id) ?? []);
     const isLost = (list: AclList, id: string): boolean => this.#lists[list].has(id) && !this.get(list, id);
     const policies = [token, ...roles].flatMap((holder) => holder.policies);
@@ -180,24 +178,16 @@ export class AclTable {
       ...grant,
       from: `${grant.from} of role ${JSON.stringify(name)}`,
     });
-    return [
-      ...this.#linkedGrants(token, datacenter),
-      ...roles.flatMap((role) => this.#linkedGrants(role, datacenter).map(ofRole(role.name))),
-    ];
+    return [...this.#linkedGrants(token), ...roles.flatMap((role) => this.#linkedGrants(role).map(ofRole(role.name)))];
   }
 
-  #linkedGrants({ nodeIdentities, policies, serviceIdentities }: Links, datacenter: string): readonly Grant[] {
-    const isHere = ({ datacenters }: { readonly datacenters: readonly string[] }): boolean =>
-      datacenters.length === 0 || datacenters.some((name) => name.toLowerCase() === datacenter.toLowerCase());
+  #linkedGrants({ nodeIdentities, policies, serviceIdentities }: Links): readonly Grant[] {
+    const ofPolicy = ({ datacenters, name, rules }: Policy): Grant[] =>
+      rules.map((rule) => ({ ...rule, datacenters, from: `policy ${JSON.stringify(name)}` }));
     return [
-      ...policies
-        .flatMap((id) => this.get('policies', id) ?? [])
-        .filter(isHere)
-        .flatMap(({ name, rules }) => rules.map((rule) => ({ ...rule, from: `policy ${JSON.stringify(name)}` }))),
-      ...serviceIdentities.filter(isHere).flatMap(({ name }) => identityGrants('service', name)),
-      ...nodeIdentities
-        .filter((identity) => isHere({ datacenters: [identity.datacenter] }))
-        .flatMap(({ name }) => identityGrants('node', name)),
+      ...policies.flatMap((id) => this.get('policies', id) ?? []).flatMap(ofPolicy),
+      ...serviceIdentities.flatMap(({ datacenters, name }) => identityGrants('service', name, datacenters)),
+      ...nodeIdentities.flatMap(({ datacenter, name }) => identityGrants('node', name, [datacenter])),
     ];
   }
 }
@@ -206,9 +196,15 @@ function digestsOf(record: AclRecords[AclList] | undefined): readonly string[] {
   return record !== undefined && 'digest' in record ? [record.digest, ...(record.queries ?? [])] : [];
 }
 
-function identityGrants(of: 'service' | 'node', name: string): readonly Grant[] {
-  const from = `${of} identity ${JSON.stringify(name)}`;
-  const grant = (kind: Kind, label: string, level: Level): Grant => ({ kind, label, level, from, isPrefix: !label });
+function identityGrants(of: 'service' | 'node', name: string, datacenters: readonly string[]): readonly Grant[] {
+  const origin = { datacenters, from: `${of} identity ${JSON.stringify(name)}` };
+  const grant = (kind: Kind, label: string, level: Level): Grant => ({
+    ...origin,
+    kind,
+    label,
+    level,
+    isPrefix: !label,
+  });
   const common = [grant(of, name, 'write'), grant('service', '', 'read')];
   if (of === 'node') return common;
   return [...common, grant('service', `${name}-sidecar-proxy`, 'write'), grant('node', '', 'read')];

@@ -1,5 +1,5 @@
 // The ACLs for the roles of one process: whose token a secret is, which token counts where a client has
-// none, and what becomes of a denial in each mode. rights.ts decides; followed-acls.ts has the rules.
+// none, and where denials are reported. access.ts decides; followed-acls.ts has the rules.
 
 import { hiddenSecret, hiddenSecretText } from '../../common/consul/consul-api.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
@@ -9,11 +9,12 @@ import { isUuid } from '../../common/runtime/uuid.ts';
 import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type Reporter, reporterKey } from '../model/usage-keys.ts';
+import { type Access, accessOf, type Lack } from './access.ts';
 import { anonymousToken, digestOf, isQueryMark, type Token } from './acl-records.ts';
 import type { Stored } from './acl-table.ts';
 import { FollowedAcls } from './followed-acls.ts';
 import { HostLogins } from './host-logins.ts';
-import { type Need, needText, type Rights } from './rights.ts';
+import { needText, type Rights } from './rights.ts';
 import { type FilteredRead, RightsIndexes, type RightsStamp } from './rights-indexes.ts';
 import { SavedAcls } from './saved-acls.ts';
 import { UseReports } from './use-reports.ts';
@@ -78,6 +79,10 @@ export class HostAcls {
     });
     this.rules.onChange(() => this.#changed());
     this.logins = new HostLogins({ ...options, onEnd: () => this.#changed() });
+  }
+
+  get isOn(): boolean {
+    return this.rules.mode !== 'off';
   }
 
   /** Undefined if this process has none, so that the anonymous token counts. */
@@ -160,16 +165,13 @@ export class HostAcls {
     return this.#valid(this.secretFor(use), this.#options.clock.wallMs());
   }
 
-  /** Reports that a need is not met; without one, that the secret is unknown. Returns whether that has an effect. */
-  deny(holder: Holder | undefined, need: Need | undefined, via: string, isAlwaysEnforced = false): boolean {
-    const wasEnforced = isAlwaysEnforced || this.rules.mode === 'enforce';
-    this.#reports.denied({
-      token: holder?.token.id ?? '',
-      need: need ? needText(need) : 'a known token',
-      via,
-      wasEnforced,
-    });
-    return wasEnforced;
+  /** `via` is the way in, for reports; without it, nothing is reported. `rules` are for a client without a holder. */
+  accessOf(holder: Holder | undefined, via?: string, rules: Rights | undefined = holder?.rights): Access {
+    const report = (lack: Lack, wasEnforced: boolean): void => {
+      const need = typeof lack === 'string' ? lack : needText(lack);
+      if (via !== undefined) this.#reports.denied({ token: holder?.token.id ?? '', need, via, wasEnforced });
+    };
+    return accessOf({ mode: this.rules.knowledge === 'missing' ? 'unread' : this.rules.mode, rules, report });
   }
 
   async close(): Promise<void> {
@@ -213,7 +215,7 @@ export class HostAcls {
   }
 
   #setDefaults(secrets: DefaultSecrets): void {
-    const isOther = secrets.default !== this.#defaults.default && this.rules.mode !== 'off';
+    const isOther = secrets.default !== this.#defaults.default && this.isOn;
     this.#defaults = secrets;
     if (isOther) {
       this.rules.defaultChanged();

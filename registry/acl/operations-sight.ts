@@ -7,7 +7,7 @@ import type { Audience, Sight } from '../../common/metrics/hidden-services.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { HostAcls } from './host-acls.ts';
 import { type Rights, toRead } from './rights.ts';
-import { idOf, registeredNames, seesEverything } from './sight.ts';
+import { registeredNames, seesEverywhere } from './sight.ts';
 
 type Client = Parameters<Audience>[0];
 
@@ -20,28 +20,20 @@ export function audienceOf(
   rightsOf = (client: Client) => tokenRights(acls, client),
 ): Audience {
   return (client) => {
-    const { knowledge, mode, report } = acls.rules;
+    const { knowledge, report } = acls.rules;
     if (knowledge === 'unknown') return report.trouble === 'denied' || isFromThisHost(client) ? undefined : noSight;
-    if (mode !== 'enforce') return undefined;
-    const rights = knowledge === 'known' ? rightsOf(client) : undefined;
-    if (rights === undefined) return noSight;
-    if (seesEverything(rights)) return undefined;
-    return sightOf(rights, catalog());
+    const access = acls.accessOf(undefined, undefined, acls.isOn ? rightsOf(client) : undefined);
+    if (seesEverywhere(access, catalog())) return undefined;
+    const spellings = new Map<string, readonly string[]>();
+    return {
+      key: access.rules?.digest ?? '',
+      seesNode: (name, datacenter) => access.may(toRead('node', name, datacenter)),
+      seesService(name, datacenter) {
+        if (!spellings.has(name)) spellings.set(name, registeredNames(catalog(), name));
+        return spellings.get(name)!.every((each) => access.may(toRead('service', each, datacenter)));
+      },
+    };
   };
-}
-
-function sightOf(rights: Rights, catalog: Catalog): Sight {
-  const sees = (kind: 'service' | 'node', name: string): boolean => rights.decide(toRead(kind, name)).isAllowed;
-  const known = new Map<string, boolean>();
-  const seesService = (name: string): boolean => {
-    if (!known.has(name))
-      known.set(
-        name,
-        registeredNames(catalog, name).every((each) => sees('service', each)),
-      );
-    return known.get(name)!;
-  };
-  return { key: String(idOf(rights)), seesService, seesNode: (name) => sees('node', name) };
 }
 
 /** For a process without an agent. As there, the default token is only for clients on this machine. */

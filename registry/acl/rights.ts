@@ -1,4 +1,4 @@
-// The one decision of Consul's ACLs: whether a set of rules allows something. Pure.
+// Whether a set of rules of Consul's ACLs allows something. access.ts says what follows from that. Pure.
 //
 // Among rules with the same kind and label, `deny` beats `write`, then `list`, then `read`. An exact rule
 // decides, or else the longest prefix. Without a rule, the answer is no.
@@ -10,6 +10,7 @@
 // `app/x` may be written, `app/secret/a` read, `app/secret/b` neither, and the tree `app/` not deleted.
 
 import { hash } from 'node:crypto';
+import { datacenterLimits } from '../model/datacenter-record.ts';
 import { labelOfService, labelStart } from '../model/dns-label.ts';
 
 export const labelledKinds = ['agent', 'event', 'key', 'node', 'query', 'service', 'session'] as const;
@@ -33,6 +34,8 @@ export interface Rule {
 export interface Grant extends Rule {
   /** For people: `policy "app" of role "web"`. */
   readonly from: string;
+  /** Where it is valid. Absent or empty for everywhere. */
+  readonly datacenters?: readonly string[];
 }
 
 export interface Need {
@@ -41,10 +44,23 @@ export interface Need {
   readonly level: Exclude<Level, 'deny'>;
   /** It is needed for every label that begins with this one. */
   readonly isTree?: boolean;
-  /** Reading any one label of the kind is enough. */
+  /** Any one label of the kind is enough. */
   readonly isAny?: boolean;
   /** This would do as well. */
   readonly orElse?: Need;
+  /** The place that is read. Default: the own one. */
+  readonly datacenter?: string | undefined;
+  /** The same need under etcd's permissions: a key in latin1, or all or any keys with this prefix. */
+  readonly stored?: { readonly level: 'read' | 'write'; readonly key: string; readonly below?: 'all' | 'any' };
+}
+
+/** What a credential allows: the policies of a token, or the permissions of a user. */
+export interface Rules {
+  /** Equal for rules that show the same part of the registry. */
+  readonly digest: string;
+  decide(need: Need): Pick<Decision, 'isAllowed'>;
+  /** Whether a reader of that catalog gets all services and nodes. */
+  showsAll(datacenter?: string): boolean;
 }
 
 export interface Decision {
@@ -60,22 +76,34 @@ interface RulesOfKind {
   lengths: readonly number[];
 }
 
-export const toRead = (kind: Kind, label = ''): Need => ({ kind, label, level: 'read' });
+export const toRead = (kind: Kind, label = '', datacenter?: string): Need =>
+  datacenter === undefined ? { kind, label, level: 'read' } : { kind, label, level: 'read', datacenter };
 export const toWrite = (kind: Kind, label = ''): Need => ({ kind, label, level: 'write' });
 export const toReadAll = (kind: Kind): Need => ({ ...toRead(kind), isTree: true });
+export const toReadAny = (kind: Kind): Need => ({ ...toRead(kind), isAny: true });
+export const wholeCatalog: readonly Need[] = [toReadAll('service'), toReadAll('node')];
 
-export class Rights {
-  /** Whether nothing is hidden from a reader of the catalog. */
+export class Rights implements Rules {
+  /** In the own datacenter. */
   readonly readsAllServices: boolean;
   readonly readsAllNodes: boolean;
+  readonly #datacenter: string;
+  /** What counts in other datacenters; undefined if that is the same as here. */
+  readonly #abroad: readonly Grant[] | undefined;
+  readonly #elsewhere = new Map<string, Rights>();
   readonly #kinds = new Map<Kind, RulesOfKind>();
   /** The rules for services by their DNS labels. */
   readonly #lookalikes = noRules();
   #deniesService = false;
   #digest: string | undefined;
 
-  constructor(grants: Iterable<Grant>) {
-    for (const grant of grants) {
+  /** `abroad` takes the place of `grants` outside of `datacenter`. */
+  constructor(grants: Iterable<Grant>, datacenter = '', abroad?: readonly Grant[]) {
+    const all = [...grants];
+    this.#datacenter = datacenter.toLowerCase();
+    this.#abroad = abroad ?? (all.some(({ datacenters }) => datacenters?.length) ? all : undefined);
+    for (const grant of all) {
+      if (grant.datacenters?.length && !grant.datacenters.some((it) => it.toLowerCase() === this.#datacenter)) continue;
       const rules = this.#kinds.get(grant.kind) ?? noRules();
       this.#kinds.set(grant.kind, rules);
       addRule(rules, grant.label, grant);
@@ -93,33 +121,35 @@ export class Rights {
 
   /** Equal for rights that decide the same, whichever policies they are from. */
   get digest(): string {
-    const rules = (): Rule[] =>
-      [...this.#kinds.values()].flatMap((it) => [...it.exact.values(), ...it.prefixes.values()]);
-    this.#digest ??= hash(
-      'sha256',
-      JSON.stringify(
-        rules()
-          .map((it) => [it.kind, it.level, it.isPrefix, it.label].join())
-          .sort(),
-      ),
-    );
+    const texts = (grants: readonly Grant[] = []): string[] =>
+      grants.map((it) => JSON.stringify([it.kind, it.level, it.isPrefix, it.label, it.datacenters ?? []])).sort();
+    const here = (): Grant[] => [...this.#kinds.values()].flatMap(grantsIn);
+    this.#digest ??= hash('sha256', `${texts(here())} ${this.#abroad && texts(this.#abroad)}`);
     return this.#digest;
   }
 
   decide(need: Need): Decision {
-    const rule = this.#ruleFor(need);
-    const decision = {
-      isAllowed: need.isAny ? this.readsAny(need.kind) : rule !== undefined && allows(rule, need),
-      rule,
-    };
-    const other = decision.isAllowed || need.orElse === undefined ? undefined : this.decide(need.orElse);
+    const place = this.#in(need.datacenter);
+    const rule = need.isAny
+      ? grantsIn(place.#kinds.get(need.kind)).find((it) => allows(it, need))
+      : place.#ruleFor(need);
+    const decision = { isAllowed: rule !== undefined && allows(rule, need), rule };
+    const other = decision.isAllowed || need.orElse === undefined ? undefined : place.decide(need.orElse);
     return other?.isAllowed ? other : decision;
   }
 
-  /** Whether some rule lets it read something of this kind. */
-  readsAny(kind: Kind): boolean {
-    const { exact, prefixes } = this.#kinds.get(kind) ?? {};
-    return [...(exact?.values() ?? []), ...(prefixes?.values() ?? [])].some(({ level }) => level !== 'deny');
+  showsAll(datacenter?: string): boolean {
+    const { readsAllNodes, readsAllServices } = this.#in(datacenter);
+    return readsAllServices && readsAllNodes;
+  }
+
+  #in(datacenter: string | undefined): Rights {
+    const name = this.#abroad && datacenter?.toLowerCase();
+    if (!name || name === this.#datacenter) return this;
+    // Clients can name any datacenter.
+    if (this.#elsewhere.size > datacenterLimits.count) this.#elsewhere.clear();
+    if (!this.#elsewhere.has(name)) this.#elsewhere.set(name, new Rights(this.#abroad!, name));
+    return this.#elsewhere.get(name)!;
   }
 
   #ruleFor(need: Need): Grant | undefined {
@@ -132,8 +162,7 @@ export class Rights {
     }
     const above = longestPrefix(rules, label);
     if (above === undefined || !allows(above, need)) return above;
-    const below = [...rules.exact.values(), ...rules.prefixes.values()];
-    return below.find((rule) => rule.label.startsWith(label) && !allows(rule, need)) ?? above;
+    return grantsIn(rules).find((rule) => rule.label.startsWith(label) && !allows(rule, need)) ?? above;
   }
 
   /** `own` allows the name as it is spelled. */
@@ -160,6 +189,10 @@ export function needText({ isAny, isTree, kind, label, level }: Need): string {
 
 function noRules(): RulesOfKind {
   return { exact: new Map(), prefixes: new Map(), lengths: [] };
+}
+
+function grantsIn({ exact, prefixes } = noRules()): Grant[] {
+  return [...exact.values(), ...prefixes.values()];
 }
 
 function addRule({ exact, prefixes }: RulesOfKind, label: string, grant: Grant): void {

@@ -3,7 +3,7 @@
 
 import type { RouterContext } from '@koa/router';
 import type { Access } from '../../common/runtime/route-declaration.ts';
-import { type Need, toReadAll } from './rights.ts';
+import type { Need } from './rights.ts';
 
 /**
  * - A function: what the request names in its path or query.
@@ -15,8 +15,6 @@ export type RouteNeeds = ((context: RouterContext) => readonly Need[]) | 'per ro
 
 export const reads = (needs: RouteNeeds): Access => ({ right: 'read', needs });
 export const writes = (needs: RouteNeeds): Access => ({ right: 'write', needs });
-
-export const wholeCatalog: readonly Need[] = [toReadAll('service'), toReadAll('node')];
 
 /** Keys are in latin1 inside the store, and rules are text. */
 export function keyLabel(key: string): string {

@@ -7,23 +7,23 @@ import type { Instance } from '../model/instance.ts';
 import { shownNodeOf } from '../model/node.ts';
 import { givenNameOf, serviceNames } from '../model/service-name.ts';
 import { narrowed, type Selector } from '../resolve/selector.ts';
-import { type Need, type Rights, toRead } from './rights.ts';
+import type { Access } from './access.ts';
+import { type Need, Rights, type Rules, toRead, toReadAny } from './rights.ts';
 
-const ids = new WeakMap<Rights, number>();
-let lastId = 0;
+const noRights = new Rights([]);
 
-/** Equal only for the same rights. */
-export function idOf(rights: Rights): number {
-  if (!ids.has(rights)) ids.set(rights, ++lastId);
-  return ids.get(rights)!;
+/** The rules that are enforced, if they hide a part of that catalog. */
+export function limitsOf({ isEnforced, rules = noRights }: Access, datacenter?: string): Rules | undefined {
+  return isEnforced && !rules.showsAll(datacenter) ? rules : undefined;
 }
 
-export function seesEverything(rights: Rights): boolean {
-  return rights.readsAllServices && rights.readsAllNodes;
+/** Whether nothing is hidden here, or in any other datacenter that the catalog knows. */
+export function seesEverywhere(access: Access, { routing }: Catalog): boolean {
+  return [undefined, ...routing.datacenters.keys()].every((datacenter) => !limitsOf(access, datacenter));
 }
 
-export function seesNothing(rights: Rights): boolean {
-  return !rights.readsAny('service') || !rights.readsAny('node');
+export function seesNothing(rules: Rules): boolean {
+  return ![toReadAny('service'), toReadAny('node')].every((need) => rules.decide(need).isAllowed);
 }
 
 /**
@@ -40,13 +40,12 @@ export function registeredNames(catalog: Catalog, name: string): readonly string
   return names.size === 0 || names.has(name) ? [name] : [...names];
 }
 
-/** What the rights lack to see the instance. */
-export function lackFor(rights: Rights, instance: Instance): Need | undefined {
-  const needs = [toRead('service', givenNameOf(instance)), toRead('node', shownNodeOf(instance))];
-  return needs.find((need) => !rights.decide(need).isAllowed);
+export function toSee(instance: Instance, datacenter?: string): readonly Need[] {
+  return [toRead('service', givenNameOf(instance), datacenter), toRead('node', shownNodeOf(instance), datacenter)];
 }
 
-export function seenWith(selector: Selector, rights: Rights): Selector {
-  if (seesEverything(rights)) return selector;
-  return narrowed(selector, `rights ${idOf(rights)}`, (instance) => lackFor(rights, instance) === undefined);
+export function seenWith(selector: Selector, rules: Rules): Selector {
+  return narrowed(selector, `rights ${rules.digest}`, (instance, datacenter) =>
+    toSee(instance, datacenter).every((need) => rules.decide(need).isAllowed),
+  );
 }

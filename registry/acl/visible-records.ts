@@ -14,6 +14,7 @@ import { shownNodeOf } from '../model/node.ts';
 import { isSyncNode } from '../model/node-name.ts';
 import { readerOfKey } from '../model/reader-record.ts';
 import { everyService } from '../model/routing-keys.ts';
+import { withoutSecrets } from '../model/secret-fields.ts';
 import { givenNameOf } from '../model/service-name.ts';
 import { type Fields, fieldsOf, parseFields, textOf } from '../model/stored-json.ts';
 import { copiedNodes } from '../model/sync-records.ts';
@@ -85,8 +86,7 @@ export const recordRules: ReadonlyMap<string, Rule> = new Map([
   [kinds.retiredPrefix(), onlyIf(seesService)],
   [kinds.policiesPrefix(), onlyIf(seesRouting)],
   [kinds.rulesPrefix(), onlyIf(seesRouting)],
-  // The link is a credential for the other cluster.
-  [kinds.datacentersPrefix(), rewritten(() => ({ link: undefined }))],
+  [kinds.datacentersPrefix(), rewritten(() => ({}))],
   [kinds.keeperKey(), rewritten((sees, { name }) => ({ name: seesNode(sees) ? name : 'a host' }))],
   [kinds.progressKey(), always],
   [kinds.backlogKey(), always],
@@ -123,8 +123,9 @@ export function visibleValue(
 ): Buffer | undefined {
   const text = key.toString();
   const kind = kinds.kindOf(text);
-  if (kind !== undefined) return recordRules.get(kind.prefix)?.(sees, text.slice(kind.prefix.length), value);
-  if ([kinds.defaultPrefix, kinds.kvPrefix, kinds.joinPrefix].some((ours) => text.startsWith(ours))) return undefined;
+  if (kind !== undefined)
+    return recordRules.get(kind.prefix)?.(sees, text.slice(kind.prefix.length), withoutSecrets(key, value));
+  if (kinds.ownPrefixes.some((ours) => text.startsWith(ours))) return undefined;
   const reading = foreignLayouts.find(({ prefix }) => text.startsWith(prefix))?.read(text, value);
   return reading?.kind === 'instance' && seesInstance(sees, reading.instance) ? value : undefined;
 }

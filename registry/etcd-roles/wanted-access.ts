@@ -155,14 +155,14 @@ function ownOf(writer: Writer, node: string, services: ReadonlySet<string>): Wan
 }
 
 function readRegistry(foreignPrefixes: readonly string[]): WantedPermission[] {
-  return [defaultPrefix, ...foreignPrefixes].map((prefix) => ({
-    permType: PermissionType.READ,
-    text: `read ${prefix}*`,
-    ...prefixRange(prefix),
-  }));
+  return [defaultPrefix, ...foreignPrefixes].map(readBelow);
 }
 
-function only(key: string): WantedPermission {
+export function readBelow(prefix: string): WantedPermission {
+  return { permType: PermissionType.READ, text: `read ${prefix}*`, ...prefixRange(prefix) };
+}
+
+export function only(key: string): WantedPermission {
   return {
     permType: PermissionType.READWRITE,
     text: `write ${key}`,
@@ -172,7 +172,7 @@ function only(key: string): WantedPermission {
 }
 
 /** An agent reads its keys as well, to find out whether they were changed. */
-function below(prefix: string): WantedPermission {
+export function below(prefix: string): WantedPermission {
   return { permType: PermissionType.READWRITE, text: `write ${prefix}*`, ...prefixRange(prefix) };
 }
 

@@ -89,11 +89,7 @@ export class Datacenter implements Source {
     this.subscriptions = new Subscriptions(clock);
     this.#loads = new SlicedLoads(clock);
     this.#waits = new Waits(clock);
-    const onRead = (saved: RestoredRegistry | undefined): void =>
-      this.#loads.after(() => {
-        if (saved !== undefined) this.#restore(saved);
-        this.#changed();
-      });
+    const onRead = (saved: RestoredRegistry | undefined): void => this.recall(saved);
     this.#copyUse = new CopyUse({ clock, copy, prefix: layouts[0]!.prefix, takesPart: follow !== 'all', onRead });
     const ageOf = (layout: KeyLayout): LayoutAge =>
       new LayoutAge({ clock, staleForMs, onExpired: () => this.#loads.after(() => this.#expired(layout)) });
@@ -170,6 +166,14 @@ export class Datacenter implements Source {
       onConnection: (layout, state, error) => this.#onConnection(layout, state, error),
     });
     this.#age.follow({ feed: this.#feed, service });
+  }
+
+  /** Takes an earlier state for the layouts that have not been read. */
+  recall(saved: RestoredRegistry | undefined): void {
+    this.#loads.after(() => {
+      if (saved !== undefined) this.#restore(saved);
+      this.#changed();
+    });
   }
 
   /** Stops reading for this reason. The last known state stays, and grows old. */

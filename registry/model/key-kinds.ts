@@ -41,6 +41,8 @@ export interface KeyKind {
    * - `registration`: it is restored, but never deleted.
    */
   readonly restore: 'always' | 'named' | 'registration' | 'never';
+  /** The fields that are a credential, or help to guess one. No view shows them (secret-fields.ts). */
+  readonly secrets: readonly string[];
   readonly content: string;
 }
 
@@ -67,13 +69,18 @@ function declare(
   encoding: KeyKind['encoding'],
   writers: KeyKind['writers'],
   lifetime: KeyKind['lifetime'],
-  { content, restore = lifetime === 'data' ? 'always' : 'never' }: Pick<KeyKind, 'content'> & Partial<KeyKind>,
+  {
+    content,
+    secrets = [],
+    restore = lifetime === 'data' ? 'always' : 'never',
+  }: Pick<KeyKind, 'content'> & Partial<KeyKind>,
 ): (prefix?: string) => string {
   const path = /^[^A-Z]*/.exec(pattern)![0];
   const root = path.startsWith('/') ? '' : defaultPrefix;
   const area = root + path.slice(0, path.indexOf('/', 1) + 1);
   const at = (prefix: string = root): string => prefix + path;
-  kinds.push({ prefix: at(), rest: pattern.slice(path.length), area, encoding, writers, lifetime, restore, content });
+  const rest = pattern.slice(path.length);
+  kinds.push({ prefix: at(), rest, area, encoding, writers, lifetime, restore, secrets, content });
   return at;
 }
 
@@ -129,6 +136,7 @@ export const eventsPrefix = declare('events/ID', 'JSON', ['kv'], 'state', {
   content: 'one of the latest [events](kv.md#events)',
 })();
 export const aclPrefix = declare('acl/LIST/ID', 'JSON', ['acl', 'operator'], 'data', {
+  secrets: ['digest'],
   restore: 'named',
   content:
     'a policy, role, token, auth method or binding rule of the [ACLs](acls.md); change them only with `rollcall acl` or `consul acl`',
@@ -141,6 +149,7 @@ export const aclVersionKey = declare('acl/version', 'text', ['acl', 'operator'],
   content: 'every change of the ACLs puts it, and compares it; it repeats the mode, so that a loss of that is noticed',
 })();
 export const queriesPrefix = declare('routing/queries/ID', 'JSON', ['queries', 'operator'], 'data', {
+  secrets: ['Token'],
   content: 'a [prepared query](queries.md)',
 });
 export const servicesPrefix = declare('services/SERVICE/NODE~ID~MARK', 'JSON', ['agent', 'sync'], 'lease', {
@@ -229,6 +238,7 @@ export const formatKey = declare('registry/format', 'text', ['keeper'], 'state',
   content: 'the [format of the keys](upgrading.md), if it is not 1',
 });
 export const datacentersPrefix = declare('routing/datacenters/NAME', 'JSON', ['operator'], 'data', {
+  secrets: ['link'],
   content: 'another [datacenter](datacenters.md)',
 });
 export const policiesPrefix = declare('routing/policies/SERVICE', 'JSON', ['operator'], 'data', {
@@ -244,6 +254,7 @@ export const rotationKey = declare('/rollcall-join/rotate', 'empty', ['operator'
   content: 'asks the leader to replace the CA',
 })();
 export const tokensPrefix = declare('/rollcall-join/tokens/ID', 'JSON', ['core', 'operator'], 'data', {
+  secrets: ['digest'],
   restore: 'never',
   content: 'a join token, with the digest of its secret',
 })();
@@ -265,11 +276,18 @@ export const passwordsKey = declare('/rollcall-join/passwords', 'JSON', ['core',
   content: 'exists if clients with a password need no certificate',
 })();
 export const signInsPrefix = declare('/rollcall-join/sign-ins/DIGEST', 'JSON', ['core', 'operator'], 'lease', {
+  secrets: ['user'],
   content: 'a link to the [dashboard](dashboard.md#signing-in), or a session there, by the digest of its secret',
 })();
 export const linksPrefix = declare('/rollcall-join/links/NAME', 'JSON', ['operator'], 'data', {
+  secrets: ['secret'],
   content: 'the secret with which core nodes renew the link to another datacenter',
 })();
 export const coresPrefix = declare('/rollcall-join/cores/NAME', 'JSON', ['core'], 'state', {
   content: 'the key of a joined core node',
 })();
+
+/** `/rollcall/`, `/rollcall-kv/` and so on. Later releases may add kinds below them. */
+export const ownPrefixes: readonly string[] = [
+  ...new Set(kinds.map(({ prefix }) => prefix.slice(0, prefix.indexOf('/', 1) + 1))),
+];

@@ -58,7 +58,7 @@ export class SelectedTier implements Tier {
 
   constructor({ entry, label, place, split }: PlaceState, selector: Selector, hasWarnings: boolean) {
     const { isHome, source, zone } = place;
-    const selected = entry === undefined ? emptySelection : selector.select(entry, source.catalog);
+    const selected = entry === undefined ? emptySelection : selector.select(entry, source.catalog, source.name);
     this.label = label;
     this.place = place;
     this.key = selector.key;

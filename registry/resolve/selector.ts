@@ -20,7 +20,7 @@ export interface Selector {
   readonly needsNodes?: boolean;
   /** Whether the split of the service applies. Absent for a name with a tag or an instance. */
   readonly follows?: ((split: Split) => boolean) | undefined;
-  select(entry: ServiceEntry, catalog: Catalog): Selection;
+  select(entry: ServiceEntry, catalog: Catalog, datacenter?: string): Selection;
 }
 
 export const everySplit = (): boolean => true;
@@ -57,9 +57,9 @@ export function atPort(selector: Selector, label: string | undefined): Selector 
     key: `port ${label} ${selector.key}`,
     ...(selector.isPinned ? { isPinned: true } : {}),
     follows: selector.follows,
-    select(entry, catalog) {
+    select(entry, catalog, datacenter) {
       const view = entry.atPort(label);
-      return view === undefined ? emptySelection : selector.select(view, catalog);
+      return view === undefined ? emptySelection : selector.select(view, catalog, datacenter);
     },
   };
 }
@@ -76,13 +76,17 @@ export function byTest(isWanted: (instance: Instance) => boolean, names: Pick<Se
 }
 
 /** Those instances of `selector` that pass the test. `key` stands for the test. */
-export function narrowed(selector: Selector, key: string, isWanted: (instance: Instance) => boolean): Selector {
+export function narrowed(
+  selector: Selector,
+  key: string,
+  isWanted: (instance: Instance, datacenter?: string) => boolean,
+): Selector {
   return {
     ...selector,
     key: `${key} ${selector.key}`,
-    select(entry, catalog) {
-      const all = selector.select(entry, catalog);
-      const wanted = [...all.members()].filter(({ instance }) => isWanted(instance));
+    select(entry, catalog, datacenter) {
+      const all = selector.select(entry, catalog, datacenter);
+      const wanted = [...all.members()].filter(({ instance }) => isWanted(instance, datacenter));
       return wanted.length === all.size ? all : partOf(all, wanted);
     },
   };

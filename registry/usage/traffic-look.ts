@@ -140,7 +140,7 @@ export class TrafficLook {
   }
 
   #fail(error: unknown): void {
-    const advice = `; this user needs to read ${trafficPrefix()}* and to write ${looksPrefix()}*`;
+    const advice = `; this user needs the role viewer, or to read ${trafficPrefix()}* and to write ${looksPrefix()}*`;
     this.problem = { text: messageOf(error) + (isDenied(error) ? advice : ''), isDenied: isDenied(error) };
   }
 

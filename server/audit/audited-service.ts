@@ -93,12 +93,13 @@ class CallRecord {
   add({ request, response, error }: Outcome): void {
     const { reads, log, userOf } = this.#options;
     if (!reads && !isRefusal(error) && this.#isRead(request)) return;
-    const { peer, certificateName, metadata } = this.#call;
+    const { peer, certificateName, metadata, person } = this.#call;
     const via = metadata.get(proxyPathName);
     log.add({
       call: this.#name,
       // This member may have learned the token only during the call.
       user: this.#user ?? userOf(this.#call),
+      link: person?.isLink,
       certificate: certificateName,
       address: peer,
       via,

@@ -1,7 +1,7 @@
 // The keys that a user may read and write: the union of the permissions of all its roles, in a form
 // that answers with a binary search.
 
-import { PermissionType, type Role, type User } from '../../common/wire/api/generated/messages.ts';
+import { type Permission, PermissionType, type Role, type User } from '../../common/wire/api/generated/messages.ts';
 import { CoveredKeys } from '../mvcc/covered-keys.ts';
 import { keyRange } from '../mvcc/key-range.ts';
 
@@ -16,17 +16,19 @@ export interface UserRanges {
 }
 
 export function userRanges(user: User, roleOf: (name: string) => Role | undefined): UserRanges {
+  const permissions = user.roles.flatMap((name) => roleOf(name)?.keyPermission ?? []);
+  return { isRoot: user.roles.includes(rootName), ...coveredBy(permissions) };
+}
+
+export function coveredBy(permissions: readonly Permission[]): Omit<UserRanges, 'isRoot'> {
   const read = new CoveredKeys();
   const write = new CoveredKeys();
   // In order, each range is added at the end: otherwise many roles would take quadratic time.
-  const permissions = user.roles
-    .flatMap((name) => roleOf(name)?.keyPermission ?? [])
-    .sort((a, b) => Buffer.compare(a.key, b.key));
-  for (const { permType, key, rangeEnd } of permissions) {
+  for (const { permType, key, rangeEnd } of permissions.toSorted((a, b) => Buffer.compare(a.key, b.key))) {
     const range = keyRange(key, rangeEnd);
     // A type that this version does not know grants nothing.
     if (permType === PermissionType.READ || permType === PermissionType.READWRITE) read.add(range);
     if (permType === PermissionType.WRITE || permType === PermissionType.READWRITE) write.add(range);
   }
-  return { isRoot: user.roles.includes(rootName), read, write };
+  return { read, write };
 }

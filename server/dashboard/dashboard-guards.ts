@@ -1,24 +1,25 @@
-// Decides who may use the dashboard of a core node, and as whom its requests act: as the person of a session,
-// or with the token or certificate that the API would accept.
+// Finds out who uses the dashboard of a core node: the person of a session, or the user of a token or certificate
+// that the API would accept. Each question about that person is decided by the permissions of its moment.
 
 import type { IncomingMessage } from 'node:http';
 import { callToken } from '../../common/client/call-token.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { isLoopback } from '../../common/config/host-port.ts';
 import { GatewayCall } from '../../common/port/gateway/gateway-call.ts';
 import type { Guard, Guards } from '../../common/port/routes/routes.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
-import type { Call } from '../../common/wire/api/call.ts';
 import { addressOf } from '../../common/wire/api/caller-path.ts';
-import { isApiError } from '../../common/wire/api/errors.ts';
-import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
-import type { Service } from '../../common/wire/api/generated/service.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { PageCaller } from '../../dashboard/dashboard.ts';
-import { defaultPrefix, joinPrefix } from '../../registry/model/key-kinds.ts';
-import { rootName } from '../auth/user-ranges.ts';
+import { type Access, accessOf, fullAccess, type Lack } from '../../registry/acl/access.ts';
+import { wholeCatalog } from '../../registry/acl/rights.ts';
+import { namedRole } from '../../registry/etcd-roles/people-roles.ts';
+import type { AuditOptions } from '../audit/audited-service.ts';
+import type { UserRanges } from '../auth/user-ranges.ts';
+import { keyBytes } from '../mvcc/key-range.ts';
 import type { CoreNode } from '../node/core-node.ts';
-import { callAs, type LentCredentials, rightsOf } from './lent-credentials.ts';
+import { withOwnCalls } from './own-calls.ts';
+import { changesAnything, rangesOfLink, rulesOf } from './person-rules.ts';
 import type { Person, Sessions } from './sessions.ts';
 
 export interface DashboardGuards {
@@ -27,72 +28,75 @@ export interface DashboardGuards {
   callerOf(request: IncomingMessage): PageCaller;
 }
 
-export function dashboardGuards(node: CoreNode, sessions: Sessions, credentials: LentCredentials): DashboardGuards {
-  const found = new WeakMap<IncomingMessage, Person | undefined>();
-  const callOf = (request: IncomingMessage): Call => {
-    const [call, session] = [new GatewayCall(request), found.get(request)];
-    return session === undefined ? call : callAs(session.user ?? rootName, call.peer);
-  };
+const denied = (advice: string): ApiError =>
+  new ApiError(Status.PERMISSION_DENIED, `${apiError('permissionDenied').message}: ${advice}`);
+
+export function dashboardGuards(node: CoreNode, sessions: Sessions, audit?: AuditOptions): DashboardGuards {
+  const callers = new WeakMap<IncomingMessage, PageCaller>();
   const check = async (request: IncomingMessage, { isChange = false } = {}): Promise<void> => {
-    found.set(request, await sessions.of(request, { isChange }));
-    const call = callOf(request);
-    const range = { ...prefixRange(defaultPrefix), limit: 1, keysOnly: true, serializable: true };
-    try {
-      await node.service.range(RangeRequest.create(range), call);
-    } catch (error) {
-      throw refusalOf(error, call);
+    const call = new GatewayCall(request);
+    const session = await sessions.of(request, { isChange });
+    if (session === undefined && isChange) await node.replica.linearize();
+    if (session === undefined && callToken(call.metadata) !== undefined) await node.requireUser(call);
+    const user = session === undefined ? node.userOf(call) : undefined;
+    const person = session ?? (user === undefined ? undefined : { name: user });
+    const caller = callerFor(node, { audit, person, request });
+    const hasRole = person?.link || node.users.find(person?.name ?? '')?.roles.some(namedRole);
+    if (!hasRole && caller.access().lack(...wholeCatalog)) {
+      if (person === undefined) throw new ApiError(Status.UNAUTHENTICATED, apiError('userEmpty').message);
+      throw denied(
+        'the dashboard needs a user with a role of "rollcall access grant", or with the role rollcall-reader',
+      );
     }
-    credentials.lend(call);
+    callers.set(request, { ...caller, person: session?.name, check: () => check(request) });
   };
-  // The API itself is open without authentication; the dashboard need not be.
-  const mayWrite = (request: IncomingMessage): boolean =>
-    found.get(request)?.mayWrite ?? (node.hasUsers || isLoopback(request.socket.remoteAddress ?? ''));
   const read: Guard = ({ req }, proceed) => check(req).then(proceed);
-  // The change is then made with the client's credentials.
   const write: Guard = async ({ req }, proceed) => {
     await check(req, { isChange: true });
-    if (mayWrite(req)) return proceed();
-    const problem = found.get(req) ? 'this session may only read' : 'changes need a browser on the same host';
-    throw new ApiError(
-      Status.PERMISSION_DENIED,
-      `${problem}; "rollcall dashboard link --write" prints a link for changes`,
-    );
+    const { mayWrite, person } = callers.get(req)!;
+    // With users, the route refuses, and the audit log then says what was tried.
+    if (mayWrite || node.hasUsers) return proceed();
+    const problem = person ? 'this session may only read' : 'changes need a browser on the same host';
+    const advice = '"rollcall dashboard link --write" prints a link for changes';
+    throw new ApiError(Status.PERMISSION_DENIED, `${problem}; ${advice}`);
   };
-  const callerOf = (request: IncomingMessage): PageCaller => {
-    const session = found.get(request);
-    const isOfLink = session !== undefined && session.user === undefined;
-    const who = session?.name ?? node.userOf(callOf(request)) ?? 'somebody';
-    return {
-      service: isOfLink ? withoutJoinRecords(node.service) : node.service,
-      mayWrite: mayWrite(request),
-      person: session?.name,
-      name: `${who} at ${request.socket.remoteAddress}`,
-      holder: [addressOf(new GatewayCall(request).peer), who],
-      call: () => callOf(request),
-      check: () => check(request),
-      rights: () => rightsOf(callOf(request), node.service),
-    };
-  };
-  return { guards: { read, write }, callerOf };
+  return { guards: { read, write }, callerOf: (request) => callers.get(request)! };
 }
 
-function refusalOf(error: unknown, call: Call): unknown {
-  if (isApiError(error, 'permissionDenied')) {
-    const advice = `the dashboard needs a user who may read ${defaultPrefix}, as with the role rollcall-reader`;
-    return new ApiError(Status.PERMISSION_DENIED, `${messageOf(error)}: ${advice}`);
-  }
-  const isStranger = isApiError(error, 'userEmpty') && callToken(call.metadata) === undefined;
-  return isStranger ? new ApiError(Status.UNAUTHENTICATED, messageOf(error)) : error;
+interface Visit {
+  readonly request: IncomingMessage;
+  readonly person: Person | undefined;
+  readonly audit: AuditOptions | undefined;
 }
 
-/** A link acts as root, but must not show secrets that would outlive its session. */
-function withoutJoinRecords(service: Service): Service {
+function callerFor(node: CoreNode, { audit, person, request }: Visit): PageCaller {
+  const { certificateName, peer } = new GatewayCall(request);
+  const [name, address] = [person?.name ?? 'somebody', request.socket.remoteAddress];
+  const ofLink = person?.link && rangesOfLink(person.link);
+  const ranges = (): UserRanges | undefined => ofLink ?? (person && node.users.rangesOf(person.name));
+  const report = (lack: Lack): void => {
+    const key = typeof lack === 'string' ? undefined : lack.stored && keyBytes(lack.stored.key);
+    const who = { user: person?.name, link: ofLink && true, certificate: certificateName, address: peer };
+    audit?.log.add({ call: 'dashboard', ...who, key, result: 'PERMISSION_DENIED' });
+  };
+  const access = (): Access => {
+    const now = ranges();
+    return node.hasUsers || ofLink ? accessOf({ mode: 'enforce', rules: now && rulesOf(now), report }) : fullAccess;
+  };
+  // The API itself is open without authentication; the dashboard need not be.
+  const mayWrite = ranges() ? changesAnything(ranges()!) : isLoopback(address ?? '');
   return {
-    ...service,
-    async range(request, call) {
-      const response = await service.range(request, call);
-      if (request.keysOnly || !response.kvs.some(({ key }) => key.toString().startsWith(joinPrefix))) return response;
-      throw new ApiError(Status.PERMISSION_DENIED, `a link does not show the values below ${joinPrefix}`);
+    service: withOwnCalls(node.service, { certificateName, peer, person: person && { name, isLink: ofLink && true } }),
+    call: () => outgoingCall(),
+    mayWrite,
+    name: `${name} at ${address}`,
+    holder: [addressOf(peer), name],
+    access,
+    whenCurrent: async () => node.replica.linearize(),
+    permit(...needs) {
+      if (access().lack(...needs) === undefined) return;
+      const isReader = !mayWrite && needs.some(({ stored }) => stored?.level === 'write');
+      throw denied(isReader ? 'this session may only read' : 'your roles do not allow this');
     },
   };
 }

@@ -1,5 +1,5 @@
 // The dashboard of a core node, put together. Its clients see what they may read over the API: with
-// authentication, a page needs a session or a token that may read the registry.
+// authentication, a page needs a session or a token of a user.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
@@ -16,11 +16,12 @@ import { type DatacenterRecord, parseDatacenter } from '../../registry/model/dat
 import { datacentersPrefix } from '../../registry/model/key-kinds.ts';
 import type { KeyLayout } from '../../registry/model/key-layout.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
+import type { AuditOptions } from '../audit/audited-service.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { statusOf } from '../node/member-status.ts';
 import { dashboardGuards } from './dashboard-guards.ts';
-import { LentCredentials } from './lent-credentials.ts';
+import { withOwnCalls } from './own-calls.ts';
 import { Sessions } from './sessions.ts';
 
 export interface NodeDashboard {
@@ -37,18 +38,18 @@ export interface NodeDashboardOptions {
   /** Clients must have a certificate. */
   readonly needsCertificate: () => boolean;
   readonly foreignLayouts?: readonly KeyLayout[];
+  readonly audit?: AuditOptions | undefined;
   readonly lanes: LoginLanes;
   readonly sessionTtlMs: number;
 }
 
 export function nodeDashboard(
   node: CoreNode,
-  { name, needsCertificate, foreignLayouts = [], lanes, sessionTtlMs }: NodeDashboardOptions,
+  { audit, name, needsCertificate, foreignLayouts = [], lanes, sessionTtlMs }: NodeDashboardOptions,
   environment: RoleEnvironment,
 ): NodeDashboard {
-  const credentials = new LentCredentials();
-  const lent = credentials.over(node.service);
-  const registry = new OnDemandRegistry({ ...environment, service: lent, foreignLayouts });
+  const service = withOwnCalls(node.service);
+  const registry = new OnDemandRegistry({ ...environment, service, foreignLayouts });
   const views = new DashboardViews({
     hello: {
       version: productVersion,
@@ -67,14 +68,14 @@ export function nodeDashboard(
       members: async () => node.membership.members,
       statusOf: (member) => statusOf(node, member),
     },
-    service: lent,
+    service,
     foreignLayouts,
-    datacenters: () => readDatacenters(lent),
+    datacenters: () => readDatacenters(service),
     accessFiles: { directory: '', readFile: () => '' },
     ...environment,
   });
   const sessions = new Sessions({ ...environment, node, lanes, ttlMs: sessionTtlMs });
-  const { callerOf, guards } = dashboardGuards(node, sessions, credentials);
+  const { callerOf, guards } = dashboardGuards(node, sessions, audit);
   const keys = { bodies: new BodyReader(environment.clock, plainBytesMax) };
   const addRoutes = (router: Routes): void => {
     addDashboardRoutes(router, { views, callerOf, keys, ...environment });

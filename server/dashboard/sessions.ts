@@ -13,6 +13,7 @@ import type { Routes } from '../../common/port/routes/routes.ts';
 import { FairShare } from '../../common/runtime/fair-share.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { Task } from '../../common/runtime/task.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { addressOf } from '../../common/wire/api/caller-path.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
@@ -22,15 +23,17 @@ import { sessionHeader } from '../../dashboard/messages.ts';
 import { type NewSignIn, type SignIn, SignIns } from '../../dashboard/sign-ins.ts';
 import { signInsPrefix } from '../../registry/model/key-kinds.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
-import { rootName } from '../auth/user-ranges.ts';
 import type { Requester } from '../commands/generated/commands.ts';
 import { keyRange } from '../mvcc/key-range.ts';
 import type { CoreNode } from '../node/core-node.ts';
-import { callAs } from './lent-credentials.ts';
+import { ownCall } from './own-calls.ts';
+import { changesAnything } from './person-rules.ts';
 
 const bodyBytesMax = 4_096;
 /** Anybody can cause such a read, and it counts against the limits of root. */
 const lookupsMax = 64;
+/** Hosts that join change the users all the time. */
+const sweepAfterMs = 500;
 
 const ended = new ApiError(Status.UNAUTHENTICATED, 'your session has ended: sign in again');
 const deadLink = new ApiError(
@@ -39,7 +42,7 @@ const deadLink = new ApiError(
 );
 
 export interface SessionsOptions extends Pick<RoleEnvironment, 'clock' | 'limitList' | 'log' | 'random'> {
-  readonly node: Pick<CoreNode, 'alarms' | 'requireUser' | 'service' | 'store' | 'users'>;
+  readonly node: Pick<CoreNode, 'alarms' | 'onUsersChange' | 'requireUser' | 'service' | 'store' | 'users'>;
   readonly lanes: LoginLanes;
   readonly ttlMs: number;
 }
@@ -47,7 +50,11 @@ export interface SessionsOptions extends Pick<RoleEnvironment, 'clock' | 'limitL
 /** Marks the token of etcd's API that stands in for a session while the cluster has no space for one. */
 const withoutSpace = 'full:';
 
-export type Person = Pick<SignIn, 'mayWrite' | 'name'> & { readonly user: string | undefined };
+export interface Person {
+  readonly name: string;
+  /** Absent for a user. */
+  readonly link?: Pick<SignIn, 'mayWrite' | 'roles'>;
+}
 
 interface Admission {
   readonly session: string;
@@ -58,15 +65,18 @@ export class Sessions {
   readonly #signIns: SignIns;
   readonly #bodies: BodyReader;
   readonly #lookups = new FairShare({ name: 'session lookups', max: lookupsMax });
+  readonly #sweep: Task;
   readonly #listed: readonly ((() => void) | undefined)[];
 
   constructor(options: SessionsOptions) {
     this.#options = options;
-    this.#signIns = new SignIns({ ...options, service: options.node.service, call: () => callAs(rootName, 'local') });
+    this.#signIns = new SignIns({ ...options, service: options.node.service, call: () => ownCall() });
     this.#bodies = new BodyReader(options.clock, bodyBytesMax);
     const { key, rangeEnd } = prefixRange(signInsPrefix);
     const stored = this.#signIns.limit(() => options.node.store.keys.count(keyRange(key, rangeEnd)));
     this.#listed = [this.#lookups, stored].map((limit) => options.limitList?.add(limit));
+    this.#sweep = new Task(options, { name: 'delete ended sessions', isPatient: true, run: () => this.#deleteEnded() });
+    options.node.onUsersChange(() => void (stored.used > 0 && this.#sweep.want(sweepAfterMs)));
   }
 
   /**
@@ -80,11 +90,8 @@ export class Sessions {
     const known = isChange ? undefined : await this.#signIns.find(secret, { serializable: true });
     // Another member may have made it a moment ago.
     const session = known ?? (await this.#lookUp(secret, new GatewayCall(request).peer));
-    if (session?.kind !== 'session') throw ended;
-    const { mayWrite, name, user } = session;
-    if (user === undefined) return { name, mayWrite, user };
-    if (user.passwordMark !== this.#passwordMark(user.name)) throw ended;
-    return this.#personOf(user.name);
+    if (session?.kind !== 'session' || this.#hasEnded(session)) throw ended;
+    return session.user === undefined ? { name: session.name, link: session } : { name: session.user.name };
   }
 
   addRoutes(router: Routes): void {
@@ -102,6 +109,16 @@ export class Sessions {
   close(): void {
     for (const unlist of this.#listed) unlist?.();
     this.#bodies.close();
+    void this.#sweep.stop();
+  }
+
+  #hasEnded({ user }: SignIn): boolean {
+    return user !== undefined && user.passwordMark !== this.#passwordMark(user.name);
+  }
+
+  /** They are refused anyway, but commands cannot know that, and would list them. */
+  async #deleteEnded(): Promise<void> {
+    for (const session of await this.#signIns.list()) if (this.#hasEnded(session)) await this.#signIns.end(session);
   }
 
   /** Nobody could revoke it, so it ends when there is space again. */
@@ -111,19 +128,13 @@ export class Sessions {
     // Whatever is wrong with the token, the person must sign in again.
     const user = await this.#userWith(token).catch(() => undefined);
     if (user === undefined) throw ended;
-    return this.#personOf(user);
+    return { name: user };
   }
 
   /** Rejects if the token is not valid. */
   async #userWith(token: string): Promise<string | undefined> {
     const call = outgoingCall({ metadata: new Map([['token', token]]) });
     return ((await this.#options.node.requireUser(call)) as Requester | undefined)?.user;
-  }
-
-  /** With the rights of this moment. */
-  #personOf(user: string): Person {
-    const ranges = this.#options.node.users.rangesOf(user);
-    return { name: user, user, mayWrite: ranges !== undefined && (ranges.isRoot || !ranges.write.isEmpty) };
   }
 
   /** Asks the majority. */
@@ -153,7 +164,7 @@ export class Sessions {
   async #withLink(secret: string, peer: string): Promise<Admission> {
     const link = await this.#lookUp(secret, peer);
     if (link?.kind !== 'link') throw deadLink;
-    return this.#begin({ name: link.name, mayWrite: link.mayWrite }, peer, link);
+    return this.#begin({ name: link.name, mayWrite: link.mayWrite, roles: link.roles }, peer, link);
   }
 
   async #withPassword(login: Pick<AuthenticateRequest, 'name' | 'password'>, call: Call): Promise<Admission> {
@@ -165,13 +176,18 @@ export class Sessions {
     const user = { name, passwordMark: this.#passwordMark(name) };
     // A new password ends the token, so the mark is that of the password that was shown.
     await this.#userWith(token);
-    const { mayWrite } = this.#personOf(name);
+    const ranges = node.users.rangesOf(name);
+    const mayWrite = ranges !== undefined && changesAnything(ranges);
     return this.#begin({ name, mayWrite, user }, call.peer).catch((error: unknown) =>
       isApiError(error, 'noSpace') ? { session: withoutSpace + token } : Promise.reject(error),
     );
   }
 
-  async #begin(person: Pick<NewSignIn, 'mayWrite' | 'name' | 'user'>, peer: string, link?: SignIn): Promise<Admission> {
+  async #begin(
+    person: Pick<NewSignIn, 'mayWrite' | 'name' | 'roles' | 'user'>,
+    peer: string,
+    link?: SignIn,
+  ): Promise<Admission> {
     const { log, ttlMs } = this.#options;
     const from = parseHostPort(peer)?.host ?? 'a socket';
     const session = await this.#signIns.add({ ...person, kind: 'session', from, ttlMs }, link);

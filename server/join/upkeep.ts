@@ -13,7 +13,8 @@ import { backoffMs } from '../../common/runtime/backoff.ts';
 import { newSecret, randomMark } from '../../common/runtime/random.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { coreAccess, rootAccess } from '../../registry/etcd-roles/wanted-access.ts';
+import { peopleAccess } from '../../registry/etcd-roles/people-roles.ts';
+import { combinedAccess, coreAccess, rootAccess } from '../../registry/etcd-roles/wanted-access.ts';
 import { heard, learned, mustAskPeers, reconciled } from '../../registry/identity/core-machine.ts';
 import type { Change } from '../../registry/identity/known-records.ts';
 import { KnownRecords } from '../../registry/identity/known-records.ts';
@@ -206,7 +207,9 @@ export class Upkeep {
     const { clock, firstTokens, foreignPrefixes, identity, log, node, random, store, view } = this.#parts;
     // Nobody knows this password. A user without one could never be given one.
     await store.grant(rootAccess, newSecret(random));
-    await store.grant(coreAccess(foreignPrefixes));
+    await store.grant(
+      combinedAccess([coreAccess(foreignPrefixes), peopleAccess(['viewer', 'operator'], foreignPrefixes)]),
+    );
     const nothing = new KnownRecords();
     for (const { kind, secret, sync } of firstTokens) {
       const token = { kind, sync, digest: secretDigest(secret), services: ['*'], kv: false, createdMs: clock.wallMs() };

@@ -35,6 +35,12 @@ export class CoveredKeys {
     return range.start < before.end && range.end !== null && range.end <= before.end;
   }
 
+  /** Whether any key of a range with two ends is covered. */
+  overlaps({ end, start }: KeyRange): boolean {
+    const next = this.#intervals[this.#startingAfter(start)];
+    return this.has(start) || (next !== undefined && (end === null || next.start < end));
+  }
+
   add(range: KeyRange): void {
     let { start } = range;
     // The next possible key after `start` is `start` followed by "\0".

@@ -186,6 +186,7 @@ export class Callers {
    * caller without valid credentials, and for a token that this member has not seen yet.
    */
   userOf(call: Call): string | undefined {
+    if (call.person !== undefined) return call.person.name;
     if (!this.#options.store.enabled) return undefined;
     const known = this.#known(call);
     if (known !== undefined) return known.user;

@@ -256,9 +256,9 @@ test.serial("with users, etcd's permissions decide, also about a host without --
     body: '{"name":"app","password":"app"}',
   });
   const { token } = (await login.json()) as { readonly token: string };
-  t.is(await create(core, keyId('/app/a', false), token), '200 "unrecorded"');
+  t.is(await create(core, keyId('/app/a', false), token), '200 "done"');
   for (const id of [keyId('/other', false), keyId('a', true)]) t.regex(await create(core, id, token), /^403 /);
   const edits = await fetch(`${core}/ui/data/keys/edits`, { headers: { authorization: token } });
-  t.deepEqual(await edits.json(), []);
+  t.like(await edits.json(), [{ key: keyId('/app/a', false), verb: 'created' }]);
   t.regex(await create(await startHost(t, '--user=app:app'), keyId('a', true)), /^403 .*auth setup --agent .* --kv/);
 });

@@ -16,6 +16,8 @@ export interface Call {
   readonly certificateName?: string | undefined;
   /** The user for whom a core node makes this call to itself. No transport sets it. */
   readonly localUser?: string | undefined;
+  /** Who has asked the dashboard for such a call, for limits and the audit log. */
+  readonly person?: { readonly name: string; readonly isLink: true | undefined } | undefined;
   /** How many unary calls its connection has in progress; undefined if that is not known. */
   readonly concurrentCalls?: number | undefined;
   /** The caller knows that carrying out this write twice does no harm, so a client may repeat it. */

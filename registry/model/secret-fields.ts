@@ -1,0 +1,22 @@
+// Takes out of a record the fields that key-kinds.ts declares as secret. Everything that shows stored records to
+// a client reads them through this, whatever rights the client has. Pure.
+
+import { objectIn } from '../../common/runtime/json-in.ts';
+import { kindOf } from './key-kinds.ts';
+
+/** The same buffer if it has no secret. With a `placeholder`, the fields stay, and have that as their value. */
+export function withoutSecrets(key: Buffer, value: Buffer, placeholder?: string): Buffer {
+  const secrets = value.length === 0 ? [] : (kindOf(key.toString())?.secrets ?? []);
+  if (secrets.length === 0) return value;
+  const fields = objectIn(value) as Readonly<Record<string, unknown>> | undefined;
+  // Nobody knows where a damaged value has its secret.
+  const unreadable = Buffer.from(placeholder ?? '');
+  if (fields === undefined || Array.isArray(fields)) return unreadable;
+  const hidden = secrets.filter((name) => fields[name]).map((name) => [name, placeholder]);
+  try {
+    return hidden.length === 0 ? value : Buffer.from(JSON.stringify({ ...fields, ...Object.fromEntries(hidden) }));
+  } catch {
+    // It is nested too deeply to be written again.
+    return unreadable;
+  }
+}
