@@ -1,5 +1,8 @@
 // The table of client verbs: dispatch and help are loops over it.
 
+import { accessGrant } from './access/grant.ts';
+import { accessList } from './access/list.ts';
+import { accessRevoke } from './access/revoke.ts';
 import { aclBootstrap } from './acl/bootstrap.ts';
 import { aclCreateToken } from './acl/create-token.ts';
 import { aclExplain } from './acl/explain.ts';
@@ -177,6 +180,9 @@ export const verbs: readonly Verb[] = [
   joinTokenRevoke,
   joinTokenPrepare,
   tokenCreate,
+  accessGrant,
+  accessList,
+  accessRevoke,
   dashboardLink,
   dashboardSessions,
   dashboardRevoke,
@@ -215,6 +221,7 @@ export const groupSummaries: Readonly<Record<string, string>> = {
   cert: 'creates and renews certificates, for TLS on every connection',
   'join-token': 'tokens with which hosts and core nodes join a secure cluster',
   token: "tokens for the agent's HTTP API",
+  access: 'gives people a role; lists and ends all access of a person or a machine',
   dashboard: 'links that sign people in to the dashboard, and their sessions',
   virtual: 'addresses at which any program reaches a service through the local proxy',
   coredns: 'makes the CoreDNS of a Kubernetes cluster forward the domain',

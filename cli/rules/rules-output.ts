@@ -9,7 +9,7 @@ import { type RulesChange, rulesChangeText } from '../../registry/model/rules-ch
 import { listed } from '../format/columns.ts';
 import { readRowsIfAllowed } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
-import { readRouting } from '../sites/routing-read.ts';
+import { readServiceRouting } from '../sites/routing-read.ts';
 import { readOwnRules } from './rules-record.ts';
 
 export async function printChange(session: Session, service: string, change: RulesChange): Promise<void> {
@@ -20,7 +20,7 @@ export async function printChange(session: Session, service: string, change: Rul
 
 /** Rejects if the record of `name` is unreadable, and reports the others that matter on stderr. */
 export async function readShownRules(session: Session, name: string | undefined): Promise<RulesTable> {
-  const { table, unreadable } = await readRouting(session);
+  const { table, unreadable } = await readServiceRouting(session);
   if (name !== undefined) await readOwnRules(session, name);
   const prefix = rulesPrefix() + (name === undefined ? '' : everyService);
   for (const { key, problem } of unreadable) {

@@ -8,6 +8,7 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import { rulesPrefix } from '../../registry/model/key-kinds.ts';
+import { everyService } from '../../registry/model/routing-keys.ts';
 import type { RulesChange } from '../../registry/model/rules-change.ts';
 import { noRules, parseRules, type ServiceRules } from '../../registry/model/service-rules.ts';
 import { parseFields } from '../../registry/model/stored-json.ts';
@@ -64,9 +65,8 @@ export async function removeRules(session: Session, name: string): Promise<Servi
 /** Adds the missing grant to a refusal. */
 export function withGrantAdvice(error: Error, name: string): Error {
   if (!isApiError(error.cause, 'permissionDenied')) return error;
-  const grant = `rollcall role grant-permission ROLE readwrite --prefix ${rulesPrefix()}`;
-  const advice = `"${grant}", or the same for the key ${shellWord(rulesPrefix() + name)} without --prefix`;
-  const message = `${error.message}; to change rules, a user must read the registry, and needs ${advice}`;
+  const role = shellWord(name === everyService ? 'operator' : `operator:${name}`);
+  const message = `${error.message}; to change these rules, a user needs "rollcall access grant USER ${role}"`;
   return new ExitError(exitCodes.error, message, { cause: error.cause });
 }
 

@@ -48,7 +48,8 @@ export interface Patience {
 }
 
 export async function awaitDrain(session: Session, drain: Drain, patience: Patience): Promise<Progress> {
-  const { datacenters } = (await readRoutingIfAllowed(session)).table;
+  const note = 'Note: if there are other datacenters, this user may not read them, and does not wait for their hosts';
+  const { datacenters } = (await readRoutingIfAllowed(session, () => session.out.complain(note))).table;
   const remotes = Array.from(datacenters.values(), (record) => new RemoteDrain(session, record));
   const access = { service: session.client, call: () => session.call() };
   const bridges = await orExit(concernedBridges(access, drain.instances));

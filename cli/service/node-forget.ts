@@ -37,18 +37,21 @@ export const nodeForget = defineVerb({
   async run({ args, session }) {
     const [node, ...more] = args;
     if (!node || more.length > 0) throw usageError('node forget needs one argument, the name of the node');
-    const ended = await (isSyncNode(node) ? endSync : endAccess)(session, node);
-    if (ended.length === 0) await refuseUnlessFailed(session, node);
-    for (const name of ended.length === 0 ? [node] : ended) {
-      const kept = await orExit(forgetNode(session.client, name, () => session.call()));
-      session.out.write(name === node ? `forgot ${node}\n` : `forgot ${name}, which was ${node}\n`);
-      if (kept.length > 0)
-        session.out.complain(`Warning: this user may not delete its records below ${kept.join(', ')}`);
-      await warnOfHolds(session, name);
-    }
+    await forget(session, node);
     return 0;
   },
 });
+
+export async function forget(session: Session, node: string): Promise<void> {
+  const ended = await (isSyncNode(node) ? endSync : endAccess)(session, node);
+  if (ended.length === 0) await refuseUnlessFailed(session, node);
+  for (const name of ended.length === 0 ? [node] : ended) {
+    const kept = await orExit(forgetNode(session.client, name, () => session.call()));
+    session.out.write(name === node ? `forgot ${node}\n` : `forgot ${name}, which was ${node}\n`);
+    if (kept.length > 0) session.out.complain(`Warning: this user may not delete its records below ${kept.join(', ')}`);
+    await warnOfHolds(session, name);
+  }
+}
 
 export async function warnOfHolds(session: Session, node: string): Promise<void> {
   const { instances } = await readRegistry(session);

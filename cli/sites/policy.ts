@@ -18,7 +18,7 @@ import { serviceOrAllOf, usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
-import { ownDatacenter, readRouting } from './routing-read.ts';
+import { ownDatacenter, readRouting, readServiceRouting } from './routing-read.ts';
 
 const section = 'Flags';
 
@@ -115,7 +115,7 @@ async function remove(session: Session, name: string): Promise<void> {
 
 /** For a service, the policy that applies to it, which may be that of all. */
 async function show(session: Session, name: string | undefined): Promise<void> {
-  const { table, unreadable } = await readRouting(session);
+  const { table, unreadable } = await readServiceRouting(session);
   const wanted = name === undefined || table.policies.has(name) ? name : everyService;
   const listed = [...table.policies].flatMap(([service, policy]) =>
     policy !== undefined && (wanted ?? service) === service ? [{ service, ...policy }] : [],

@@ -3,14 +3,15 @@
 
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { sleep } from '../../common/runtime/wait.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { Catalog, type CatalogOptions } from '../../registry/catalog/catalog.ts';
 import type { Freshness, Obstacle, Source } from '../../registry/catalog/source.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import { keeperKey, namesPrefix } from '../../registry/model/key-kinds.ts';
 import { type KeyLayout, rollcallLayout } from '../../registry/model/key-layout.ts';
-import { routingPrefix } from '../../registry/model/routing-keys.ts';
 import { readRows, readRowsIfAllowed, readServiceNames, readServiceRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
+import { readRoutingRows } from './routing-read.ts';
 
 /** The pause before a service is read again, while the keeper decides about it. */
 const againMs = 500;
@@ -92,19 +93,22 @@ export class ReadSource implements Source {
     const [own, ...foreign] = catalog.layouts;
     const isSame = (name: string): boolean => labelOfService(name) === labelOfService(service);
     const { rows, revision } = await readServiceRows(session, service);
-    const [directory, keeper, routing] = await Promise.all(
-      [namesPrefix(), keeperKey(), routingPrefix()].map((prefix) => readRowsIfAllowed(session, prefix, revision)),
-    );
+    const read = (prefix: string): Promise<readonly KeyValue[]> => readRowsIfAllowed(session, prefix, revision);
+    const [directory, keeper, routing] = await Promise.all([
+      read(namesPrefix()),
+      read(keeperKey()),
+      readRoutingRows(session, read, { revision }),
+    ]);
     const nameOf = ({ key }: { readonly key: Buffer }): string => key.toString().slice(namesPrefix().length);
     // Without a keeper, nothing is about to be decided, and the directory may be outdated.
-    const listed = keeper!.length === 0 ? [] : directory!.filter((row) => nameOf(row) === '' || isSame(nameOf(row)));
+    const listed = keeper.length === 0 ? [] : directory.filter((row) => nameOf(row) === '' || isSame(nameOf(row)));
     const isSearched = listed.length === 0 && !rows.some(({ key }) => key.includes(`/${service}/`));
     const names = isSearched ? (await readServiceNames(session)).filter(isSame) : listed.map(nameOf);
     const others = names.filter((name) => name !== '' && name !== service);
     const more = await Promise.all(others.map((name) => readServiceRows(session, name, revision)));
     const theirs = await Promise.all(foreign.map(({ prefix }) => readRows(session, prefix)));
     this.freshness = 'live';
-    catalog.load(own!, [...rows, ...more.flatMap((each) => each.rows), ...listed, ...keeper!, ...routing!], revision);
+    catalog.load(own!, [...rows, ...more.flatMap((each) => each.rows), ...listed, ...keeper, ...routing], revision);
     for (const [at, layout] of foreign.entries()) catalog.load(layout, theirs[at]!.rows, theirs[at]!.revision);
   }
 }

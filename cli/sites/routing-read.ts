@@ -2,14 +2,14 @@
 
 import { isDenied } from '../../common/client/is-denied.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { RoutingTable } from '../../registry/catalog/routing-table.ts';
 import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
-import { defaultPrefix, nodesPrefix } from '../../registry/model/key-kinds.ts';
+import { defaultPrefix, nodesPrefix, policiesPrefix, rulesPrefix } from '../../registry/model/key-kinds.ts';
 import { type Node, parseNodeValue } from '../../registry/model/node.ts';
 import { routingPrefix } from '../../registry/model/routing-keys.ts';
 import { orExit } from '../exit-error.ts';
-import { readRows, type UnreadableInstance } from '../reads/registry-read.ts';
+import { readRows, readRowsIfAllowed, type UnreadableInstance } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 
 /** Enough to find an agent among nodes without one. */
@@ -21,20 +21,41 @@ export interface Routing {
 }
 
 export async function readRouting(session: Session): Promise<Routing> {
+  return routingOf((await readRows(session, routingPrefix())).rows);
+}
+
+/** For commands about policies and rules, which a viewer may read too. */
+export async function readServiceRouting(session: Session): Promise<Routing> {
+  return routingOf(await readRoutingRows(session, async (prefix) => (await readRows(session, prefix)).rows));
+}
+
+/** For commands that also work for a user who may read only services. `onPart`: the datacenters are hidden. */
+export async function readRoutingIfAllowed(session: Session, onPart?: () => void): Promise<Routing> {
+  return routingOf(await readRoutingRows(session, (prefix) => readRowsIfAllowed(session, prefix), { onPart }));
+}
+
+/** All rows. If the user may not read the secrets among them, `readPart` reads the policies and the rules. */
+export async function readRoutingRows(
+  session: Session,
+  readPart: (prefix: string) => Promise<readonly KeyValue[]>,
+  { onPart, revision }: { readonly onPart?: (() => void) | undefined; readonly revision?: number } = {},
+): Promise<readonly KeyValue[]> {
+  try {
+    return (await readRows(session, routingPrefix(), revision)).rows;
+  } catch (error) {
+    if (!isDenied((error as Error).cause)) throw error;
+    onPart?.();
+    return (await Promise.all([policiesPrefix(), rulesPrefix()].map((prefix) => readPart(prefix)))).flat();
+  }
+}
+
+function routingOf(rows: readonly KeyValue[]): Routing {
   const table = new RoutingTable(defaultPrefix);
-  const unreadable = (await readRows(session, routingPrefix())).rows.flatMap((row) => {
+  const unreadable = rows.flatMap((row) => {
     const reading = table.put(row);
     return reading.kind === 'problem' ? [{ key: row.key.toString(), problem: reading.problem }] : [];
   });
   return { table, unreadable };
-}
-
-/** For commands that also work for a user who may read only services. */
-export function readRoutingIfAllowed(session: Session): Promise<Routing> {
-  return readRouting(session).catch((error: Error) => {
-    if (!isDenied(error.cause)) throw error;
-    return { table: new RoutingTable(defaultPrefix), unreadable: [] };
-  });
 }
 
 /** A node of the cluster that has an agent, which says what the datacenter is called. */

@@ -1,0 +1,73 @@
+// `access grant`: gives named roles to a user, which it creates if necessary, or to a link of the dashboard.
+// registry/etcd-roles/people-roles.ts says what each role allows.
+
+import { AuthStatusRequest } from '../../common/wire/api/generated/messages.ts';
+import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
+import { namedRole, peopleAccess, permissionsOfRole } from '../../registry/etcd-roles/people-roles.ts';
+import { badArgs } from '../exit-error.ts';
+import { joinStore } from '../join/cluster-records.ts';
+import { askNewPassword, readPassword } from '../secret-prompt.ts';
+import { defineVerb, flag, type Verb } from '../verb.ts';
+import { isOwnUser } from './credentials.ts';
+import { asRoot, checkName, linkOptions, printLink } from './links.ts';
+
+const rolesMax = 50;
+
+export const accessGrant: Verb = defineVerb({
+  name: 'access grant',
+  usage: 'NAME ROLE… [--link]',
+  summary: 'gives a person the role viewer, operator or editor, as a user or by a link to the dashboard',
+  details: [
+    'viewer            sees services, traffic and history, but no keys',
+    'operator          also drains, and sets traffic rules',
+    'operator:SERVICE  the same, but changes only this service',
+    "editor:PREFIX     reads and changes Consul's keys with this prefix; 'editor:*' is for all of them",
+    'editor:/PREFIX    the same for plain keys, which begin with a slash',
+    '',
+    'A user keeps the roles that it has. If there is no such user, the command asks for a password, and creates one.',
+  ].join('\n'),
+  options: {
+    link: flag('create no user, but print an address that signs the person in once'),
+    ...linkOptions,
+    'password-stdin': flag('read the password of a new user from standard input'),
+  },
+  async run({ args: [name = '', ...words], given, session, values }) {
+    const roles = checkedRoles(words);
+    if (roles.length === 0) throw badArgs('access grant needs a name and a role, as in "access grant anna viewer"');
+    checkName(name, 'NAME');
+    const unused = (values.link ? ['password-stdin'] : Object.keys(linkOptions)).find((option) => given.has(option));
+    if (unused) throw badArgs(`--${unused} ${values.link ? 'cannot be used with' : 'needs'} --link`);
+    if (values.link) {
+      const mayWrite = roles.some((role) => role !== 'viewer');
+      await printLink(session, { name, roles, mayWrite, ttlMs: values.ttl }, values.url);
+    } else {
+      if (isOwnUser(name)) throw badArgs(`${name} is not the name of a person: Rollcall manages that user itself`);
+      if (name.includes(':')) throw badArgs('the name of a user has no colon; give a password with --password-stdin');
+      const store = joinStore(session);
+      const isNew = (await asRoot(store.rolesOf(name))) === undefined;
+      const ask = (): Promise<string> =>
+        values.passwordStdin ? readPassword(session.input) : askNewPassword(session, name);
+      const password = isNew ? await ask() : undefined;
+      if (password === '') throw badArgs('the password is empty');
+      if (!isNew && values.passwordStdin) session.out.complain(`${name} exists already, and keeps the password`);
+      const foreignPrefixes = foreignLayoutsOf(session.global).map(({ prefix }) => prefix);
+      await asRoot(store.grant(peopleAccess(roles, foreignPrefixes, name), password));
+      const all = ((await asRoot(store.rolesOf(name))) ?? []).map((role) => namedRole(role) ?? role);
+      session.out.write(`${isNew ? 'the new user ' : ''}${name} has these roles: ${all.join(', ')}\n`);
+    }
+    const { enabled } = await asRoot(session.client.authStatus(AuthStatusRequest.create(), session.call()));
+    if (!enabled)
+      session.out.complain('Warning: authentication is off, so every client of the cluster may do everything');
+    return 0;
+  },
+});
+
+/** Without repetitions. Throws an ExitError. */
+export function checkedRoles(words: readonly string[]): string[] {
+  if (words.length > rolesMax) throw badArgs(`one command takes at most ${rolesMax} roles`);
+  for (const word of words) {
+    const parsed = permissionsOfRole(word);
+    if ('problem' in parsed) throw badArgs(`${JSON.stringify(word)}: ${parsed.problem}`);
+  }
+  return [...new Set(words)];
+}

@@ -1,0 +1,87 @@
+// `access revoke`: ends all access of a person or a machine, or takes named roles away. It succeeds only if
+// nothing of that is left, and otherwise names the commands that end the rest.
+
+import { printableLine } from '../../common/printable-text.ts';
+import { AuthUserRevokeRoleRequest } from '../../common/wire/api/generated/messages.ts';
+import type { SignIn } from '../../dashboard/sign-ins.ts';
+import { storedRole } from '../../registry/etcd-roles/people-roles.ts';
+import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
+import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
+import { joinStore } from '../join/cluster-records.ts';
+import type { Session } from '../session.ts';
+import { defineVerb, noOptions, type Verb } from '../verb.ts';
+import { type Credential, readCredentials } from './credentials.ts';
+import { checkedRoles } from './grant.ts';
+import { asRoot, readSignIns, signIns } from './links.ts';
+
+export const accessRevoke: Verb = defineVerb({
+  name: 'access revoke',
+  usage: 'NAME [ROLE…]',
+  summary: 'ends all access of a person or a machine, or only these roles',
+  details:
+    'It ends what "rollcall access list NAME" shows. If others may depend on a credential, as on a join token, it names\n' +
+    'the command that ends that one, and exits with 1. NAME can also be the id of an ACL token.',
+  options: noOptions,
+  async run({ args: [name, ...roles], session }) {
+    if (!name) throw badArgs('access revoke needs the name of a person or a machine');
+    return roles.length === 0 ? endAll(session, name) : endRoles(session, name, checkedRoles(roles));
+  },
+});
+
+async function endAll(session: Session, name: string): Promise<number> {
+  const found = await readCredentials(session, name);
+  if (found.length === 0) throw refusal(`${name} has no access; "rollcall access list" shows who has`);
+  const isPerson = found.some(({ id, kind }) => kind === 'link' || kind === 'session' || id === name);
+  if (isPerson && found.some(({ id }) => id === agentUser(name))) {
+    throw refusal(
+      `a person and a host have the name ${name}: use "user delete" and "dashboard revoke", or "node forget"`,
+    );
+  }
+  const seen = new Set<string>();
+  let isComplete = true;
+  const endEach = async (credentials: readonly Credential[]): Promise<void> => {
+    for (const { end, holder, id, kind } of credentials.filter((each) => !seen.has(each.id))) {
+      const what = printableLine(`${kind} ${id}${holder === name ? '' : ` (${holder})`}`);
+      seen.add(id);
+      isComplete &&= typeof end !== 'string';
+      if (typeof end === 'string')
+        session.out.complain(`Others may depend on the ${what}, so it stays; "${end}" ends it`);
+      else await end().then(() => session.out.write(`ended the ${what}\n`));
+    }
+  };
+  await endEach(found);
+  // A link may have become a session meanwhile.
+  if (found.some(({ kind }) => kind === 'link')) await endEach(await readCredentials(session, name));
+  return isComplete ? 0 : exitCodes.error;
+}
+
+/** The roles of a link cannot change, so it ends as a whole. */
+async function endRoles(session: Session, name: string, roles: readonly string[]): Promise<number> {
+  const ofUser = (await asRoot(joinStore(session).rolesOf(name))) ?? [];
+  const readLinks = async (): Promise<SignIn[]> =>
+    (await readSignIns(session)).filter(
+      (it) => it.name === name && !it.user && it.roles?.some((role) => roles.includes(role)),
+    );
+  const links = await readLinks();
+  const lacking = roles.find(
+    (role) => !ofUser.includes(storedRole(role)) && !links.some((it) => it.roles!.includes(role)),
+  );
+  if (lacking) throw refusal(`${name} does not have the role ${lacking}; "rollcall access list" shows the roles`);
+  for (const role of roles.filter((each) => ofUser.includes(storedRole(each)))) {
+    const request = AuthUserRevokeRoleRequest.create({ name, role: storedRole(role) });
+    await asRoot(session.client.userRevokeRole(request, session.call()));
+    session.out.write(`ended the role ${role}\n`);
+  }
+  // The second list has the links that became sessions meanwhile.
+  for (const read of [async () => links, readLinks]) {
+    for (const link of await read()) {
+      await asRoot(signIns(session).end(link));
+      session.out.write(`ended the ${link.kind} ${link.id}\n`);
+    }
+  }
+  return 0;
+}
+
+function refusal(message: string): ExitError {
+  return new ExitError(exitCodes.error, printableLine(message));
+}
