@@ -71,7 +71,11 @@ export function keyDoor(router: Routes, options: KeyRoutesOptions): KeyDoor {
   const add =
     (method: 'get' | 'post', needsOf: (subject: Subject, key: Buffer) => readonly Need[]): AddRoute =>
     (path, subject, handle) => {
-      const needs = (context: Context): readonly Need[] => needsOf(subject, keyIn(context, subject));
+      const needs = (context: Context): readonly Need[] => {
+        const key = keyIn(context, subject);
+        // The handler refuses what is not offered, whatever the rights.
+        return subject === 'any' || isOffered(options.keys.host, key) ? needsOf(subject, key) : [];
+      };
       router[method](path, (method === 'get' ? reads : writes)(needs), handlerOf(options, subject, needs, handle));
     };
   // As in Consul's API, a list of entries is filtered, and never refused.

@@ -32,29 +32,32 @@ export const aclExplain = defineVerb({
   options: {
     accessor: textFlag('', 'ID', 'accessor of the token'),
     'token-file': textFlag('', 'FILE', 'file whose first line is the secret of the token'),
+    dc: textFlag('', 'NAME', 'the datacenter that is read; default: this one'),
     method: textFlag('', 'NAME', 'auth method of a login'),
     'jwt-file': textFlag('', 'FILE', 'file with the JWT of that login'),
   },
-  async run({ args, session, values: { accessor, jwtFile, method, tokenFile } }) {
+  async run({ args, session, values: { accessor, dc, jwtFile, method, tokenFile } }) {
     checkUsage(session, []);
     if (method !== '' || jwtFile !== '') {
-      if (method === '' || jwtFile === '' || accessor !== '' || tokenFile !== '' || args.length > 0) {
+      if (method === '' || jwtFile === '' || accessor !== '' || tokenFile + dc !== '' || args.length > 0) {
         throw usageError('to explain a login, give --method and --jwt-file, and nothing else');
       }
       return explainLogin(session, { method, jwtFile });
     }
     if (accessor !== '' && tokenFile !== '') throw usageError('--accessor and --token-file cannot be used together');
-    const { isSpelling, need: asked, note } = questionOf(args);
+    const { datacenter: named, isSpelling, need: asked, note } = questionOf(args);
+    const place = dc || named;
     const need = isSpelling ? { ...asked, label: await registeredName(session, asked.label) } : asked;
     const secret = readTokenFile('--token-file', tokenFile);
     const [table, datacenter = defaultDatacenter] = await Promise.all([readTable(session), ownDatacenter(session)]);
     const token =
       secret === undefined ? table.get('tokens', accessor || anonymousToken.id) : table.tokenWith(digestOf(secret));
     const flaw = token === undefined ? 'the cluster has no such token' : flawOf(table, token, session.clock.wallMs());
-    const { isAllowed, rule } = token && !flaw ? table.rightsOf(token, datacenter).decide(need) : noDecision;
+    const { isAllowed, rule } =
+      token && !flaw ? table.rightsOf(token, datacenter).decide({ ...need, datacenter: place }) : noDecision;
     const reason =
       rule === undefined
-        ? (flaw ?? `no rule applies in datacenter ${datacenter}`)
+        ? (flaw ?? `no rule applies in datacenter ${place ?? datacenter}`)
         : `${rule.from}${rule.line === undefined ? '' : `, line ${rule.line}`}: ${ruleText(rule)}`;
     const mode = table.mode ?? 'off';
     const lines = [

@@ -10,6 +10,8 @@ export interface Question {
   readonly note?: string;
   /** The name is that of a request, which may spell a service otherwise than its rules. */
   readonly isSpelling?: true;
+  /** The one that the request names. */
+  readonly datacenter?: string;
 }
 
 const examples = 'such as "key write shop/x", "acl read" or "PUT /v1/kv/shop/x"';
@@ -20,7 +22,10 @@ export function questionOf(args: readonly string[]): Question {
   const [first = '', second = '', ...rest] =
     args.length === 1 ? (/^(\S+) (\S+)(?: (.*))?$/s.exec(args[0]!)?.slice(1) ?? []) : args;
   const labels = rest.filter((label) => label !== undefined);
-  if (second.startsWith('/') && labels.length === 0) return requestQuestion(first.toUpperCase(), second);
+  if (second.startsWith('/') && labels.length === 0) {
+    const datacenter = /[?&](?:dc|datacenter)=([^&]+)/.exec(second)?.[1];
+    return { ...requestQuestion(first.toUpperCase(), second), ...(datacenter && { datacenter }) };
+  }
   const kind = [...labelledKinds, ...singleKinds].find((each) => each === first);
   if (kind === undefined || (second !== 'read' && second !== 'write')) {
     const kinds = [...labelledKinds, ...singleKinds].join(', ');

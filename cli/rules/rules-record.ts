@@ -66,7 +66,9 @@ export async function removeRules(session: Session, name: string): Promise<Servi
 export function withGrantAdvice(error: Error, name: string): Error {
   if (!isApiError(error.cause, 'permissionDenied')) return error;
   const role = shellWord(name === everyService ? 'operator' : `operator:${name}`);
-  const message = `${error.message}; to change these rules, a user needs "rollcall access grant USER ${role}"`;
+  const ofOwnRole = `rollcall role grant-permission ROLE readwrite --prefix ${rulesPrefix()}`;
+  const advice = `"rollcall access grant USER ${role}" allows this; for a role of your own, "${ofOwnRole}"`;
+  const message = `${error.message}; ${advice}`;
   return new ExitError(exitCodes.error, message, { cause: error.cause });
 }
 
