@@ -104,6 +104,35 @@ export async function startRealConsul(t: Scope, { acls = false }: { acls?: boole
   };
 }
 
+/** The servers of dc1 and dc2, with ACLs that deny by default. dc2 gets its tokens from dc1. */
+export async function startFederation(t: Scope, rootToken: string) {
+  const [, minor] = await installedVersion();
+  const wan = await freePorts(2);
+  const start = async (at: number) => {
+    const first = at === 0 && { [minor >= 11 ? 'initial_management' : 'master']: rootToken };
+    const tokens = { agent: rootToken, replication: rootToken, ...first };
+    const server = await spawnAgent(
+      t,
+      ['-dev'],
+      { grpc: -1, serf_wan: wan[at], ...(minor >= 14 && { grpc_tls: -1 }) },
+      {
+        node_name: consulServerNode,
+        datacenter: `dc${at + 1}`,
+        primary_datacenter: 'dc1',
+        retry_join_wan: wan.slice(0, at).map((port) => `127.0.0.1:${port}`),
+        retry_interval_wan: '1s',
+        acl: { enabled: true, default_policy: 'deny', enable_token_replication: true, tokens },
+        connect: { enabled: false },
+      },
+    );
+    await server.until(
+      async () => (await send(`${server.url}/v1/acl/token/self`, { method: 'GET', token: rootToken })).status === 200,
+    );
+    return { ...server, minor };
+  };
+  return [await start(0), await start(1)] as const;
+}
+
 /** A client agent of Consul 1.7 may ask for its servers before it has a list of them, and then panics. */
 function againAfterPanic(start: () => Promise<RealConsulAgent>): Promise<RealConsulAgent> {
   return start().catch((error: Error) =>

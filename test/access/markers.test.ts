@@ -1,0 +1,183 @@
+// Plants a marker in every secret and every hidden name, visits every route with every kind of credential, and
+// finds none. The routes are those of docs/access.md, which routes.test.ts compares with the declared ones, so a
+// new route is visited too.
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { digestOf } from '../../registry/acl/acl-records.ts';
+import { dataPrefix, keyKinds } from '../../registry/model/key-kinds.ts';
+import { eventually } from '../harness/eventually.ts';
+import { temporaryDirectory } from '../harness/rollcall.ts';
+import { idOf, linkedSites, peopleOf, putInstance, startHost, type Visitor } from './people.ts';
+
+const table = readFileSync(new URL('../../../docs/access.md', import.meta.url), 'utf8');
+const routesOf = (port: string) =>
+  [...table.matchAll(/^\| `(\/[^`]*)` \| ([^|]+) \| (?:public|read|write) \| (.*) \|$/gm)]
+    .filter(([, , methods, ports]) => /GET|any/.test(methods!) && ports!.includes(port))
+    .map(([, path]) => path!);
+
+/** Each kind of marker is in a name, and with `-content` in what has that name. */
+const [ofCatalog, ofKeys, ofFar] = ['zzservice|zznode', 'zzkey|zzplain|zzevent|zzquery', 'zzfar'];
+const everything = [ofCatalog, ofKeys, ofFar].join('|');
+/** A name that is asked for as a service is listed as a missing one. */
+const namesFor = (route: string) =>
+  /^\/v1\/(kv|query)/.test(route) ? ['open/', 'zzkey', 'zzquery'] : ['web', 'a', 'any', 'zzservice', 'zznode', 'zzfar'];
+const readAll = 'service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }';
+
+/** With what is inside its words in base64. */
+const decoded = (text: string) =>
+  [text, ...(text.match(/[\w+/-]{8,}/g) ?? []).map((word) => Buffer.from(word, 'base64').toString('latin1'))].join(
+    '\n',
+  );
+
+function requestsFor(route: string, keys: readonly string[]): string[] {
+  const hex = (text: string) => Buffer.from(text).toString('hex');
+  if (/^\/ui\/data\/key(\/|$)/.test(route)) return keys.map((key) => `${route}?key=${idOf(key)}&at=999999`);
+  if (route.startsWith('/ui/data/keys')) {
+    const folders = ['', '/rollcall/', '/rollcall/routing/', '/rollcall-join/', '/rollcall-kv/', dataPrefix];
+    return folders.map((prefix) => `${route}?prefix=${idOf(prefix)}&words=z`);
+  }
+  const paths = /[:*]/.test(route)
+    ? namesFor(route).map((name) => route.replace(/[{}]/g, '').replace(/[:*]\w+/g, name))
+    : [route];
+  if (route.startsWith('/v1/kv'))
+    return ['/v1/kv/', ...paths].flatMap((path) => [path, `${path}?recurse`, `${path}?keys`]);
+  if (route.startsWith('/ui/'))
+    return paths.flatMap((path) => ['', 'dc2'].map((site) => `${path}?site=${site}&at=${Date.now()}`));
+  const range = route.endsWith('/range') ? `&key=${hex('/')}&end=00` : '';
+  return paths.flatMap((path) => [`${path}?dc=${range}`, `${path}?dc=dc2${range}`]);
+}
+
+test('no door shows a secret, or a name that its client may not see', async (t) => {
+  t.timeout(600_000);
+  const { core, host, other, put, root } = await linkedSites(t);
+  const people = peopleOf(core);
+  const tokenFile = join(temporaryDirectory(t), 'tokens');
+  writeFileSync(tokenFile, 'read a-token-of-the-file\n', { mode: 0o600 });
+  const withFile = await startHost(t, core, 'zznode', `--http-token-file=${tokenFile}`);
+  const boss = await people.byLink('dashboard', 'link', '--write', '--for=boss');
+  for (const Name of ['web', 'zzservice'])
+    await put('agent/service/register', {
+      Name,
+      Port: 80,
+      Tags: [`${Name}-content`],
+      Check: { TTL: '1h', Status: 'passing' },
+    });
+  // As in Consul, the tags of a service need no right to its nodes.
+  await putInstance(core, 'web', 'zznode', { meta: { marker: 'zznode-content' } });
+  await putInstance(other, 'zzfar', 'a', { tags: ['zzfar-content'] });
+  await core.run('service', 'rules', 'set', 'zzservice', '--balance=least');
+  await put('event/fire/zzevent', 'zzevent-content');
+  await put('query', { Name: 'zzquery', Token: root, Service: { Service: 'nothing' } }, 'POST');
+  const lease = (await core.run('lease', 'grant', '3600')).split(' ')[1]!;
+  for (const key of [`${dataPrefix}open/a`, `${dataPrefix}zzkey`, '/zzplain']) {
+    const value = `${key.split('/').at(-1)}-content`;
+    await core.run('put', `--lease=${lease}`, key, `earlier ${value}`);
+    const revision = (await boss(`/ui/data/key/revision?key=${idOf(key)}`)).text;
+    t.like(await boss(`/ui/data/key/save?key=${idOf(key)}&revision=${revision}`, 'POST', value), { text: '"done"' });
+  }
+  // Only the door is tested with these: the records of the product follow below.
+  for (const { prefix, secrets } of keyKinds.filter(
+    (kind) => kind.secrets.length > 0 && kind.prefix.startsWith('/rollcall/'),
+  )) {
+    await core.run(
+      'put',
+      `${prefix}planted`,
+      JSON.stringify(Object.fromEntries(secrets.map((it) => [it, 'zzsecret']))),
+    );
+    await core.run('put', `${prefix}damaged`, `{"${secrets[0]}":"zzsecret"`);
+  }
+  const token = async (Rules: string, Datacenters: string[] = [], Local = false) => {
+    const { ID } = await put('acl/policy', { Name: digestOf(Rules + Datacenters + Local), Rules, Datacenters });
+    return (await put('acl/token', { Policies: [{ ID }], Local })).SecretID!;
+  };
+  const narrow = await token(
+    'service "web" { policy = "write" } node "a" { policy = "read" } key_prefix "open/" { policy = "write" } agent "a" { policy = "read" } session "a" { policy = "read" }',
+  );
+  await put('agent/token/default', { Token: narrow });
+  const duringOutage = await token('service "web" { policy = "read" } node "a" { policy = "read" }');
+  const viewer = await people.byPassword('vera', 'viewer');
+  const login = await people.visit()('/v3/auth/authenticate', 'POST', '{"name":"vera","password":"password"}');
+  const certificate = (machine: typeof core, prefix: string) =>
+    people.visit({ cert: machine.file(`tls/${prefix}cert.pem`), key: machine.file(`tls/${prefix}key.pem`) });
+  const clients: [port: string, who: string, Visitor, hidden: string][] = [
+    ['agent', 'a management token', host.visit(root), ''],
+    ['agent', 'a token of the file', withFile.visit('a-token-of-the-file'), ''],
+    ['agent', 'the default token', host.visit(''), everything],
+    ['agent', 'an unknown token', host.visit('unknown'), everything],
+    ['agent', 'a token for dc1', host.visit(await token(readAll, ['dc1'])), `${ofKeys}|zzfar-content`],
+    [
+      'agent',
+      'a token for dc2',
+      host.visit(await token(readAll, ['dc2'])),
+      `${ofKeys}|zzservice-content|zznode-content`,
+    ],
+    ['agent', 'a local token', host.visit(await token(readAll, [], true)), `${ofKeys}|zzfar-content`],
+    ['agent', 'a reader of ACLs', host.visit(await token(`${readAll} acl = "read"`)), ofKeys],
+    ['server', "root's certificate", certificate(core, 'root-'), ''],
+    ['server', "a host's certificate", certificate(host.machine, ''), 'zzplain'],
+    ['server', 'nobody', people.visit(), everything],
+    ['server', 'a link', boss, ''],
+    ['server', 'a viewer', viewer, ofKeys],
+    ['server', "a viewer's token", people.visit({ headers: { authorization: JSON.parse(login.text).token } }), ofKeys],
+    ['server', "an operator's link", await people.byLink('access', 'grant', 'otto', 'operator', '--link'), ofKeys],
+    ['server', 'an editor', await people.byPassword('edda', 'editor:open/'), everything],
+    [
+      'server',
+      "an editor's link",
+      await people.byLink('access', 'grant', 'emil', 'editor:open/', '--link'),
+      everything,
+    ],
+  ];
+  await eventually('the history', async () => (await core.run('service', 'history', 'zzservice')).includes('least'));
+  const stored = await core.run('get', '--prefix', '/');
+  const secrets = [
+    'zzsecret',
+    root,
+    narrow,
+    ...Array.from(stored.matchAll(/"(?:secret|digest|Token|passwordMark)":"([\w-]{16,})"/g), ([, it]) => it!),
+  ];
+  t.true(secrets.length > 12, 'the secrets of links, tokens, queries and sessions are found');
+  const all = (await core.run('get', '--prefix', '--keys-only', '/')).split('\n').filter(Boolean);
+  const keys = all.filter(
+    (key, at) => /routing|sign-ins|zz|open/.test(key) || key.split('/', 4).join() !== all[at - 1]?.split('/', 4).join(),
+  );
+
+  const leaks: string[] = [];
+  for (const [port, who, visit, hidden] of clients) {
+    const seen = new Set<string>();
+    for (const path of routesOf(port).flatMap((route) => requestsFor(route, keys))) {
+      const text = decoded((await visit(path)).text);
+      for (const [marker] of text.matchAll(/zz(?:service|node|key|plain|event|query|far)(?:-content)?/g)) {
+        // An answer may repeat what was asked.
+        if (decoded(path).includes(marker)) continue;
+        seen.add(marker);
+        if (hidden !== '' && new RegExp(hidden).test(marker)) leaks.push(`${who} gets ${marker} at ${path}`);
+      }
+      // As in Consul, a client gets its own secret back.
+      if (!path.includes('token/self') && secrets.some((it) => text.includes(it)))
+        leaks.push(`${who} gets a secret at ${path}`);
+    }
+    const expected = hidden === '' ? ['zzservice', 'zznode', 'zzfar', 'zzkey'] : hidden === ofKeys ? ['zzservice'] : [];
+    for (const name of expected) t.true(seen.has(`${name}-content`), `${who} sees ${name}`);
+  }
+  t.deepEqual([...new Set(leaks)], []);
+
+  t.is((await host.dns.resolveSrv('web.service.consul')).length, 1);
+  for (const name of ['zzservice.service', 'zznode.node', 'zzfar.service.dc2'])
+    await t.throwsAsync(host.dns.resolve4(`${name}.consul`), { code: 'ENOTFOUND' });
+  for (const key of keys) {
+    const { stdout } = await people.runAs('vera', 'get', key);
+    t.false(
+      secrets.some((it) => stdout.includes(it)) || new RegExp(ofKeys).test(stdout),
+      `a viewer's command reads ${key}`,
+    );
+  }
+
+  await core.process.end('SIGKILL');
+  await eventually('the outage', async () => (await host.visit(root)('/ui/data/stream')).text.includes('"stale"'));
+  const { text } = await host.visit(duringOutage)('/ui/data/stream');
+  t.regex(text, /"web"/);
+  t.notRegex(text, new RegExp(everything));
+});

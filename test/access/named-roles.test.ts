@@ -1,0 +1,175 @@
+// The roles viewer, operator and editor on a secured cluster: on the page with a password, on the page with a
+// link, and on the command line. Also how access is listed and ended.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { dataPrefix, keyKinds } from '../../registry/model/key-kinds.ts';
+import { eventually } from '../harness/eventually.ts';
+import { foundCluster } from '../harness/joined-cluster.ts';
+import { temporaryDirectory } from '../harness/rollcall.ts';
+import { holderRows, modeRow } from '../registry/acl/records.ts';
+import { idOf, peopleOf, putInstance, startHost } from './people.ts';
+
+const keys = { app: `${dataPrefix}app/`, other: `${dataPrefix}other/`, plain: '/config/' };
+
+test.serial('a role allows the same for a password, a link and a command', async (t) => {
+  t.timeout(300_000);
+  const [core] = await foundCluster(t, 1);
+  const { byLink, byPassword, runAs } = peopleOf(core);
+  for (const service of ['web', 'web2']) await putInstance(core, service, 'vm');
+  const expected = {
+    viewer: 'see',
+    operator: 'see,drain web,drain web2',
+    'operator:web': 'see,drain web',
+    'editor:app/': 'read app,write app',
+    'editor:/config/': 'read plain,write plain',
+    'editor:*': 'read app,write app,read other,write other',
+  };
+  for (const [at, [role, allowed]] of Object.entries(expected).entries()) {
+    const name = `person${at}`;
+    const pages = [await byPassword(name, role), await byLink('access', 'grant', name, role, '--link')];
+    const done: string[][] = [[], [], []];
+    const attempt = async (what: string, request: string, ...command: string[]) => {
+      const [method, path] = request.split(' ');
+      for (const [way, page] of pages.entries())
+        if ((await page(`/ui/data/${path}`, method)).status === 200) done[way]!.push(what);
+      if ((await runAs(name, ...command)).exitCode === 0) done[2]!.push(what);
+    };
+    await pages[0]!('/ui/data/stream');
+    await attempt('see', 'GET service/web', 'service', 'show', 'web');
+    for (const service of ['web', 'web2']) {
+      await attempt(
+        `drain ${service}`,
+        `POST instance/drain?service=${service}&slot=${service}-on-vm`,
+        'service',
+        'drain',
+        service,
+        `${service}-on-vm`,
+      );
+      const rules = await runAs(name, 'service', 'rules', 'set', service, `--max-connections=${at + 1}`);
+      t.is(rules.exitCode === 0, allowed.split(',').includes(`drain ${service}`), `${role}: ${rules.stderr}`);
+      await core.run('del', '--prefix', '/rollcall/registry/drained/');
+    }
+    await attempt(
+      'remove',
+      'POST instance/remove?service=web&slot=web-on-vm',
+      'service',
+      'deregister',
+      'web',
+      'web-on-vm',
+    );
+    for (const [what, prefix] of Object.entries(keys)) {
+      await attempt(`read ${what}`, `GET key?key=${idOf(prefix + name)}`, 'get', prefix + name);
+      await attempt(`write ${what}`, `POST key/save?key=${idOf(prefix + name)}&revision=0`, 'put', prefix + name, 'x');
+    }
+    t.deepEqual(done.map(String), [allowed, allowed, allowed], role);
+    t.regex((await pages[1]!('/ui/data/stream')).text, role.startsWith('editor') ? /"keys":"write"/ : /"keys":"none"/);
+  }
+  for (const command of [
+    'service list',
+    'service history web',
+    'service resolve web',
+    'service callers web',
+    'explain web',
+    'node list',
+    'service policy show',
+  ]) {
+    t.like(await runAs('person0', ...command.split(' ')), { exitCode: 0 }, command);
+  }
+  t.regex((await runAs('person0', 'service', 'rules', 'show')).stdout, /max-connections/);
+
+  const written = [];
+  for (const { prefix, rest } of keyKinds)
+    if ((await runAs('person1', 'put', prefix + rest, '{}')).exitCode === 0) written.push(prefix.split('/')[3]);
+  t.deepEqual(
+    written,
+    ['drained', 'drained-nodes', 'looks', 'rules'],
+    'an operator writes nothing that has an address',
+  );
+  await putInstance(core, 'old', 'vm', { status: 'draining' });
+  const operator = await byLink('access', 'grant', 'otto', 'operator', '--link');
+  t.like(await operator('/ui/data/instance/resume?service=old&slot=old-on-vm', 'POST'), { status: 403 });
+  for (const role of [
+    'admin',
+    'editor',
+    'editor:',
+    'editor:/',
+    'editor:/rollcall/services/',
+    'editor:a/*',
+    'operator:*',
+    'viewer:web',
+  ]) {
+    await t.throwsAsync(core.run('access', 'grant', 'person0', role), { message: /Error: ".*": / });
+  }
+});
+
+test.serial('one command lists all access of a person or a host, and one ends it', async (t) => {
+  t.timeout(300_000);
+  const log = join(temporaryDirectory(t), 'audit.log');
+  const [core] = await foundCluster(t, 1, `--audit-log=${log}`);
+  const { byLink, byPassword, runAs } = peopleOf(core);
+  const listed = async (name: string) =>
+    JSON.parse(await core.run('access', 'list', name, '-w', 'json')).map(({ kind, rights }) => `${kind} ${rights}`);
+  const pages = [
+    await byPassword('anna', 'viewer', 'editor:a/'),
+    await byLink('access', 'grant', 'anna', 'editor:b/', '--link'),
+  ];
+  const bob = await byPassword('bob', 'viewer');
+  await core.run('dashboard', 'link', '--for=anna');
+  for (const description of ['anna', 'hanna'])
+    await core.run('acl', 'create-token', '--policy=global-management', `--description=${description}`);
+  for (const key of ['b/x', 'a/x'])
+    await pages[1]!(`/ui/data/key/save?key=${idOf(dataPrefix + key)}&revision=0`, 'POST');
+  for (const line of [/"user":"anna","link":true.*data\/b\/x.*"OK"/, /"user":"anna","link":true.*data\/a\/x.*DENIED/]) {
+    await eventually(`${line} in the audit log`, () => line.test(readFileSync(log, 'utf8')));
+  }
+
+  await core.run('access', 'revoke', 'anna', 'editor:a/');
+  t.deepEqual(await listed('anna'), [
+    'user viewer',
+    'session viewer',
+    'session editor:b/',
+    'link read',
+    'ACL token policy:global-management',
+  ]);
+  await core.run('access', 'revoke', 'anna');
+  t.deepEqual(await listed('anna'), []);
+  for (const page of pages) t.like(await page('/ui/data/events'), { status: 401 });
+  t.not((await runAs('anna', 'service', 'list')).exitCode, 0);
+  t.is((await listed('hanna')).length, 1);
+  t.like(await bob('/ui/data/events'), { status: 200 });
+
+  await core.run('user', 'delete', 'bob');
+  await core.run('user', 'add', 'bob:another');
+  await eventually('the end of the session', async () => (await listed('bob')).length === 1);
+  await core.run('acl', 'create-token', '--policy=global-management', '--description=made by Bob for backups');
+  await t.throwsAsync(core.run('access', 'revoke', 'bob'), {
+    message: /made by Bob.* stays; "rollcall access revoke [\da-f-]{36}"/,
+  });
+  await t.throwsAsync(core.run('access', 'revoke', 'root'), { message: /so it stays/ });
+
+  await startHost(t, core, 'vm');
+  t.deepEqual(await listed('vm'), ['host service:*,kv,acl,queries', 'join token service:*,kv,acl,queries']);
+  await t.throwsAsync(core.run('access', 'revoke', 'vm'), { message: /join-token revoke.*ended the host/s });
+  t.deepEqual(await listed('vm'), []);
+});
+
+test.serial('on a host, the name with which a service was registered decides who drains it', async (t) => {
+  t.timeout(300_000);
+  const [core] = await foundCluster(t, 1);
+  const rows = [
+    ...holderRows('owner', 'write service team/db', 'read node *'),
+    ...holderRows('other', 'write service team-db', 'read node *'),
+  ];
+  for (const row of [...rows, modeRow('enforce')]) await core.run('put', ...row);
+  const { visit } = await startHost(t, core, 'vm');
+  await visit('owner')('/v1/agent/service/register', 'PUT', '{"Name":"team/db","ID":"one"}');
+  await core.hasInstances('team-db/vm');
+  const slot = (await core.run('get', '--prefix', '--keys-only', '/rollcall/services/')).trim().split('/').at(-1);
+  for (const verb of ['drain', 'resume']) {
+    const path = `/ui/data/instance/${verb}?service=team-db&slot=${slot}`;
+    t.like(await visit('other')(path, 'POST'), { status: 403 });
+    t.like(await visit('owner')(path, 'POST'), { status: 200 });
+  }
+});
