@@ -76,7 +76,8 @@ function pageWith(path: string, tables: ReadonlyMap<string, string>): GeneratedF
 function kindTable(): string {
   const rows = keyKinds.map((kind) => {
     const { content, encoding, lifetime, rest, writers } = kind;
-    return `| \`${kind.prefix}${rest}\` | ${encoding} | ${writers.join(', ')} | ${lifetime} | ${kind.restore} | ${content} |\n`;
+    const secrets = kind.secrets.map((name) => `; \`${name}\` is secret, and no dashboard shows it`).join('');
+    return `| \`${kind.prefix}${rest}\` | ${encoding} | ${writers.join(', ')} | ${lifetime} | ${kind.restore} | ${content}${secrets} |\n`;
   });
   return `| key | value | written by | lifetime | restore | content |\n|---|---|---|---|---|---|\n${rows.sort().join('')}`;
 }
