@@ -1,19 +1,5 @@
 // What the view Keys receives: types that the server and the page share.
 
-/** One level of the tree of keys. Keys are bytes: `key` is base64url, `name` its text. */
-export interface KeyLevel {
-  readonly entries: readonly KeyEntry[];
-  /** Where the next part of this level starts; absent at its end. */
-  readonly next?: string;
-}
-
-export interface KeyEntry {
-  readonly name: string;
-  readonly key: string;
-  /** Other keys start with it. */
-  readonly isFolder: boolean;
-}
-
 /** `entry`: of Consul's KV. `own`: Rollcall's, and read-only. `plain`: any other key of the store. */
 export type KeyScope = 'entry' | 'own' | 'plain';
 

@@ -1,78 +1,19 @@
-// Reads keys for the page: one level of the tree at a time, and single keys with their earlier
-// values and their lease. Every request has a limited number of calls, whatever the store contains.
+// Reads single keys for the page, with their earlier values and their lease. Every request has a
+// limited number of calls, whatever the store contains.
 
 import { isUtf8 } from 'node:buffer';
-import { prefixRange } from '../common/client/prefix-range.ts';
 import { type KeyValue, LeaseTimeToLiveRequest, RangeRequest } from '../common/wire/api/generated/messages.ts';
-import { ApiError, Status } from '../common/wire/api/status.ts';
 import { editsOfKey } from './key-edits.ts';
 import { earlierValues, storedAt } from './key-history.ts';
-import type { CurrentValue, KeyDetails, KeyEntry, KeyLevel, KeyValueText, LeaseDetails } from './key-messages.ts';
-import { nameText } from './key-name.ts';
+import type { CurrentValue, KeyDetails, KeyValueText, LeaseDetails } from './key-messages.ts';
 import { contentOf, type KeyAccess, scopeOf } from './key-scope.ts';
 
-/** A level with more entries is read in several parts. */
-const entriesMax = 200;
-/** Each call skips at least one folder, or keys that the client may not see. */
-const callsMax = 250;
-const keysPerCall = 100;
-const hiddenKeysPerCall = 1_000;
+export { readLevel } from './folder-reader.ts';
+
 const valueBytesMax = 64 * 1024;
 const earlierBytesMax = 16 * 1024;
 const dumpBytesMax = 1024;
 const leaseKeysMax = 50;
-const slash = 0x2f;
-/** Stands for the end of all keys. */
-const noEnd: Buffer = Buffer.of(0);
-
-/**
- * `after`: the end of the part that the page already has; empty at the start. A folder is listed if
- * the client `sees` one of its keys.
- */
-export async function readLevel(
-  access: KeyAccess,
-  prefix: Buffer,
-  after: Buffer,
-  sees: (key: Buffer) => boolean = () => true,
-): Promise<KeyLevel> {
-  const { key: first, rangeEnd } = prefixRange(prefix);
-  const entries: KeyEntry[] = [];
-  // Never before the level: the client may not be allowed to see more.
-  let from: Buffer = after.compare(first) < 0 ? first : after;
-  // Unlike `from`, it never follows from the name of a hidden key.
-  let next = from;
-  for (let calls = 0; calls < callsMax; calls++) {
-    const limit = from === next ? keysPerCall : hiddenKeysPerCall;
-    const request = RangeRequest.create({ key: from, rangeEnd, keysOnly: true, limit });
-    const { kvs, more } = await access.service.range(request, access.call());
-    for (const { key } of kvs) {
-      // A key in a folder that is listed already.
-      if (key.compare(from) < 0) continue;
-      from = Buffer.concat([key, Buffer.of(0)]);
-      if (!sees(key)) continue;
-      if (entries.length === entriesMax) return { entries, next: next.toString('base64url') };
-      const entry = entryOf(key, prefix.length);
-      entries.push({ name: nameText(entry.own), key: entry.whole.toString('base64url'), isFolder: entry.isFolder });
-      if (entry.isFolder) from = prefixRange(entry.whole).rangeEnd;
-      next = from;
-    }
-    const isLast = !more || (!rangeEnd.equals(noEnd) && from.compare(rangeEnd) >= 0);
-    if (isLast) return { entries };
-  }
-  if (entries.length > 0) return { entries, next: next.toString('base64url') };
-  throw new ApiError(Status.RESOURCE_EXHAUSTED, 'too many keys here are hidden from you: go to a folder by its name');
-}
-
-/** `/rollcall/nodes/host-a` below nothing is in the folder `/rollcall/`. */
-function entryOf(
-  key: Buffer,
-  start: number,
-): { readonly own: Buffer; readonly whole: Buffer; readonly isFolder: boolean } {
-  const end = key.indexOf(slash, start + 1) + 1;
-  const isFolder = end > 0;
-  const whole = isFolder ? key.subarray(0, end) : key;
-  return { own: whole.subarray(start), whole, isFolder };
-}
 
 export async function readKey(access: KeyAccess, key: Buffer): Promise<KeyDetails> {
   const scope = scopeOf(key);

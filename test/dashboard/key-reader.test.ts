@@ -1,7 +1,8 @@
 // The tree of keys, one level at a time, and single keys with their history, on a core node.
 
 import test from 'ava';
-import type { KeyDetails, KeyLevel } from '../../dashboard/key-messages.ts';
+import type { KeyLevel } from '../../dashboard/folder-messages.ts';
+import type { KeyDetails } from '../../dashboard/key-messages.ts';
 import { readKey, readLevel } from '../../dashboard/key-reader.ts';
 import type { KeyAccess } from '../../dashboard/key-scope.ts';
 import { TestNode, testCall } from '../harness/test-node.ts';

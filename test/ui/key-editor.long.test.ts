@@ -3,7 +3,8 @@
 import { readFileSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import type { Locator, Page } from 'playwright-core';
-import type { KeyEdit, KeyLevel, ShownKey } from '../../dashboard/key-messages.ts';
+import type { KeyLevel } from '../../dashboard/folder-messages.ts';
+import type { KeyEdit, ShownKey } from '../../dashboard/key-messages.ts';
 import { keyId, keyName } from '../../ui/model/key-ids.ts';
 import { runToEnd } from '../cli/verb-run.ts';
 import { axeViolations, closeBrowser, openPage } from '../harness/browser.ts';

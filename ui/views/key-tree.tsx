@@ -3,7 +3,7 @@
 
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
-import type { KeyEntry, KeyLevel } from '../../dashboard/key-messages.ts';
+import type { KeyEntry, KeyLevel } from '../../dashboard/folder-messages.ts';
 import { problemText } from '../browser/key-requests.ts';
 import { askJson } from '../browser/server.ts';
 import { isCurrent, place } from '../browser/state.ts';
