@@ -16,7 +16,8 @@ import { contentOf, entryName, type KeyAccess, scopeOf } from './key-scope.ts';
 const nameBytesMax = 1_024;
 
 export type KeyAction =
-  | { readonly verb: 'save'; readonly value: Buffer }
+  /** `flags` replace those of an entry. A plain key has none. */
+  | { readonly verb: 'save'; readonly value: Buffer; readonly flags?: bigint }
   | { readonly verb: 'delete' }
   | { readonly verb: 'put-back'; readonly readAt: number };
 
@@ -32,7 +33,6 @@ export interface KeyChange {
 
 interface Wanted {
   readonly value: Buffer;
-  /** They count only if the key does not exist. */
   readonly flags: bigint;
 }
 
@@ -42,9 +42,10 @@ export async function changeKey(access: KeyAccess, change: KeyChange): Promise<C
   const scope = scopeOf(key);
   if (scope === 'own') throw new ApiError(Status.PERMISSION_DENIED, "Rollcall's own keys are read-only");
   if (action.verb === 'save') refuseUnfit(change, action.value);
-  const wanted = await wantedBy(access, change);
   const { kv } = await storedAt(access, key, 0);
-  if (kv === undefined ? wanted === undefined : wanted?.value.equals(contentOf(kv).value)) return 'same';
+  const now = kv && contentOf(kv);
+  const wanted = await wantedBy(access, change, now?.flags);
+  if (now && wanted ? wanted.flags === now.flags && wanted.value.equals(now.value) : now === wanted) return 'same';
   if ((kv?.modRevision ?? 0) !== revision) return 'conflict';
   const operations = wanted === undefined ? deletion(kv!) : [writing(key, kv, wanted)];
   const commit = async (success: RequestOp[]): Promise<boolean> => {
@@ -77,16 +78,19 @@ function refuseUnfit({ key, revision }: KeyChange, value: Buffer): void {
   }
 }
 
-/** Undefined for a deletion. */
-async function wantedBy(access: KeyAccess, { action, key }: KeyChange): Promise<Wanted | undefined> {
+/** Undefined for a deletion. `flags` are those of the key, if it exists. */
+async function wantedBy(access: KeyAccess, { action, key }: KeyChange, flags?: bigint): Promise<Wanted | undefined> {
   if (action.verb === 'delete') return undefined;
-  if (action.verb === 'save') return { value: action.value, flags: 0n };
-  return contentOf(await valueAt(access, key, action.readAt));
+  if (action.verb === 'save') {
+    return { value: action.value, flags: scopeOf(key) === 'entry' ? (action.flags ?? flags ?? 0n) : 0n };
+  }
+  const earlier = contentOf(await valueAt(access, key, action.readAt));
+  return { value: earlier.value, flags: flags ?? earlier.flags };
 }
 
 function writing(key: Buffer, kv: KeyValue | undefined, { flags, value }: Wanted): RequestOp {
-  const kept = kv === undefined ? { flags, lockIndex: 0, holder: undefined } : contentOf(kv);
-  const stored = scopeOf(key) === 'entry' ? storedValue({ ...kept, value }) : value;
+  const kept = kv === undefined ? { lockIndex: 0, holder: undefined } : contentOf(kv);
+  const stored = scopeOf(key) === 'entry' ? storedValue({ ...kept, flags, value }) : value;
   return kv === undefined || kv.lease === 0n ? put(key, stored) : putWith({ key, value: stored, ignoreLease: true });
 }
 
