@@ -49,12 +49,20 @@ function revisionIn(context: Context, name: string, least: number): number {
   throw new ApiError(Status.INVALID_ARGUMENT, `${name}: expected a revision`);
 }
 
+function flagsIn({ query: { flags } }: Context): { readonly flags?: bigint } {
+  if (flags === undefined) return {};
+  if (typeof flags === 'string' && /^\d{1,20}$/.test(flags) && BigInt(flags) < 2n ** 64n)
+    return { flags: BigInt(flags) };
+  throw new ApiError(Status.INVALID_ARGUMENT, 'flags: expected a number of 64 bits');
+}
+
 async function actionOf(verb: KeyAction['verb'], context: Context, bodies: BodyReader): Promise<KeyAction> {
   if (verb === 'delete') return { verb };
   if (verb === 'put-back') return { verb, readAt: revisionIn(context, 'at', 1) };
+  const flags = flagsIn(context);
   return new Promise((resolve, reject) => {
     bodies.read(context.req, (body) => {
-      if (typeof body !== 'string') resolve({ verb, value: body });
+      if (typeof body !== 'string') resolve({ verb, value: body, ...flags });
       else if (body === 'too large') reject(new ApiError(Status.INVALID_ARGUMENT, 'the value is too large'));
       else reject(new ApiError(Status.DEADLINE_EXCEEDED, 'the value did not arrive in time'));
     });
