@@ -185,6 +185,11 @@ export interface Hello {
   readonly keys?: 'none' | 'read' | 'write';
 }
 
+export interface Home {
+  /** What the server's datacenter is called. A core node has no name without hosts, and several if they disagree. */
+  readonly names: readonly string[];
+}
+
 export interface Datacenters {
   /** Absent on a core node, which does not know the name. */
   readonly home?: string | undefined;

@@ -1,0 +1,52 @@
+// What a browser gets before anybody has signed in: the way to the page, and the name of the datacenter.
+// Only hosts are given that name, so a core node repeats what their records say.
+
+import { prefixRange } from '../common/client/prefix-range.ts';
+import type { Routes } from '../common/port/routes/routes.ts';
+import type { Clock } from '../common/runtime/clock.ts';
+import { RangeRequest } from '../common/wire/api/generated/messages.ts';
+import { defaultDatacenter } from '../registry/model/datacenter-record.ts';
+import { nodesPrefix } from '../registry/model/key-kinds.ts';
+import { parseNodeValue } from '../registry/model/node.ts';
+import type { KeyAccess } from './key-scope.ts';
+import type { Home } from './messages.ts';
+
+const recordsMax = 200;
+const namesMax = 3;
+/** Anybody may ask, so the store is read at most once in this time. */
+const keptMs = 5_000;
+
+export function addHomeRoute(router: Routes, names: () => Home['names'] | Promise<Home['names']>): void {
+  router.get('/ui/data/home', 'public', async (context) => {
+    context.set('Cache-Control', 'no-store');
+    context.body = { names: await names() } satisfies Home;
+  });
+}
+
+/** `access` must be able to read the records of nodes. */
+export function addCoreEntrance(router: Routes, access: KeyAccess, clock: Clock): void {
+  router.get('/', 'public', (context, next) => {
+    // Java's client accepts HTML too, and many monitors call themselves Mozilla.
+    const isBrowser = context.get('Accept').includes('text/html') && context.get('User-Agent').startsWith('Mozilla/');
+    return isBrowser ? context.redirect('ui/') : next();
+  });
+  let kept: { readonly untilMs: number; readonly names: Promise<Home['names']> } | undefined;
+  addHomeRoute(router, () => {
+    const nowMs = clock.monotonicMs();
+    if (kept === undefined || nowMs >= kept.untilMs) kept = { untilMs: nowMs + keptMs, names: reportedNames(access) };
+    return kept.names;
+  });
+}
+
+/** Only a running agent counts. In any other record, a missing name does not mean the default. */
+async function reportedNames({ call, service }: KeyAccess): Promise<Home['names']> {
+  const request = RangeRequest.create({ ...prefixRange(nodesPrefix()), limit: recordsMax, serializable: true });
+  const { kvs } = await service.range(request, call());
+  const names = kvs.flatMap(({ lease, value }) => {
+    const parsed = parseNodeValue(value, 'node');
+    return lease === 0n || 'problem' in parsed || parsed.node.external
+      ? []
+      : (parsed.node.datacenter ?? defaultDatacenter);
+  });
+  return [...new Set(names)].sort().slice(0, namesMax);
+}
