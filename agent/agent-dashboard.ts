@@ -12,6 +12,7 @@ import type { PageCaller } from '../dashboard/dashboard.ts';
 import { addDashboardRoutes } from '../dashboard/dashboard-routes.ts';
 import { DashboardViews } from '../dashboard/dashboard-views.ts';
 import type { CommandAccess } from '../dashboard/messages.ts';
+import { addHomeRoute } from '../dashboard/page-entrance.ts';
 import { anonymousToken } from '../registry/acl/acl-records.ts';
 import type { Holder } from '../registry/acl/host-acls.ts';
 import { type AgentKeysOptions, agentKeys } from './agent-keys.ts';
@@ -70,7 +71,10 @@ export function agentDashboard(options: AgentDashboardOptions): AgentDashboard {
     rights: () => ({ id: '', service: cluster }),
   });
   return {
-    addRoutes: (router) => addDashboardRoutes(router, { ...options, views, callerOf, keys: agentKeys(options) }),
+    addRoutes(router) {
+      addDashboardRoutes(router, { ...options, views, callerOf, keys: agentKeys(options) });
+      addHomeRoute(router, () => [registry.resolver.home.datacenter]);
+    },
     close: () => views.close(),
   };
 }

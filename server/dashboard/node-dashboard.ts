@@ -12,15 +12,17 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { addDashboardRoutes } from '../../dashboard/dashboard-routes.ts';
 import { DashboardViews } from '../../dashboard/dashboard-views.ts';
 import { plainBytesMax } from '../../dashboard/key-messages.ts';
+import { addCoreEntrance } from '../../dashboard/page-entrance.ts';
 import { type DatacenterRecord, parseDatacenter } from '../../registry/model/datacenter-record.ts';
 import { datacentersPrefix } from '../../registry/model/key-kinds.ts';
 import type { KeyLayout } from '../../registry/model/key-layout.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
+import { rootName } from '../auth/user-ranges.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { statusOf } from '../node/member-status.ts';
 import { dashboardGuards } from './dashboard-guards.ts';
-import { LentCredentials } from './lent-credentials.ts';
+import { callAs, LentCredentials } from './lent-credentials.ts';
 import { Sessions } from './sessions.ts';
 
 export interface NodeDashboard {
@@ -79,6 +81,7 @@ export function nodeDashboard(
   const addRoutes = (router: Routes): void => {
     addDashboardRoutes(router, { views, callerOf, keys, ...environment });
     sessions.addRoutes(router);
+    addCoreEntrance(router, { service: node.service, call: () => callAs(rootName, 'local') }, environment.clock);
   };
   const routes = new Routes(guards);
   addRoutes(routes);
