@@ -120,7 +120,7 @@ async function bundlePage(): Promise<void> {
     entryPoints: ['main.tsx', 'style/page.css'].map((path) => ({ in: join(sources, path), out: 'page' })),
     outdir: join(program, page),
     bundle: true,
-    // The layout of the map and the editor of keys are files of their own.
+    // The layout of the map, the view Keys and its editor are files of their own. chunk.js has what Keys shares.
     splitting: true,
     chunkNames: '[name]',
     minify: true,

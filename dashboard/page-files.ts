@@ -11,6 +11,8 @@ import { gzip } from 'node:zlib';
 const types = {
   'index.html': 'text/html; charset=utf-8',
   'page.js': 'text/javascript; charset=utf-8',
+  'chunk.js': 'text/javascript; charset=utf-8',
+  'keys.js': 'text/javascript; charset=utf-8',
   'map-layout.js': 'text/javascript; charset=utf-8',
   'key-editor.js': 'text/javascript; charset=utf-8',
   'page.css': 'text/css; charset=utf-8',

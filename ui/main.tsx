@@ -1,14 +1,17 @@
 // Starts the page.
 
+import { effect } from '@preact/signals';
 import { render } from 'preact';
 import { linkPath } from '../dashboard/messages.ts';
+// Drafts guard the tab in every view.
+import './browser/drafts.ts';
 import { connectAgain, follow } from './browser/follow.ts';
 import { listenToKeys } from './browser/keyboard.ts';
 import { land, listenToLinks } from './browser/landing.ts';
 import { datacenter, sessionKey, signIn } from './browser/server.ts';
-import { place, signInProblem } from './browser/state.ts';
+import { hasOnlyKeys, homeLoader, place, signInProblem } from './browser/state.ts';
 import { keepTitle } from './browser/title.ts';
-import { ownViews, placeOf } from './model/place.ts';
+import { hashOf, ownViews, placeOf } from './model/place.ts';
 import { Page } from './views/page.tsx';
 
 /** Takes the secret out of the address and the browser's history before it is used. */
@@ -38,6 +41,10 @@ look();
 listenToKeys();
 listenToLinks();
 keepTitle();
+homeLoader.load('data/home');
+effect(() => {
+  if (hasOnlyKeys.value && location.hash === '') location.replace(hashOf({ view: 'keys', item: '' }));
+});
 void Promise.resolve(signingIn).then(follow);
 // Another tab has signed in or out.
 addEventListener('storage', ({ key }) => key === sessionKey && connectAgain());

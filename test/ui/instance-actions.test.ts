@@ -66,3 +66,13 @@ test('a drain can be undone from any page, and maintenance where it was begun', 
   t.deepEqual(undo(ofNode), ['../v1/agent/maintenance?enable=false']);
   t.deepEqual(undo(ofNode, { name: 'host-b' }), []);
 });
+
+test('only what the client may do with this service is offered', (t) => {
+  for (const isPermanent of [false, true]) {
+    const names = (drain: boolean): string[] =>
+      possibilities(hello, 'web', { ...instance, isPermanent }, access, { drain, remove: false }).actions.map(
+        ({ name }) => name,
+      );
+    t.deepEqual([names(true), names(false)], [['Drain'], []]);
+  }
+});

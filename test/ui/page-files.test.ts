@@ -8,9 +8,11 @@ import { PageFiles } from '../../dashboard/page-files.ts';
 
 const scriptBytesMax = 46 * 1024;
 
-test('the script of the page has at most 46 KB, compressed', (t) => {
-  const script = readFileSync(join(import.meta.dirname, '..', '..', 'program', 'ui', 'page.js'));
-  t.true(gzipSync(script).length <= scriptBytesMax, `${gzipSync(script).length} bytes`);
+test('the scripts that every page loads have at most 46 KB, compressed', (t) => {
+  const sizeOf = (name: string): number =>
+    gzipSync(readFileSync(join(import.meta.dirname, '..', '..', 'program', 'ui', name))).length;
+  const bytes = sizeOf('page.js') + sizeOf('chunk.js');
+  t.true(bytes <= scriptBytesMax, `${bytes} bytes`);
 });
 
 test('every file that the build makes for the page is served', (t) => {

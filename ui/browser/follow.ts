@@ -2,10 +2,10 @@
 
 import { batch } from '@preact/signals';
 import { type Hello, pulseMs, type Update } from '../../dashboard/messages.ts';
-import { withUpdate } from '../model/overview.ts';
+import { emptyOverview, withUpdate } from '../model/overview.ts';
 import { readEvents, type StreamEvent } from './event-stream.ts';
-import { ask, Declined, Refused } from './server.ts';
-import { connection, hasUsers, hello, isCurrent, nowMs, overview } from './state.ts';
+import { ask, credentials, Declined, Refused } from './server.ts';
+import { connection, hasUsers, hello, isCurrent, nowMs, overview, signIns } from './state.ts';
 import { userFirst } from './user-first.ts';
 
 /** After this many missing pulses, the connection is lost. A busy server may skip one. */
@@ -77,10 +77,11 @@ async function readUpdates(own: AbortController, onHello: () => void): Promise<v
     one.abort();
   }, pulseMs);
   try {
+    const used = credentials();
     const response = await ask('data/stream', { signal: one.signal });
     const take = ({ name, data }: StreamEvent): void => {
       if (name === 'hello') {
-        hello.value = JSON.parse(data) as Hello;
+        greet(JSON.parse(data) as Hello, used);
         onHello();
       } else if (name === 'refused') {
         throw new Refused((JSON.parse(data) as { message: string }).message, hello.value?.role === 'server');
@@ -96,6 +97,19 @@ async function readUpdates(own: AbortController, onHello: () => void): Promise<v
     // The next connection begins with everything.
     waiting = [];
   }
+}
+
+/** Those with which the page has read what it shows. */
+let shownCredentials: string | undefined;
+
+function greet(next: Hello, used: string): void {
+  batch(() => {
+    hello.value = next;
+    if (used === (shownCredentials ?? used)) return;
+    overview.value = emptyOverview;
+    signIns.value++;
+  });
+  shownCredentials = used;
 }
 
 /** When the server fell silent, if that is why the connection was given up. */

@@ -1,9 +1,10 @@
 // The text editor for values: CodeMirror, in a script that is loaded when somebody changes a key. It
-// changes no character by itself: it does not indent, close brackets or replace line ends. It shares
+// changes no character by itself: it does not indent, close brackets or replace stored line ends. It shares
 // no code with the page's script, because the bundler would make a third file of that.
 
 import { history, historyKeymap, insertNewline, standardKeymap } from '@codemirror/commands';
 import { HighlightStyle, LRLanguage, syntaxHighlighting } from '@codemirror/language';
+import { openSearchPanel, search, searchKeymap } from '@codemirror/search';
 import { Compartment, EditorState, type Extension } from '@codemirror/state';
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
@@ -32,6 +33,22 @@ const theme = EditorView.theme({
   '.cm-scroller': { font: 'inherit', overflow: 'auto' },
   '.cm-content': { minHeight: '160px', padding: '8px 0', caretColor: 'var(--ink) !important' },
   '.cm-gutters': { color: 'var(--quiet)', background: 'var(--tint)', border: 'none' },
+  '.cm-panels': { color: 'var(--ink)', background: 'var(--tint)', borderColor: 'var(--line)', zIndex: 'auto' },
+  '.cm-panel.cm-search': { padding: '4px 28px 4px 8px', fontFamily: 'system-ui, sans-serif' },
+  '.cm-panel.cm-search label': { display: 'inline-block', fontSize: '13px' },
+  '.cm-panel.cm-search [name=close]': { top: '6px', width: '24px', color: 'inherit', fontSize: '18px' },
+  // It would select all matches, and the editor has only one selection.
+  '.cm-search [name=select]': { display: 'none' },
+  '.cm-textfield, .cm-button, .cm-button:active': {
+    padding: '2px 8px',
+    font: 'inherit',
+    color: 'inherit',
+    background: 'var(--paper)',
+    border: '1px solid var(--edge)',
+    borderRadius: '5px',
+  },
+  '.cm-searchMatch': { background: 'none', outline: '1px solid var(--warning)' },
+  '.cm-searchMatch-selected, .cm-searchMatch-selected *': { color: 'var(--paper)', background: 'var(--warning)' },
   '.cm-specialChar': { color: 'var(--bad)' },
 });
 
@@ -45,6 +62,7 @@ export interface EditorOptions {
 export interface Editor {
   setFormat(format: Format): void;
   focus(): void;
+  find(): void;
   close(): void;
 }
 
@@ -66,7 +84,10 @@ export function openEditor(host: HTMLElement, { onChange, onSubmit, text }: Edit
     doc: inside(text),
     extensions: [
       EditorState.lineSeparator.of('\n'),
-      EditorView.clipboardInputFilter.of(inside),
+      // Pasted lines end like those that are there, if they all end alike.
+      EditorView.clipboardInputFilter.of((pasted, { doc }) =>
+        isCrlf || (doc.lines > 1 && !doc.toString().includes('\r')) ? pasted.replaceAll('\r\n', '\n') : pasted,
+      ),
       EditorView.lineWrapping,
       EditorView.contentAttributes.of({ 'aria-label': 'Value', tabindex: '0' }),
       EditorView.updateListener.of(({ docChanged, state }) => {
@@ -78,8 +99,10 @@ export function openEditor(host: HTMLElement, { onChange, onSubmit, text }: Edit
         { key: 'Mod-Enter', run: submit },
         ...standardKeymap,
         ...historyKeymap,
+        ...searchKeymap,
       ]),
       history(),
+      search({ top: true, literal: true }),
       lineNumbers(),
       highlightSpecialChars({ addSpecialChars: /[\u00a0\u061c\u202a-\u202e\u2066-\u2069]/ }),
       syntaxHighlighting(colors),
@@ -92,6 +115,7 @@ export function openEditor(host: HTMLElement, { onChange, onSubmit, text }: Edit
   return {
     setFormat: (format) => view.dispatch({ effects: language.reconfigure(languages[format]) }),
     focus: () => view.focus(),
+    find: () => void openSearchPanel(view),
     close: () => view.destroy(),
   };
 }

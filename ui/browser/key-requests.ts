@@ -21,22 +21,28 @@ export async function wholeValue(id: string, version: Version | undefined): Prom
 
 /** A link could not send the token. */
 export async function download(id: string, version: Version): Promise<void> {
+  saveFile(keyName(id).split('/').at(-1) || 'value', await (await askValue(id, version)).blob());
+}
+
+export function saveFile(name: string, content: Blob): void {
   const link = document.createElement('a');
-  link.href = URL.createObjectURL(await (await askValue(id, version)).blob());
-  link.download = keyName(id).split('/').at(-1) || 'value';
+  link.href = URL.createObjectURL(content);
+  link.download = name;
   link.click();
   URL.revokeObjectURL(link.href);
 }
 
-export async function sendDraft(id: string, { after, kind, readAt, revision }: Draft): Promise<ChangeOutcome> {
+export async function askInTime<T>(path: string, options: RequestInit = {}): Promise<T> {
+  return (await (await ask(path, { ...options, signal: AbortSignal.timeout(timeoutMs) })).json()) as T;
+}
+
+export function sendDraft(id: string, { after, kind, readAt, revision }: Draft): Promise<ChangeOutcome> {
   const isCopy = kind === 'put-back';
   const verb = after === null ? 'delete' : isCopy ? kind : 'save';
-  const response = await ask(`data/key/${verb}?key=${id}&revision=${revision}${isCopy ? `&at=${readAt}` : ''}`, {
+  return askInTime(`data/key/${verb}?key=${id}&revision=${revision}${isCopy ? `&at=${readAt}` : ''}`, {
     method: 'POST',
     body: after === null || isCopy ? null : bytesOf(after),
-    signal: AbortSignal.timeout(timeoutMs),
   });
-  return (await response.json()) as ChangeOutcome;
 }
 
 /** Browsers have their own words for a request without an answer. */

@@ -19,6 +19,11 @@ export function hasToken(): boolean {
   return sessionStorage.getItem(tokenKey) !== null;
 }
 
+/** Differs after every sign-in and sign-out. */
+export function credentials(): string {
+  return sessionStorage.getItem(tokenKey) ?? localStorage.getItem(sessionKey) ?? '';
+}
+
 /** The server has said why it does not carry the request out. */
 export class Declined extends Error {}
 

@@ -2,7 +2,7 @@
 // is. Views read these and nothing else.
 
 import { computed, signal } from '@preact/signals';
-import type { Hello, Past, ServiceRow } from '../../dashboard/messages.ts';
+import type { Hello, Home, Past, ServiceRow } from '../../dashboard/messages.ts';
 import type { AgentAccess } from '../model/agent-command.ts';
 import { clusterFlags } from '../model/cli-command.ts';
 import { type Connection, headline, headlineAt } from '../model/headline.ts';
@@ -10,7 +10,7 @@ import { countNodes } from '../model/node-matrix.ts';
 import { emptyOverview } from '../model/overview.ts';
 import { type Place, placeOf } from '../model/place.ts';
 import { Loader } from './loaded.ts';
-import { hasToken } from './server.ts';
+import { datacenter, hasToken } from './server.ts';
 
 export const overview = signal(emptyOverview);
 // Parts of it: a view that reads one is drawn again only if that has changed.
@@ -35,6 +35,24 @@ export const hasUsers = signal(false);
 export const signInProblem = signal('');
 /** The user has asked for the form, although the page shows something. */
 export const wantsSignIn = signal(false);
+
+/** Counts the changes of credentials. What was read with others must be dropped. */
+export const signIns = signal(0);
+/** The most that the person may do with any key. */
+export const keyAccess = computed(() => hello.value?.keys ?? (hello.value?.mayWrite ? 'write' : 'read'));
+/** The person sees no service, but may see keys. */
+export const hasOnlyKeys = computed(
+  () =>
+    isLoaded.value &&
+    services.value.size === 0 &&
+    hello.value?.isPartial === true &&
+    keyAccess.value !== 'none' &&
+    datacenter === '',
+);
+
+export const homeLoader = new Loader<Home>();
+/** The name of the server's own datacenter; empty while it is unknown. */
+export const homeName = computed(() => homeLoader.state.value.data?.names.join(' or ') ?? '');
 
 /** For commands that the page shows. */
 export const flags = computed(() => (hello.value === undefined ? '' : clusterFlags(hello.value, location.origin)));
@@ -79,6 +97,8 @@ export function goTo(atMs: number | undefined): void {
   chosenMs.value = atMs;
   pastLoader.load(pastPath.value);
 }
+
+signIns.subscribe(() => goTo(undefined));
 
 /** The services at the time that the slider shows. */
 export const shownServices = computed<ReadonlyMap<string, ServiceRow>>(() =>

@@ -4,7 +4,8 @@
 import { effect } from '@preact/signals';
 import { viewTitles } from '../model/place.ts';
 import { short } from '../model/shown-text.ts';
-import { connection, isCurrent, place, verdict } from './state.ts';
+import { datacenter } from './server.ts';
+import { connection, homeName, isCurrent, place, verdict } from './state.ts';
 
 export function keepTitle(): void {
   effect(() => {
@@ -13,6 +14,6 @@ export function keepTitle(): void {
     const count = problems.length + more;
     const news = !isCurrent.value && connection.value.state !== 'connecting' ? '(!) ' : count > 0 ? `(${count}) ` : '';
     const name = item === '' || view === 'keys' ? viewTitles[view] : short(item, 40);
-    document.title = `${news}${name} – Rollcall`;
+    document.title = `${news}${name} – Rollcall ${short(datacenter || homeName.value, 40)}`;
   });
 }

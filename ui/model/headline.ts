@@ -74,7 +74,9 @@ export function headline({ connection, overview, place, nowMs, isPartial }: Head
   }
   const found = judge(overview, nowMs);
   if (latest.freshness === 'live')
-    return isPartial && overview.services.size === 0 ? { ...found, text: 'Your token may see no service.' } : found;
+    return isPartial && overview.services.size === 0
+      ? { ...found, text: 'There is no service that you may see.' }
+      : found;
   const text = `The cluster has been unavailable for ${spanText(latest.lostForMs)}.`;
   return { ...found, tone: 'bad', text, caveat: 'This is the last known state; changes since then are missing.' };
 }

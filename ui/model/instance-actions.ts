@@ -2,7 +2,7 @@
 // that keeps an instance registered would undo changes made elsewhere, except for a drain: that is
 // a mark next to the record.
 
-import type { Hello, InstanceDetails } from '../../dashboard/messages.ts';
+import type { Hello, InstanceDetails, ServiceDetails } from '../../dashboard/messages.ts';
 import { type AgentAccess, agentCommand } from './agent-command.ts';
 
 export interface InstanceAction {
@@ -29,12 +29,18 @@ type Subject = Pick<
   'id' | 'slot' | 'node' | 'state' | 'isPermanent' | 'isNodeInMaintenance' | 'foreignLayout'
 >;
 
-export function possibilities(hello: Hello, service: string, instance: Subject, access: AgentAccess): Possibilities {
+export function possibilities(
+  hello: Hello,
+  service: string,
+  instance: Subject,
+  access: AgentAccess,
+  may: ServiceDetails['may'] = { drain: hello.mayWrite, remove: hello.mayWrite },
+): Possibilities {
   const { id, node, state, isPermanent, isNodeInMaintenance } = instance;
   if (instance.foreignLayout !== undefined) return { actions: [], commands: [] };
   const isInMaintenance = state === 'maintenance';
-  const drains = hello.mayWrite ? drainActions(service, instance) : [];
-  if (isPermanent) return { actions: hello.mayWrite ? [...drains, removal(service, instance)] : [], commands: [] };
+  const drains = may.drain ? drainActions(service, instance) : [];
+  if (isPermanent) return { actions: may.remove ? [...drains, removal(service, instance)] : drains, commands: [] };
   const subject = isNodeInMaintenance ? 'maintenance' : `service/maintenance/${encodeURIComponent(id)}`;
   const maintenance = `v1/agent/${subject}?enable=${!isInMaintenance}`;
   const deregister = `v1/agent/service/deregister/${encodeURIComponent(id)}`;
@@ -42,7 +48,7 @@ export function possibilities(hello: Hello, service: string, instance: Subject, 
     const paths = node === '' ? [] : [maintenance, deregister];
     return { actions: drains, commands: paths.map((path) => agentCommand(path, access)) };
   }
-  if (!hello.mayWrite) return { actions: [], commands: [] };
+  if (!may.remove) return { actions: drains, commands: [] };
   const begin = {
     name: 'Maintenance',
     confirm: 'Begin maintenance',

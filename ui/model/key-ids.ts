@@ -6,6 +6,10 @@ import { bytesOfLatin1, latin1Of } from './key-content.ts';
 
 const entriesPrefix = '/rollcall-kv/data/';
 
+export const entriesFolder: string = keyId('', true);
+/** In the address, it comes before the id of a chosen folder. No id has a dot. */
+export const folderItem = '.folder.';
+
 export function keyId(name: string, isEntry: boolean): string {
   const bytes = new TextEncoder().encode(isEntry ? entriesPrefix + name : name);
   return btoa(latin1Of(bytes)).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
@@ -28,8 +32,15 @@ export function isWithin(id: string, folder: string): boolean {
   return storedName(id).startsWith(storedName(folder));
 }
 
-export function keyName(id: string): string {
+/** The name that people use, or what follows the folder `below`. */
+export function nameBytes(id: string, below?: string): Uint8Array {
   const name = storedName(id);
+  if (below !== undefined) return bytesOfLatin1(name.slice(storedName(below).length));
   const own = name.startsWith(entriesPrefix) ? name.slice(entriesPrefix.length) : '';
-  return nameText(bytesOfLatin1(own || name));
+  return bytesOfLatin1(own || name);
+}
+
+/** For the names of files. The page shows a name with `KeyName`. */
+export function keyName(id: string): string {
+  return nameText(nameBytes(id));
 }

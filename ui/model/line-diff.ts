@@ -8,17 +8,21 @@ export interface DiffLine {
 }
 
 /** The search below needs this many numbers squared. */
-const differencesMax = 1_200;
+const differentLinesMax = 1_200;
 
 export function lineDiff(before: string, after: string): readonly DiffLine[] {
-  const [a, b] = [before.split('\n'), after.split('\n')];
+  return sequenceDiff(before.split('\n'), after.split('\n'), differentLinesMax);
+}
+
+/** The same for any pieces of text, such as words. */
+export function sequenceDiff(a: readonly string[], b: readonly string[], differencesMax: number): readonly DiffLine[] {
   let start = 0;
   while (start < a.length && start < b.length && a[start] === b[start]) start++;
   let end = 0;
   while (end < a.length - start && end < b.length - start && a.at(-1 - end) === b.at(-1 - end)) end++;
   return [
     ...as('same', a.slice(0, start)),
-    ...middle(a.slice(start, a.length - end), b.slice(start, b.length - end)),
+    ...middle(a.slice(start, a.length - end), b.slice(start, b.length - end), differencesMax),
     ...as('same', a.slice(a.length - end)),
   ];
 }
@@ -27,7 +31,7 @@ function as(kind: DiffLine['kind'], lines: readonly string[]): DiffLine[] {
   return lines.map((text) => ({ kind, text }));
 }
 
-function middle(a: readonly string[], b: readonly string[]): DiffLine[] {
+function middle(a: readonly string[], b: readonly string[], differencesMax: number): DiffLine[] {
   // rounds[d][k + d]: how far into `a` a path with d differences gets, of which k more are removals.
   const rounds: Int32Array[] = [];
   const reach = (d: number, k: number): number => rounds[d]?.[k + d] ?? 0;

@@ -2,7 +2,7 @@
 // change is confirmed first.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { InstanceDetails } from '../../dashboard/messages.ts';
+import type { InstanceDetails, ServiceDetails } from '../../dashboard/messages.ts';
 import { ask } from '../browser/server.ts';
 import { agentAccess, hello } from '../browser/state.ts';
 import { agentCommandNote } from '../model/agent-command.ts';
@@ -10,7 +10,13 @@ import { type InstanceAction, possibilities } from '../model/instance-actions.ts
 import { line } from '../model/shown-text.ts';
 import { Command } from './command.tsx';
 
-export function Actions({ service, instance }: { readonly service: string; readonly instance: InstanceDetails }) {
+export interface ActionsProps {
+  readonly service: string;
+  readonly instance: InstanceDetails;
+  readonly may: ServiceDetails['may'];
+}
+
+export function Actions({ service, instance, may }: ActionsProps) {
   const [chosen, choose] = useState<InstanceAction | undefined>(undefined);
   const [problem, setProblem] = useState('');
   const box = useRef<HTMLDivElement>(null);
@@ -22,7 +28,7 @@ export function Actions({ service, instance }: { readonly service: string; reado
     box.current?.querySelector<HTMLElement>(chosen?.isFinal ? '[type="button"]' : 'input, button')?.focus();
   }, [chosen]);
   if (hello.value === undefined) return null;
-  const { actions, commands } = possibilities(hello.value, service, instance, agentAccess.value);
+  const { actions, commands } = possibilities(hello.value, service, instance, agentAccess.value, may);
   if (actions.length + commands.length === 0) return null;
   const run = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
@@ -65,7 +71,7 @@ export function Actions({ service, instance }: { readonly service: string; reado
       {commands.length === 0 ? null : (
         <details>
           <summary>Maintenance or removal: on {line(instance.node)}</summary>
-          <p class="note">{agentCommandNote(agentAccess.value)}</p>
+          <p class="note">The page of that host has buttons for both. {agentCommandNote(agentAccess.value)}</p>
           {commands.map((command) => (
             <Command key={command} text={command} />
           ))}

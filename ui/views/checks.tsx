@@ -10,7 +10,11 @@ import { line, lines } from '../model/shown-text.ts';
 /** The answer of `/v1/agent/checks`, by the id of the check. */
 type AgentChecks = Readonly<Record<string, { readonly Output: string }>>;
 
-export function Checks({ instance: { id, node, checks } }: { readonly instance: InstanceDetails }) {
+export function Checks({
+  instance: { id, node, checks, isPermanent, origin },
+}: {
+  readonly instance: InstanceDetails;
+}) {
   const loader = useMemo(() => new Loader<AgentChecks>(), []);
   const isOwn = hello.value?.role === 'agent' && hello.value.name === node;
   const outputs = checks.map(({ output }) => output).join('');
@@ -25,7 +29,8 @@ export function Checks({ instance: { id, node, checks } }: { readonly instance: 
     const output = check.output !== '' && whole.trim().includes('\n') ? whole.trim() : '';
     return output === '' && check.notes === '' ? [] : [{ ...check, output }];
   });
-  if (shown.length === 0) return null;
+  const isElsewhere = !isOwn && !isPermanent && origin === undefined && node !== '' && outputs !== '';
+  if (shown.length === 0 && !isElsewhere) return null;
   return (
     <dl class="meta checks">
       {shown.map((check) => (
@@ -39,6 +44,14 @@ export function Checks({ instance: { id, node, checks } }: { readonly instance: 
           </dd>
         </div>
       ))}
+      {isElsewhere ? (
+        <div>
+          <dt>Output</dt>
+          <dd>
+            The page of the host <bdi>{line(node)}</bdi> has the whole output.
+          </dd>
+        </div>
+      ) : null}
     </dl>
   );
 }

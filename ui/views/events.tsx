@@ -3,7 +3,7 @@
 import { signal, useSignalEffect } from '@preact/signals';
 import { type JournalEntry, namesInstance } from '../../registry/model/journal-entry.ts';
 import { Loader } from '../browser/loaded.ts';
-import { chosenMs, eventFilter, goTo, isUnkept, nowMs, place, timeline } from '../browser/state.ts';
+import { chosenMs, eventFilter, goTo, isUnkept, nowMs, place, signIns, timeline } from '../browser/state.ts';
 import { entryGroups } from '../model/entry-groups.ts';
 import { withoutFlapping } from '../model/entry-runs.ts';
 import { entryCause, entryState, entrySubject, entryWord, matchesEntry } from '../model/entry-text.ts';
@@ -14,6 +14,10 @@ import { StateWord } from './marks.tsx';
 
 const loader = new Loader<readonly JournalEntry[]>();
 const isPaused = signal(false);
+signIns.subscribe(() => {
+  loader.load('');
+  isPaused.value = false;
+});
 
 export function Events() {
   useSignalEffect(() => {

@@ -7,20 +7,18 @@ import { errorsText } from '../model/errors-text.ts';
 import { possibilities } from '../model/instance-actions.ts';
 import { line } from '../model/shown-text.ts';
 import { clockText, spanText } from '../model/time-text.ts';
-import { Actions } from './actions.tsx';
+import { Actions, type ActionsProps } from './actions.tsx';
 import { Chain } from './chain.tsx';
 import { Checks } from './checks.tsx';
 import { DrainProgress } from './drain-progress.tsx';
 import { StateWord } from './marks.tsx';
 
-interface InstanceProps {
-  readonly service: string;
-  readonly instance: InstanceDetails;
+interface InstanceProps extends ActionsProps {
   /** Open from the start; after that, only the user opens and closes it. */
   readonly startsOpen: boolean;
 }
 
-export function Instance({ service, instance, startsOpen }: InstanceProps) {
+export function Instance({ service, instance, may, startsOpen }: InstanceProps) {
   const { id, node, state, errors, problem, place, tags, weight, zone } = instance;
   const since = errors?.since ?? instance.since;
   const [isOpen, setOpen] = useState(startsOpen);
@@ -59,16 +57,16 @@ export function Instance({ service, instance, startsOpen }: InstanceProps) {
           {problem === '' ? null : <span class="problem">{line(problem)}</span>}
           {errors === undefined ? null : <span class="proxy-errors">{errorsText(state, errors)}</span>}
         </summary>
-        {isOpen ? <Steps service={service} instance={instance} /> : null}
+        {isOpen ? <Steps may={may} service={service} instance={instance} /> : null}
       </details>
     </li>
   );
 }
 
-function Steps({ service, instance }: Pick<InstanceProps, 'service' | 'instance'>) {
+function Steps({ service, instance, may }: ActionsProps) {
   const { state, chain } = instance;
   const { actions } =
-    hello.value === undefined ? { actions: [] } : possibilities(hello.value, service, instance, agentAccess.value);
+    hello.value === undefined ? { actions: [] } : possibilities(hello.value, service, instance, agentAccess.value, may);
   const canUndo = actions.some(({ isUndo }) => isUndo);
   return (
     <>
@@ -76,7 +74,7 @@ function Steps({ service, instance }: Pick<InstanceProps, 'service' | 'instance'
       {state === 'draining' ? <DrainProgress service={service} slot={instance.slot} /> : null}
       <Checks instance={instance} />
       <Facts instance={instance} />
-      <Actions service={service} instance={instance} />
+      <Actions may={may} service={service} instance={instance} />
     </>
   );
 }

@@ -5,8 +5,9 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { KeyDetails } from '../../dashboard/key-messages.ts';
 import { type Draft, drafts, isWork, setDraft } from '../browser/drafts.ts';
+import type { Editor } from '../browser/key-editor.ts';
 import { problemText, sendDraft } from '../browser/key-requests.ts';
-import { Declined } from '../browser/server.ts';
+import { Declined, Refused } from '../browser/server.ts';
 import { isSame } from '../model/key-content.ts';
 import { keyName } from '../model/key-ids.ts';
 import { line } from '../model/shown-text.ts';
@@ -37,6 +38,7 @@ export function KeyChange({ details, draft, end, id, read }: KeyChangeProps) {
   const { after, before, isReviewed, kind } = draft;
   const [isBusy, setBusy] = useState(false);
   const [problem, setProblem] = useState('');
+  const editor = useRef<Editor | undefined>(undefined);
   const text = typeof after === 'string' && kind !== 'put-back' ? after : undefined;
   useEffect(() => {
     if (text !== undefined) loadEditor();
@@ -66,7 +68,8 @@ export function KeyChange({ details, draft, end, id, read }: KeyChangeProps) {
         end(outcome === 'same' ? 'The key has your change.' : words[kind].done + unrecorded);
       }
     } catch (error) {
-      const advice = error instanceof Declined ? '' : ', and trying again cannot write it twice';
+      const advice =
+        error instanceof Declined || error instanceof Refused ? '' : ', and trying again cannot write it twice';
       setProblem(`${problemText(error)}. Your change is kept here${advice}.`);
     }
     setBusy(false);
@@ -86,6 +89,7 @@ export function KeyChange({ details, draft, end, id, read }: KeyChangeProps) {
         <KeyText
           key={draft.revision}
           script={script}
+          editor={editor}
           text={text!}
           format={format}
           isHidden={!isTyping}
@@ -98,7 +102,13 @@ export function KeyChange({ details, draft, end, id, read }: KeyChangeProps) {
       {isBehind ? (
         <KeyConflict key={`to ${revision}`} id={id} draft={draft} details={details} end={end} />
       ) : isTyping ? (
-        <Typing draft={draft} format={format} update={update} discard={() => end('')} />
+        <Typing
+          draft={draft}
+          format={format}
+          update={update}
+          find={() => editor.current?.find()}
+          discard={() => end('')}
+        />
       ) : isChecking ? null : (
         <Review draft={draft} details={details} warning={mistake && `This is not valid ${format}: ${mistake}`}>
           {isSame(before, after) ? null : (
@@ -134,10 +144,11 @@ interface TypingProps {
   readonly draft: Draft;
   readonly format: Format;
   readonly update: (fields: Partial<Draft>) => void;
+  readonly find: () => void;
   readonly discard: () => void;
 }
 
-function Typing({ discard, draft, format, update }: TypingProps) {
+function Typing({ discard, draft, find, format, update }: TypingProps) {
   const [isAsked, setAsked] = useState(false);
   useEffect(() => setAsked(false), [draft.after]);
   return (
@@ -151,6 +162,9 @@ function Typing({ discard, draft, format, update }: TypingProps) {
         onClick={() => (isAsked || !isWork(draft) ? discard() : setAsked(true))}
       >
         {isAsked ? 'Discard my text' : 'Cancel'}
+      </button>
+      <button type="button" onClick={find}>
+        Find
       </button>
       <label>
         Check as{' '}

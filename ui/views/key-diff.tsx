@@ -1,25 +1,36 @@
 // The difference between two values: their lines, or their sizes if one is not text.
 
+import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { bytesText } from '../model/bytes-text.ts';
 import { bytesOf, type Content, isBinary, isSame } from '../model/key-content.ts';
 import { type DiffLine, lineDiff, withContext } from '../model/line-diff.ts';
 import { lines } from '../model/shown-text.ts';
+import { markedLines, type Piece } from '../model/word-diff.ts';
 
 const signs = { same: ' ', added: '+', removed: '−', skipped: ' ' } as const;
 const shownLinesMax = 3_000;
 
 export function KeyDiff({ before, after }: { readonly before: Content; readonly after: Content }) {
   const shown = useMemo(() => withContext(diffOf(before, after)), [before, after]);
+  const marked = useMemo(() => markedLines(shown.slice(0, shownLinesMax)), [shown]);
   if (isSame(before, after)) return <p class="note">The value is the same.</p>;
   return (
     <pre class="output diff">
-      {shown.slice(0, shownLinesMax).map(({ kind, text }, place) => (
-        <span key={place} class={kind}>{`${signs[kind]} ${valueText(text)}\n`}</span>
+      {marked.map(({ kind, pieces }, place) => (
+        <span key={place} class={kind}>
+          {signs[kind]} {pieces.map(drawn)}
+          {'\n'}
+        </span>
       ))}
       {shown.length > shownLinesMax ? `… and ${shown.length - shownLinesMax} more lines, which are not shown` : null}
     </pre>
   );
+}
+
+function drawn({ kind, text }: Piece): ComponentChildren {
+  if (kind === 'skipped') return <i>{text}</i>;
+  return kind === 'changed' ? <mark>{valueText(text)}</mark> : valueText(text);
 }
 
 /** In a value, a character without a width matters as well. */

@@ -1,7 +1,7 @@
 // Asks for the name of a new key, or of a key or folder to go to.
 
 import { useEffect, useRef } from 'preact/hooks';
-import { keyId } from '../model/key-ids.ts';
+import { folderItem, keyId } from '../model/key-ids.ts';
 import { hashOf } from '../model/place.ts';
 import { namedFolder } from './key-tree.tsx';
 import { newKey } from './key-value.tsx';
@@ -17,7 +17,7 @@ export function KeyNameForm({ isNew, showsAllKeys }: { readonly isNew: boolean; 
     const isFolder = !isNew && name.endsWith('/');
     if (isFolder) namedFolder.value = id;
     if (isNew) newKey.value = id;
-    location.hash = hashOf({ view: 'keys', item: isFolder ? '' : id });
+    location.hash = hashOf({ view: 'keys', item: isFolder ? folderItem + id : id });
   };
   return (
     <form class="key-name" onSubmit={submit}>

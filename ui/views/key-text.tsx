@@ -16,6 +16,8 @@ export function loadEditor(): void {
 
 interface KeyTextProps extends KeyEditor.EditorOptions {
   readonly script: typeof KeyEditor;
+  /** Gets the editor once it is open. */
+  readonly editor: { current: KeyEditor.Editor | undefined };
   readonly format: Format;
   /** It then keeps its history of changes. */
   readonly isHidden: boolean;
@@ -23,9 +25,8 @@ interface KeyTextProps extends KeyEditor.EditorOptions {
 
 /** `text` counts only at first. */
 export function KeyText(props: KeyTextProps) {
-  const { format, isHidden, script, text } = props;
+  const { editor, format, isHidden, script, text } = props;
   const host = useRef<HTMLDivElement>(null);
-  const editor = useRef<KeyEditor.Editor | undefined>(undefined);
   const latest = useRef(props);
   latest.current = props;
   useEffect(() => {

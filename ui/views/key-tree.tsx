@@ -1,50 +1,82 @@
-// The keys of the store as a tree, with Consul's KV first. A folder is read when it is opened, and
-// opens by itself if the chosen key is in it.
+// The keys of the store as a tree, with Consul's KV first. A folder is read while it is open, and opens by
+// itself if the chosen key is in it. During a search, each open root lists its matches instead.
 
 import { signal } from '@preact/signals';
+import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { KeyEntry, KeyLevel } from '../../dashboard/folder-messages.ts';
-import { problemText } from '../browser/key-requests.ts';
-import { askJson } from '../browser/server.ts';
-import { isCurrent, place } from '../browser/state.ts';
-import { isKeyId, isWithin, keyId, keyName } from '../model/key-ids.ts';
+import { entriesMax, searchCharsMax } from '../../dashboard/folder-messages.ts';
+import { useKeyList } from '../browser/key-lists.ts';
+import { hello, place, signIns } from '../browser/state.ts';
+import { keysText } from '../model/export-file.ts';
+import { entriesFolder, folderItem, isKeyId, isWithin, keyId } from '../model/key-ids.ts';
 import { hashOf } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
+import { KeyName } from './key-name.tsx';
 
-/** The key that has last appeared or disappeared. The folders around it are read again. */
-export const changedKey = signal<{ readonly id: string } | undefined>(undefined);
-/** A folder that somebody went to by its name. They may not be allowed to list the folders above it. */
+/** A folder that somebody went to by its name. It is a root of its own. */
 export const namedFolder = signal<string | undefined>(undefined);
+signIns.subscribe(() => {
+  namedFolder.value = undefined;
+});
 
-const entriesFolder = keyId('', true);
 const registryFolder = keyId('/rollcall/', false);
+const typingPauseMs = 250;
+const listedMax = 2_000;
 
-export function KeyTree({ showsAllKeys }: { readonly showsAllKeys: boolean }) {
+export function KeyTree({ showsAllKeys }: { readonly showsAllKeys: boolean }): JSX.Element {
+  const [typed, setTyped] = useState('');
+  const [words, setWords] = useState('');
+  useEffect(() => {
+    const timer = setTimeout(() => setWords(typed.trim()), typingPauseMs);
+    return () => clearTimeout(timer);
+  }, [typed]);
   const { item } = place.value;
   const named = namedFolder.value;
-  const isPlain = !isWithin(item, entriesFolder) && !isWithin(item, registryFolder);
+  const isPlain = isKeyId(item) && !isWithin(item, entriesFolder) && !isWithin(item, registryFolder);
   return (
     <>
-      {named === undefined ? null : <SubFolder key={named} id={named} name={keyName(named)} isOpenAtFirst />}
-      <SubFolder id={entriesFolder} name="Consul's KV" isOpenAtFirst />
-      <SubFolder id={registryFolder} name="Registry" />
+      <div class="filter">
+        <input
+          id="filter"
+          type="search"
+          aria-label="Search keys"
+          placeholder="Search names: db url"
+          autocomplete="off"
+          autocapitalize="off"
+          spellcheck={false}
+          maxLength={searchCharsMax}
+          value={typed}
+          onInput={(event) => setTyped(event.currentTarget.value)}
+        />
+      </div>
+      {named === undefined ? null : (
+        <Folder key={named} id={named} name={<KeyName id={named} />} words={words} isOpenAtFirst />
+      )}
+      <Folder id={entriesFolder} name="Consul's KV" words={words} isOpenAtFirst />
+      <Folder id={registryFolder} name="Registry" words={words} isOwn />
       {showsAllKeys ? (
-        <SubFolder id="" name="All keys of the store" hasChosen={isPlain && isKeyId(item)} />
+        <Folder id="" name="All keys of the store" words={words} hasChosen={isPlain} />
       ) : (
-        <p class="note">A host shows only Consul's KV and the registry. The page of a core node has all keys.</p>
+        <p class="note">
+          A host shows only Consul's KV and the registry. For plain keys, open the page of a core node:{' '}
+          <code>rollcall dashboard link</code> prints its address there.
+        </p>
       )}
     </>
   );
 }
 
-interface SubFolderProps {
+interface FolderProps {
   readonly id: string;
-  readonly name: string;
+  readonly name: ComponentChildren;
+  readonly words?: string;
+  readonly isOwn?: boolean | undefined;
   readonly isOpenAtFirst?: boolean;
   readonly hasChosen?: boolean;
 }
 
-function SubFolder({ id, name, isOpenAtFirst = false, hasChosen = isWithin(place.value.item, id) }: SubFolderProps) {
+function Folder(props: FolderProps): JSX.Element {
+  const { id, isOwn, name, words = '', isOpenAtFirst = false, hasChosen = isWithin(place.value.item, id) } = props;
   const [isOpen, setOpen] = useState(isOpenAtFirst);
   useEffect(() => {
     if (hasChosen) setOpen(true);
@@ -52,61 +84,63 @@ function SubFolder({ id, name, isOpenAtFirst = false, hasChosen = isWithin(place
   return (
     <details open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>
-        <bdi>{line(name)}</bdi>
+        {name}
+        {words === '' || isOpen ? null : <i> (open to search)</i>}
       </summary>
-      {isOpen ? <Folder prefix={id} /> : null}
+      {isOpen && !isOwn && words === '' ? <KeyLink item={folderItem + id}>Folder…</KeyLink> : null}
+      {isOpen ? <Entries key={words} prefix={id} words={words} /> : null}
     </details>
   );
 }
 
-function Folder({ prefix }: { readonly prefix: string }) {
-  const [entries, setEntries] = useState<readonly KeyEntry[]>([]);
-  const [next, setNext] = useState<string | undefined>('');
-  const [problem, setProblem] = useState('');
-  const load = async (after: string): Promise<void> => {
-    try {
-      const level = await askJson<KeyLevel>(`data/keys?prefix=${prefix}&after=${after}`);
-      setEntries((known) => (after === '' ? level.entries : [...known, ...level.entries]));
-      setNext(level.next);
-      setProblem('');
-    } catch (error) {
-      const isDenied = problemText(error) === 'etcdserver: permission denied';
-      setProblem(isDenied ? 'You may not list all of this. Go to a folder by its name.' : problemText(error));
-    }
-  };
-  const changed = changedKey.value;
-  useEffect(() => {
-    if (next === '' || (changed !== undefined && isWithin(changed.id, prefix))) void load('');
-  }, [changed]);
-  const isLive = isCurrent.value;
-  useEffect(() => {
-    if (isLive && problem !== '') void load('');
-  }, [isLive]);
+function Entries({ prefix, words }: { readonly prefix: string; readonly words: string }): JSX.Element {
+  const [wanted, setWanted] = useState(entriesMax);
+  const path =
+    words === '' ? `data/keys?prefix=${prefix}` : `data/keys/search?${new URLSearchParams({ prefix, words })}`;
+  const { entries, hasMore, problem } = useKeyList(path, wanted);
+  const found = entries && `${keysText(entries.length)} found${hasMore ? ' so far' : ''}.`;
+  const none = hello.value?.hasAcls || hello.value?.person ? 'No keys that you may see.' : 'No keys.';
+  const note = problem ?? (words !== '' ? (found ?? 'Searching…') : entries?.length === 0 ? none : '');
   return (
     <ul>
-      {entries.map(({ isFolder, key, name }) => (
-        <li key={`${isFolder} ${key}`}>
-          {isFolder ? <SubFolder id={key} name={name} /> : <KeyLink id={key} name={name || '(the folder itself)'} />}
-        </li>
-      ))}
-      {problem !== '' || (entries.length === 0 && next === undefined) ? (
-        <li class="note">{line(problem || 'No keys.')}</li>
-      ) : null}
-      {next === undefined || next === '' ? null : (
-        <li>
-          <button type="button" onClick={() => void load(next)}>
-            More
-          </button>
+      {note === '' ? null : (
+        <li class="note" aria-live="polite">
+          {line(note)}
         </li>
       )}
+      {entries?.map(({ isFolder, isOwn, key }) => {
+        const name = <KeyName id={key} below={prefix} />;
+        return (
+          <li key={`${isFolder} ${key}`}>
+            {isFolder ? <Folder id={key} name={name} isOwn={isOwn} /> : <KeyLink item={key}>{name}</KeyLink>}
+          </li>
+        );
+      })}
+      {entries && hasMore ? (
+        <li class="note">
+          {entries.length >= listedMax ? (
+            'There are more. Search for words of their names.'
+          ) : (
+            <button type="button" onClick={() => setWanted(entries.length + entriesMax)}>
+              More
+            </button>
+          )}
+        </li>
+      ) : null}
     </ul>
   );
 }
 
-export function KeyLink({ id, name }: { readonly id: string; readonly name: string }) {
+export function KeyLink({
+  children,
+  item,
+}: {
+  readonly item: string;
+  readonly children: ComponentChildren;
+}): JSX.Element {
   return (
-    <a href={hashOf({ view: 'keys', item: id })} aria-current={place.value.item === id}>
-      <bdi>{line(name)}</bdi>
+    <a href={hashOf({ view: 'keys', item })} aria-current={place.value.item === item}>
+      {children}
     </a>
   );
 }

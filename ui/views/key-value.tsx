@@ -12,18 +12,19 @@ import {
   type ShownKey,
 } from '../../dashboard/key-messages.ts';
 import { type Draft, drafts, isWork, setDraft } from '../browser/drafts.ts';
+import { refreshLists } from '../browser/key-lists.ts';
 import { download, problemText, wholeValue } from '../browser/key-requests.ts';
 import { usePolled } from '../browser/polled.ts';
 import { askJson } from '../browser/server.ts';
 import { bytesText } from '../model/bytes-text.ts';
 import { type Content, contentOf } from '../model/key-content.ts';
-import { keyName } from '../model/key-ids.ts';
+import { keyId } from '../model/key-ids.ts';
 import { hashOf } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
 import { KeyChange } from './key-change.tsx';
 import { valueText } from './key-diff.tsx';
 import { KeyHistory, previewOf } from './key-history.tsx';
-import { changedKey } from './key-tree.tsx';
+import { KeyName } from './key-name.tsx';
 
 /** The key that somebody has just named in order to create it. */
 export const newKey = signal('');
@@ -63,7 +64,7 @@ function useKey(id: string): ReadKey {
   const exists = details && details.current !== undefined;
   const existed = useRef(exists);
   useEffect(() => {
-    if (existed.current !== undefined) changedKey.value = { id };
+    if (existed.current !== undefined) refreshLists();
     existed.current = exists;
   }, [exists]);
   const mayShowDraft = polled.path !== '' && !polled.isRefused;
@@ -112,7 +113,7 @@ export function ChosenKey({ id }: { readonly id: string }) {
     <article>
       <header>
         <h2 ref={title} tabIndex={-1}>
-          <bdi>{line(keyName(id))}</bdi>
+          <KeyName id={id} />
         </h2>
         <a class="close" href={hashOf({ view: 'keys', item: '' })}>
           Close
@@ -239,7 +240,7 @@ function LeaseKeys({ lease }: { readonly lease: LeaseDetails }) {
       <ul>
         {lease.keys.map((key) => (
           <li key={key}>
-            <code>{line(key)}</code>
+            <KeyName id={keyId(key, false)} below="" />
           </li>
         ))}
       </ul>

@@ -1,13 +1,15 @@
-// The view Keys: the tree, the drafts that wait, and the chosen key or the latest changes.
+// The view Keys: the tree, the drafts that wait, and the chosen key or folder, or the latest changes.
 
 import type { KeyEdit } from '../../dashboard/key-messages.ts';
 import { drafts, isWork } from '../browser/drafts.ts';
+import { job } from '../browser/folder-requests.ts';
 import { usePolled } from '../browser/polled.ts';
-import { hello, place } from '../browser/state.ts';
-import { isKeyId, keyName } from '../model/key-ids.ts';
+import { hello, keyAccess, place } from '../browser/state.ts';
+import { folderItem, isKeyId } from '../model/key-ids.ts';
 import { hashOf } from '../model/place.ts';
-import { line } from '../model/shown-text.ts';
+import { ChosenFolder, jobText } from './key-folder.tsx';
 import { editText } from './key-history.tsx';
+import { NameWithKind } from './key-name.tsx';
 import { KeyNameForm } from './key-name-form.tsx';
 import { KeyLink, KeyTree } from './key-tree.tsx';
 import { ChosenKey } from './key-value.tsx';
@@ -21,18 +23,27 @@ export function Keys() {
   if (known === undefined) return null;
   const { item } = place.value;
   const waiting = [...drafts.value].filter(([id, draft]) => id !== item && isWork(draft));
+  const folder = item.startsWith(folderItem) ? item.slice(folderItem.length) : undefined;
+  const away = job.value?.folder === folder ? undefined : job.value;
   return (
     <section class="keys" aria-label="Keys">
       <nav aria-label="Tree of keys">
         <p class="buttons">
-          {known.mayWrite ? <a href={hashOf({ view: 'keys', item: newItem })}>New key</a> : null}
+          {keyAccess.value === 'write' ? <a href={hashOf({ view: 'keys', item: newItem })}>New key</a> : null}
           <a href={hashOf({ view: 'keys', item: goItem })}>Go to…</a>
         </p>
-        {waiting.length === 0 ? null : (
+        {waiting.length === 0 && away === undefined ? null : (
           <ul class="waiting" aria-label="Drafts">
+            {away && (
+              <li>
+                <KeyLink item={folderItem + away.folder}>{jobText(away)}</KeyLink>
+              </li>
+            )}
             {waiting.map(([id]) => (
               <li key={id}>
-                <KeyLink id={id} name={`Not saved: ${keyName(id)}`} />
+                <KeyLink item={id}>
+                  Not saved: <NameWithKind id={id} />
+                </KeyLink>
               </li>
             ))}
           </ul>
@@ -44,6 +55,8 @@ export function Keys() {
           <LatestEdits />
         ) : item === newItem || item === goItem ? (
           <KeyNameForm key={item} isNew={item === newItem} showsAllKeys={known.showsAllKeys} />
+        ) : folder !== undefined && (folder === '' || isKeyId(folder)) ? (
+          <ChosenFolder key={item} id={folder} />
         ) : !isKeyId(item) ? (
           <p class="note wrong">This link does not name a key.</p>
         ) : (
@@ -64,7 +77,7 @@ function LatestEdits() {
         {data.map((edit) => (
           <li key={edit.revision}>
             <a class="link" href={hashOf({ view: 'keys', item: edit.key })}>
-              <bdi>{line(keyName(edit.key))}</bdi>
+              <NameWithKind id={edit.key} />
             </a>{' '}
             <small>{editText(edit)}</small>
           </li>

@@ -5,6 +5,7 @@ import {
   cluster,
   connection,
   freshness,
+  hasOnlyKeys,
   hello,
   isCurrent,
   isLoaded,
@@ -14,15 +15,17 @@ import {
   serverName,
   services,
   signInProblem,
+  signIns,
   wantsSignIn,
 } from '../browser/state.ts';
+import { isNarrow } from '../browser/width.ts';
 import { hashOf, ownViews, type View, views, viewTitles } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
 import { Cluster } from './cluster.tsx';
 import { DatacenterSwitch } from './datacenter-switch.tsx';
 import { Empty } from './empty.tsx';
 import { Events } from './events.tsx';
-import { Keys } from './keys.tsx';
+import { KeysEntrance } from './keys-entrance.tsx';
 import { UseMap } from './map.tsx';
 import { NodeDetails } from './node-details.tsx';
 import { Nodes } from './nodes.tsx';
@@ -31,7 +34,7 @@ import { Services } from './services.tsx';
 import { Account, SignIn } from './sign-in.tsx';
 import { SiteNotes } from './sites.tsx';
 import { TimeSlider } from './time-slider.tsx';
-import { Facts, Verdict } from './verdict.tsx';
+import { Facts, ProblemCount, Verdict } from './verdict.tsx';
 
 /** Views that follow the time slider. */
 const showsPast: ReadonlySet<View> = new Set(['services', 'nodes', 'events']);
@@ -39,14 +42,17 @@ const showsPast: ReadonlySet<View> = new Set(['services', 'nodes', 'events']);
 export function Page() {
   const isRefused = connection.value.state === 'refused';
   const hasData = freshness.value !== undefined;
+  const isOverview = place.value.view === 'services';
+  const hasFactsFirst = isOverview && !isNarrow.value;
   return (
     <div class={isCurrent.value || !hasData ? 'page' : 'page outdated'}>
       <header class="masthead">
-        <p class="brand">
-          Rollcall <span>{hello.value === undefined ? '' : serverName.value}</span>
-        </p>
+        <p class="brand">Rollcall</p>
+        <DatacenterSwitch key={signIns.value} />
+        <p class="server">{hello.value === undefined ? '' : serverName.value}</p>
+        <ProblemCount />
         <Account />
-        <nav aria-label="Views">
+        <nav class="views" aria-label="Views">
           {views
             .filter((view) => datacenter === '' || !ownViews.has(view))
             .map((view) => (
@@ -62,7 +68,6 @@ export function Page() {
         </nav>
       </header>
       <main>
-        {isRefused || connection.value.state === 'connecting' ? null : <DatacenterSwitch />}
         <Verdict />
         {isRefused || wantsSignIn.value ? (
           <SignIn />
@@ -73,12 +78,9 @@ export function Page() {
         )}
         {hasData ? (
           // Hidden, but kept, so that a draft outlives the session.
-          <div hidden={isRefused}>
-            <Facts />
-            {hello.value?.isPartial ? (
-              <p class="note">ACLs apply: you see an instance only if your token may read its service and its node.</p>
-            ) : null}
-            <SiteNotes />
+          <div key={signIns.value} hidden={isRefused}>
+            {hasFactsFirst ? <Facts /> : null}
+            {isOverview ? <SiteNotes /> : null}
             {showsPast.has(place.value.view) || past.value !== undefined ? <TimeSlider /> : null}
             <div class="view">
               {past.value === undefined || showsPast.has(place.value.view) ? null : (
@@ -86,6 +88,12 @@ export function Page() {
               )}
               <CurrentView />
             </div>
+            <footer>
+              {hasFactsFirst ? null : <Facts />}
+              {hello.value?.isPartial && place.value.view !== 'keys' ? (
+                <p class="note">You see an instance only if you may read its service and its node.</p>
+              ) : null}
+            </footer>
           </div>
         ) : null}
       </main>
@@ -107,6 +115,12 @@ function Count({ view }: { readonly view: View }) {
 function CurrentView() {
   switch (place.value.view) {
     case 'services':
+      if (hasOnlyKeys.value && place.value.item === '')
+        return (
+          <a class="link" href={hashOf({ view: 'keys', item: '' })}>
+            Open the keys that you may see.
+          </a>
+        );
       if (services.value.size === 0 && place.value.item === '')
         return isLoaded.value && !hello.value?.isPartial && datacenter === '' ? <Empty /> : null;
       return (
@@ -129,6 +143,6 @@ function CurrentView() {
     case 'cluster':
       return <Cluster />;
     case 'keys':
-      return <Keys />;
+      return <KeysEntrance />;
   }
 }

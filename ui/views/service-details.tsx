@@ -7,7 +7,7 @@ import type { ServiceDetails as Details, DnsAnswer } from '../../dashboard/messa
 import { Loader } from '../browser/loaded.ts';
 import { useReloads } from '../browser/polled.ts';
 import { datacenter } from '../browser/server.ts';
-import { eventFilter, flags, isLoaded, past, place, services } from '../browser/state.ts';
+import { eventFilter, flags, isLoaded, past, place, services, signIns } from '../browser/state.ts';
 import { hashOf } from '../model/place.ts';
 import { line, lines } from '../model/shown-text.ts';
 import { Callers } from './callers.tsx';
@@ -21,6 +21,7 @@ import { Traffic } from './traffic.tsx';
 const reloadPeriodMs = 5_000;
 
 const loader = new Loader<Details>();
+signIns.subscribe(() => loader.load(''));
 
 /** The same object until the row has changed. */
 const row = computed(() => services.value.get(place.value.item));
@@ -69,6 +70,7 @@ function Content({ details }: { readonly details: Details }) {
             key={instance.slot}
             service={name}
             instance={instance}
+            may={details.may}
             startsOpen={index === 0 && instance.state !== 'passing'}
           />
         ))}

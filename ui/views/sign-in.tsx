@@ -1,6 +1,7 @@
 // Asks for what the server needs: a token on an agent, a user on a core node with authentication.
 
 import type { JSX } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
 import { connectAgain } from '../browser/follow.ts';
 import { hasToken, signIn, signOut, storeToken } from '../browser/server.ts';
 import { connection, hasUsers, hello, signInProblem, wantsSignIn } from '../browser/state.ts';
@@ -25,11 +26,21 @@ export function SignIn() {
       signInProblem.value = error instanceof Error ? error.message : String(error);
     }
   };
+  // A wrong token must not shut out somebody who needs none.
+  const cancel = (): void => {
+    storeToken('');
+    wantsSignIn.value = false;
+    connectAgain();
+  };
+  const form = useRef<HTMLFormElement>(null);
+  useEffect(() => {
+    if (wantsSignIn.value) form.current?.querySelector('input')?.focus();
+  }, []);
   const refusal = connection.value.problem;
   // An agent without tokens cannot let anybody in; it says what to do.
   if (hasNoTokens.test(refusal)) return <p class="note wrong">{line(refusal)}</p>;
   return (
-    <form class="sign-in" onSubmit={(event) => void submit(event)}>
+    <form ref={form} class="sign-in" onSubmit={(event) => void submit(event)}>
       {hasUsers.value ? (
         <>
           <label>
@@ -53,7 +64,14 @@ export function SignIn() {
           </small>
         </label>
       )}
-      <button type="submit">Open</button>
+      <p>
+        <button type="submit">Open</button>{' '}
+        {wantsSignIn.value || hasToken() ? (
+          <button type="button" onClick={cancel}>
+            Cancel
+          </button>
+        ) : null}
+      </p>
       <p class="note wrong" role="alert">
         {line(signInProblem.value || (isFirstQuestion.test(refusal) ? '' : refusal))}
       </p>
@@ -79,7 +97,7 @@ export function Account(): JSX.Element | null {
     );
   };
   if (known.person === undefined && !hasToken()) {
-    return known.isPartial ? (
+    return known.hasAcls || known.isPartial ? (
       <button class="account" type="button" onClick={() => (wantsSignIn.value = !wantsSignIn.value)}>
         Sign in
       </button>

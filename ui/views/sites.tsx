@@ -1,5 +1,5 @@
-// Zones, other datacenters and policies, below the members of the cluster; and the notes above every
-// view about services that have failed over and links that are lost.
+// Zones, other datacenters and policies, below the members of the cluster; and the notes above the
+// services about those that have failed over and links that are lost.
 
 import type { ComponentChildren } from 'preact';
 import type { DatacenterFacts, SiteFacts } from '../../dashboard/messages.ts';
@@ -37,7 +37,6 @@ export function Sites() {
   const { datacenters, home, moved, policies, zones } = facts;
   return (
     <>
-      <p class="lead">{line(whereText(facts))}</p>
       <Table
         head={['Service', 'Served from', 'Since', 'Passing']}
         rows={moved.map(({ label, datacenter, since, passing }) => [
@@ -48,20 +47,25 @@ export function Sites() {
         ])}
       />
       <Table
-        head={['Datacenter', 'Link', 'URLs']}
-        rows={datacenters.map((each) => [each.name, <Link key="link" facts={each} />, line(each.urls.join(' '))])}
+        head={['Datacenter', ...(home ? ['Link'] : []), 'URLs']}
+        rows={datacenters.map((each) => [
+          each.name,
+          ...(home ? [<Link key="link" facts={each} />] : []),
+          line(each.urls.join(' ')),
+        ])}
       />
       <Table
         head={['Zone', 'Nodes', 'Available']}
         rows={zones.map(({ name, nodes, answered, total }) => [name, nodes, `${answered}/${total}`])}
       />
       <Table head={['Policy of', 'Clients get']} rows={policies.map(({ service, text }) => [service, line(text)])} />
+      <p class="note">{line(whereText(facts))}</p>
     </>
   );
 }
 
 function whereText({ home }: SiteFacts): string {
-  if (home === undefined && hello.value?.isPartial) return 'Links and failovers need a token that may read everything.';
+  if (home === undefined && hello.value?.isPartial) return 'Links and failovers need the right to read everything.';
   if (home === undefined) return 'The page of a host also shows its links to other datacenters, and failovers.';
   return `This host is in ${home.zone === '' ? '' : `zone ${home.zone} of `}${home.datacenter}.`;
 }

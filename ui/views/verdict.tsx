@@ -24,20 +24,21 @@ import { StateWord } from './marks.tsx';
 export function Verdict() {
   const { tone, text, problems: all, more: hidden, caveat } = verdict.value;
   const isBrief = place.value.view !== 'services';
-  // On a phone, the view itself must not begin below the screen.
-  const problems = isBrief && isNarrow.value ? all.slice(0, 1) : all;
-  const more = hidden + all.length - problems.length;
+  // Other views have the sentence only if they may not show the present. `ProblemCount` stands for the rest.
+  const isUnseen = isBrief && isCurrent.value && past.value === undefined;
+  const problems = isBrief ? [] : isNarrow.value ? all.slice(0, 1) : all;
+  const more = isBrief ? 0 : hidden + all.length - problems.length;
   // A screen reader must not read the sentence every second.
   const [, steady = text, ticking = ''] = /^(.+)( for \d+ \w+\.)$/.exec(text) ?? [];
   // The first sentence is the problem itself.
-  const isAlarm = tone === 'bad' && (problems.length === 0 || caveat !== '');
+  const isAlarm = tone === 'bad' && (all.length === 0 || caveat !== '');
   const box = useRef<HTMLDivElement>(null);
   const before = box.current && standOf(box.current);
   useLayoutEffect(() => {
     if (before) keepViewSteady(box.current!, before);
   });
   return (
-    <div ref={box} class={isBrief ? 'verdict brief' : 'verdict'}>
+    <div ref={box} class={isUnseen ? 'verdict unseen' : 'verdict'}>
       <h1 aria-live="polite" class={isAlarm ? 'bad' : ''}>
         {steady}
         <span aria-live="off">{ticking}</span>
@@ -57,6 +58,21 @@ export function Verdict() {
       </h1>
       {caveat === '' ? null : <p class="caveat">{caveat}</p>}
     </div>
+  );
+}
+
+/** Leads from the other views to the sentence. */
+export function ProblemCount() {
+  const { more, problems } = verdict.value;
+  const count = problems.length + more;
+  if (count === 0 || place.value.view === 'services') return null;
+  return (
+    <a class="problem-count" href={hashOf({ view: 'services', item: '' })}>
+      <StateWord
+        state={problems[0]?.tone === 'bad' ? 'critical' : 'warning'}
+        word={`${count} ${count === 1 ? 'problem' : 'problems'}`}
+      />
+    </a>
   );
 }
 
