@@ -58,7 +58,7 @@ test('a review says what happens to each key', (t) => {
   t.is(groupOf('a/b', { revision: 2, value: '', flags: '1' }), 'Already the same');
   t.regex(groupOf('ab'), /outside/);
   t.regex(groupOf('a/../b'), /cannot read/);
-  t.regex(groupOf('a/b', { mayChange: false }), /may not/);
+  t.regex(groupOf('a/b', { mayChange: false }), /no right/);
   t.regex(groupOf('a/b', {}, false), /no flags/);
   t.regex(exportStep({ key: '6Q', revision: 2, mayChange: true }).group, /not UTF-8/);
 });

@@ -66,7 +66,7 @@ withTools('chromium', 'consul').serial("a folder is exported, deleted and import
   await page.getByText('To delete: 4 keys').waitFor();
   for (const name of ['app/é/port?flags=3', 'app/late']) await kv('PUT', name, 'newer');
   await click(page, 'Delete 4 keys');
-  await page.getByText('changed after the review: 1 key').waitFor();
+  await page.getByText('a change after the review: 1 key').waitFor();
   t.deepEqual(JSON.parse(await kv('GET', '?keys')), ['app/late', 'app/é/port', 'apple']);
   await click(page, 'Done');
 
@@ -139,7 +139,7 @@ withChromium('the sign-in page names the datacenter, and an editor is led to her
   await click(page, 'Open');
   await page.getByRole('link', { name: 'Folder…' }).click();
   await click(page, 'Delete…');
-  await page.getByText('you may not change them: 1 key').waitFor();
+  await page.getByText('no right to write there: 1 key').waitFor();
   await page.getByLabel('Search keys').fill('a');
   await page.getByText('2 keys found.').waitFor();
   t.notRegex(await page.content(), /payroll/);

@@ -23,7 +23,7 @@ export interface Step {
   readonly state: 'due' | 'fine' | 'wrong';
 }
 
-const notAllowed = 'you may not change them';
+const notAllowed = 'you have no right to write there';
 
 function leftOut(seen: FolderKey, reason: string): Step {
   return { seen, group: `Left out, because ${reason}`, state: 'wrong' };
@@ -42,7 +42,7 @@ export function exportStep(seen: FolderKey): Step {
 export function importStep(seen: FolderKey, entry: FileEntry, folder: string): Step {
   const isEntry = isWithin(folder, entriesFolder);
   const bytesMax = isEntry ? entryBytesMax : plainBytesMax;
-  if (!isWithin(seen.key, folder)) return leftOut(seen, 'they are outside this folder');
+  if (!isWithin(seen.key, folder)) return leftOut(seen, 'the name is outside this folder');
   if (nameBytes(seen.key).length > nameBytesMax) return leftOut(seen, `a name has at most ${nameBytesMax} bytes`);
   if (seen.value === entry.value && seen.flags === entry.flags)
     return { seen, group: 'Already the same', state: 'fine' };
@@ -83,7 +83,7 @@ export async function carryOut(steps: readonly Step[], { isStopped, send }: Run)
 
 function fateOf({ entry, seen }: Step, answer: Answer | undefined): Pick<Step, 'group' | 'state'> {
   if (answer === undefined) return { group: 'Not tried', state: 'wrong' };
-  if (answer === 'conflict') return { group: 'Left alone, because they changed after the review', state: 'wrong' };
+  if (answer === 'conflict') return { group: 'Left alone, because of a change after the review', state: 'wrong' };
   if (answer === 'same') return { group: entry ? 'Already the same' : 'Already gone', state: 'fine' };
   if (typeof answer === 'object') {
     return { group: `${answer.isRefused ? 'Refused' : 'May or may not be done'} (${answer.problem})`, state: 'wrong' };

@@ -69,7 +69,8 @@ export function Keys() {
 
 function LatestEdits() {
   const { data = [] } = usePolled<readonly KeyEdit[]>('data/keys/edits', editsPeriodMs);
-  if (data.length === 0) return <p class="note">Choose a key.</p>;
+  if (data.length === 0)
+    return <p class="note">Choose a key. To export, import or delete many, choose “Folder…” beside an open folder.</p>;
   return (
     <>
       <h2>Latest changes on dashboards</h2>

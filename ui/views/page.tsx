@@ -42,6 +42,7 @@ const showsPast: ReadonlySet<View> = new Set(['services', 'nodes', 'events']);
 export function Page() {
   const isRefused = connection.value.state === 'refused';
   const hasData = freshness.value !== undefined;
+  const server = <p class="server">{hello.value === undefined ? '' : serverName.value}</p>;
   const isOverview = place.value.view === 'services';
   const hasFactsFirst = isOverview && !isNarrow.value;
   return (
@@ -49,7 +50,7 @@ export function Page() {
       <header class="masthead">
         <p class="brand">Rollcall</p>
         <DatacenterSwitch key={signIns.value} />
-        <p class="server">{hello.value === undefined ? '' : serverName.value}</p>
+        {isNarrow.value ? null : server}
         <ProblemCount />
         <Account />
         <nav class="views" aria-label="Views">
@@ -89,6 +90,7 @@ export function Page() {
               <CurrentView />
             </div>
             <footer>
+              {isNarrow.value ? server : null}
               {hasFactsFirst ? null : <Facts />}
               {hello.value?.isPartial && place.value.view !== 'keys' ? (
                 <p class="note">You see an instance only if you may read its service and its node.</p>

@@ -66,11 +66,12 @@ export function ProblemCount() {
   const { more, problems } = verdict.value;
   const count = problems.length + more;
   if (count === 0 || place.value.view === 'services') return null;
+  const text = `${count} ${count === 1 ? 'problem' : 'problems'}`;
   return (
-    <a class="problem-count" href={hashOf({ view: 'services', item: '' })}>
+    <a aria-label={text} href={hashOf({ view: 'services', item: '' })}>
       <StateWord
         state={problems[0]?.tone === 'bad' ? 'critical' : 'warning'}
-        word={`${count} ${count === 1 ? 'problem' : 'problems'}`}
+        word={isNarrow.value ? String(count) : text}
       />
     </a>
   );
