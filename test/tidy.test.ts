@@ -276,6 +276,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['dns/udp-listener.ts', 'a listening socket'],
   ['ui/browser/follow.ts', "the browser's clock and timers"],
   ['ui/browser/follow-drain.ts', "the browser's timers"],
+  ['ui/browser/key-lists.ts', "the browser's timers"],
   ['ui/browser/polled.ts', "the browser's timers"],
   ['ui/browser/sorting.ts', "the browser's timers"],
   ['ui/browser/user-first.ts', "the browser's clock and timers"],

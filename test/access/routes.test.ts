@@ -166,7 +166,10 @@ async function walk(
     };
     const about = `${verb} ${path}`;
     if (right === 'public') {
-      const { status, text } = await ask(path, {});
+      const { status, text } = await ask(
+        path,
+        path === '/' ? { accept: 'text/html', 'user-agent': 'Mozilla/5.0' } : {},
+      );
       t.true(![401, 403, 404].includes(status) || text === noAcls, about);
       continue;
     }

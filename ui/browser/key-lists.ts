@@ -1,4 +1,4 @@
-// Keeps the open levels of the tree, and the results of a search, up to date. One loop reads them again,
+// Adapter: keeps the open levels of the tree, and the results of a search, up to date. One loop reads them again,
 // one after the other, and then rests many times as long as that took. So the cost of a tab is limited,
 // however much it has open.
 
@@ -7,6 +7,7 @@ import type { KeyEntry, KeyLevel } from '../../dashboard/folder-messages.ts';
 import { askInTime, problemText } from './key-requests.ts';
 import { Refused } from './server.ts';
 
+const typingPauseMs = 250;
 const restMinMs = 2_000;
 const restMaxMs = 60_000;
 const restFactor = 20;
@@ -74,6 +75,16 @@ export function useKeyList(path: string, wanted: number): KeyList {
     };
   }, [path, wanted]);
   return list;
+}
+
+/** What was typed up to the last pause, so that not every letter starts a search. */
+export function useSettled(typed: string): string {
+  const [settled, setSettled] = useState(typed);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(typed), typingPauseMs);
+    return () => clearTimeout(timer);
+  }, [typed]);
+  return settled;
 }
 
 document.addEventListener('visibilitychange', refreshLists);

@@ -5,7 +5,7 @@ import { signal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { entriesMax, searchCharsMax } from '../../dashboard/folder-messages.ts';
-import { useKeyList } from '../browser/key-lists.ts';
+import { useKeyList, useSettled } from '../browser/key-lists.ts';
 import { hello, place, signIns } from '../browser/state.ts';
 import { keysText } from '../model/export-file.ts';
 import { entriesFolder, folderItem, isKeyId, isWithin, keyId } from '../model/key-ids.ts';
@@ -20,16 +20,11 @@ signIns.subscribe(() => {
 });
 
 const registryFolder = keyId('/rollcall/', false);
-const typingPauseMs = 250;
 const listedMax = 2_000;
 
 export function KeyTree({ showsAllKeys }: { readonly showsAllKeys: boolean }): JSX.Element {
   const [typed, setTyped] = useState('');
-  const [words, setWords] = useState('');
-  useEffect(() => {
-    const timer = setTimeout(() => setWords(typed.trim()), typingPauseMs);
-    return () => clearTimeout(timer);
-  }, [typed]);
+  const words = useSettled(typed.trim());
   const { item } = place.value;
   const named = namedFolder.value;
   const isPlain = isKeyId(item) && !isWithin(item, entriesFolder) && !isWithin(item, registryFolder);
