@@ -70,9 +70,9 @@ function following(key: Buffer, skipped: Buffer | undefined): Buffer {
   return skipped === undefined ? Buffer.concat([key, noEnd]) : prefixRange(skipped).rangeEnd;
 }
 
-/** The largest folder around `key` in which the client sees nothing. */
-function hiddenFolder({ rights }: Scan, key: Buffer): Buffer | undefined {
-  for (let end = key.indexOf('/') + 1; end > 0; end = key.indexOf('/', end) + 1) {
+/** The largest subfolder around `key` in which the client sees nothing. */
+function hiddenFolder({ prefix, rights }: Scan, key: Buffer): Buffer | undefined {
+  for (let end = key.indexOf('/', prefix.length) + 1; end > 0; end = key.indexOf('/', end) + 1) {
     if (!rights.maySeeBelow(key.subarray(0, end))) return key.subarray(0, end);
   }
   return undefined;

@@ -6,6 +6,7 @@ import type { Page } from 'playwright-core';
 import { folderItem, keyId } from '../../ui/model/key-ids.ts';
 import { axeViolations, closeBrowser, openPage } from '../harness/browser.ts';
 import { freePorts } from '../harness/free-ports.ts';
+import { foundCluster } from '../harness/joined-cluster.ts';
 import { execute, memoryDirectory, serverArgs, startRollcall } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
 import { holderRows, modeRow, putRows } from '../registry/acl/records.ts';
@@ -147,4 +148,25 @@ withChromium('the sign-in page names the datacenter, and an editor is led to her
   await upload(page, '[{"key":"app/b","value":""},{"key":"payroll/a","value":""}]');
   await click(page, 'Import 1 key');
   await page.getByText('Created: 1 key').waitFor();
+});
+
+withChromium('on a core node, each role gets its own keys, and nothing of the sign-in before', async (t) => {
+  t.timeout(180_000);
+  const [core] = await foundCluster(t, 1);
+  for (const name of ['first/a', 'second/a']) await core.run('put', `/rollcall-kv/data/${name}`, 'x');
+  const linkOf = async (role: string): Promise<string> =>
+    (await core.run('access', 'grant', 'anna', role, '--link')).trim();
+  const { page } = await openPage(t, await linkOf('editor:first/'), { ignoreHTTPSErrors: true });
+  await page.getByRole('link', { name: 'Folder…' }).click();
+  await upload(page, '[{"key":"first/b","value":""},{"key":"second/a","value":"eA=="}]');
+  await page.getByText('no right to write there: 1 key').waitFor();
+  await click(page, 'Import 1 key');
+  await page.getByText('Created: 1 key').waitFor();
+  await page.goto(await linkOf('editor:second/'));
+  await page.getByText('second/', { exact: true }).waitFor();
+  t.notRegex(await page.content(), /first\/|The import/);
+  await page.goto(await linkOf('viewer'));
+  await page.getByText('anna (reader)').waitFor();
+  await page.getByRole('link', { name: 'Keys', exact: true }).click();
+  await page.getByText('You have no access to keys.').waitFor();
 });

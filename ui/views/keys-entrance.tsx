@@ -21,9 +21,14 @@ export function KeysEntrance(): JSX.Element | null {
       <section aria-label="Keys">
         <h2>You have no access to keys.</h2>
         <p class="note">
-          {hello.value?.role === 'agent'
-            ? 'Sign in with an ACL token whose policy has a key or key_prefix rule.'
-            : 'This sign-in does not include them. Ask an administrator to make you an editor of the prefix that you need.'}
+          {hello.value?.role === 'agent' ? (
+            'Sign in with an ACL token whose policy has a key or key_prefix rule.'
+          ) : (
+            <>
+              This sign-in does not include them. An administrator gives you a prefix with{' '}
+              <code>rollcall access grant NAME editor:PREFIX</code>.
+            </>
+          )}
         </p>
       </section>
     );
