@@ -156,7 +156,11 @@ withChromium('on a core node, each role gets its own keys, and nothing of the si
   for (const name of ['first/a', 'second/a']) await core.run('put', `/rollcall-kv/data/${name}`, 'x');
   const linkOf = async (role: string): Promise<string> =>
     (await core.run('access', 'grant', 'anna', role, '--link')).trim();
-  const { page } = await openPage(t, await linkOf('editor:first/'), { ignoreHTTPSErrors: true });
+  const { page } = await openPage(t, `https://${core.endpoint}/`, { ignoreHTTPSErrors: true });
+  await page.getByLabel('Password').waitFor();
+  // Without a host, the name of the datacenter is unknown.
+  await page.getByRole('banner').getByText(core.endpoint).waitFor();
+  await page.goto(await linkOf('editor:first/'));
   await page.getByRole('link', { name: 'Folder…' }).click();
   await upload(page, '[{"key":"first/b","value":""},{"key":"second/a","value":"eA=="}]');
   await page.getByText('no right to write there: 1 key').waitFor();

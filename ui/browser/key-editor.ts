@@ -47,7 +47,7 @@ const theme = EditorView.theme({
     border: '1px solid var(--edge)',
     borderRadius: '5px',
   },
-  '.cm-search .cm-textfield': { width: '38%' },
+  '.cm-search .cm-textfield': { width: 'min(33%, 180px)' },
   '.cm-search .cm-button': { fontSize: '13px' },
   '.cm-searchMatch': { background: 'none', outline: '1px solid var(--warning)' },
   '.cm-searchMatch-selected, .cm-searchMatch-selected *': { color: 'var(--paper)', background: 'var(--warning)' },
