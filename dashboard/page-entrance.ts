@@ -2,7 +2,7 @@
 // Only hosts are given that name, so a core node repeats what their records say.
 
 import { prefixRange } from '../common/client/prefix-range.ts';
-import type { Routes } from '../common/port/routes/routes.ts';
+import type { Handler, Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { defaultDatacenter } from '../registry/model/datacenter-record.ts';
@@ -23,13 +23,16 @@ export function addHomeRoute(router: Routes, names: () => Home['names'] | Promis
   });
 }
 
+const leadBrowser: Handler = (context, next) => {
+  // Java's client accepts HTML too, and many monitors call themselves Mozilla.
+  const isBrowser = context.get('Accept').includes('text/html') && context.get('User-Agent').startsWith('Mozilla/');
+  return isBrowser ? context.redirect('ui/') : next();
+};
+
 /** `access` must be able to read the records of nodes. */
 export function addCoreEntrance(router: Routes, access: KeyAccess, clock: Clock): void {
-  router.get('/', 'public', (context, next) => {
-    // Java's client accepts HTML too, and many monitors call themselves Mozilla.
-    const isBrowser = context.get('Accept').includes('text/html') && context.get('User-Agent').startsWith('Mozilla/');
-    return isBrowser ? context.redirect('ui/') : next();
-  });
+  // The port for browsers leads every client to the page.
+  if (!router.declarations.some(({ path }) => path === '/')) router.get('/', 'public', leadBrowser);
   let kept: { readonly untilMs: number; readonly names: Promise<Home['names']> } | undefined;
   addHomeRoute(router, () => {
     const nowMs = clock.monotonicMs();

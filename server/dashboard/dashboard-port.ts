@@ -21,8 +21,8 @@ export function openDashboardPort(
   const { listen, tls: files } = config.dashboard;
   const tls = files === undefined ? clientTls && forEverybody(clientTls) : readServerTls(files);
   const router = new Routes(dashboard.guards);
-  dashboard.addRoutes(router);
   router.get('/', 'public', (context) => context.redirect('ui/'));
+  dashboard.addRoutes(router);
   return openSmallPort(router, {
     listen: listen.map((url) => metricsAddress(url, tls)),
     option: '--listen-dashboard-urls',
