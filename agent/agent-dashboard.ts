@@ -15,6 +15,7 @@ import type { PageCaller } from '../dashboard/dashboard.ts';
 import { addDashboardRoutes } from '../dashboard/dashboard-routes.ts';
 import { DashboardViews } from '../dashboard/dashboard-views.ts';
 import type { CommandAccess } from '../dashboard/messages.ts';
+import { addHomeRoute } from '../dashboard/page-entrance.ts';
 import { anonymousToken } from '../registry/acl/acl-records.ts';
 import type { Holder } from '../registry/acl/host-acls.ts';
 import type { ConsulUpstream } from './forward/consul-upstream.ts';
@@ -86,7 +87,10 @@ export function agentDashboard(options: AgentDashboardOptions): AgentDashboard {
   };
   const keys = { bodies, host: { isForwarding: upstream !== undefined, withoutRight: withoutKvRight(node) } };
   return {
-    addRoutes: (router) => addDashboardRoutes(router, { ...options, views, callerOf, keys }),
+    addRoutes(router) {
+      addDashboardRoutes(router, { ...options, views, callerOf, keys });
+      addHomeRoute(router, () => [registry.resolver.home.datacenter]);
+    },
     close: () => views.close(),
   };
 }

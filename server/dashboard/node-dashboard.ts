@@ -12,6 +12,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { addDashboardRoutes } from '../../dashboard/dashboard-routes.ts';
 import { DashboardViews } from '../../dashboard/dashboard-views.ts';
 import { plainBytesMax } from '../../dashboard/key-messages.ts';
+import { addCoreEntrance } from '../../dashboard/page-entrance.ts';
 import { type DatacenterRecord, parseDatacenter } from '../../registry/model/datacenter-record.ts';
 import { datacentersPrefix } from '../../registry/model/key-kinds.ts';
 import type { KeyLayout } from '../../registry/model/key-layout.ts';
@@ -80,6 +81,7 @@ export function nodeDashboard(
   const addRoutes = (router: Routes): void => {
     addDashboardRoutes(router, { views, callerOf, keys, ...environment });
     sessions.addRoutes(router);
+    addCoreEntrance(router, { service, call: outgoingCall }, environment.clock);
   };
   const routes = new Routes(guards);
   addRoutes(routes);
