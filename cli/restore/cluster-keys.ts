@@ -5,7 +5,7 @@
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
 import { sleep } from '../../common/runtime/wait.ts';
-import { isApiError } from '../../common/wire/api/errors.ts';
+import { isApiError, isTooLarge } from '../../common/wire/api/errors.ts';
 import { type KeyValue, RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
@@ -75,14 +75,6 @@ export class ClusterKeys {
       await sleep(clock, backoffMs(failures, { ...pauses, random }));
     }
   }
-}
-
-/** Whether the request or its answer exceeds a limit, so that a part of it may pass. */
-export function isTooLarge(error: unknown): boolean {
-  if (!(error instanceof ApiError)) return false;
-  const codes = ['tooManyOps', 'requestTooLarge', 'answerTooLarge'] as const;
-  // The last is gRPC's own limit, which has no code in etcd's table.
-  return codes.some((code) => isApiError(error, code)) || error.message.includes('larger than max');
 }
 
 export function halves<T>(items: readonly T[]): readonly [T[], T[]] {

@@ -2,11 +2,12 @@
 // seen, so a key that a client has changed or locked since then stays as it is, and is reported.
 // Deletions come last: a restore that is interrupted early has removed nothing.
 
+import { isTooLarge } from '../../common/wire/api/errors.ts';
 import { type Compare, type KeyValue, type RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import type { BackupKeys } from './backup-keys.ts';
 import { batches } from './batches.ts';
-import { type ClusterKeys, halves, isTooLarge } from './cluster-keys.ts';
+import { type ClusterKeys, halves } from './cluster-keys.ts';
 import { restoredValue, type Write } from './key-rules.ts';
 import type { RestorePlan } from './restore-plan.ts';
 

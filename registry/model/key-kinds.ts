@@ -125,6 +125,21 @@ export const entryEditsPrefix = declare('/rollcall-kv/edits/HASH/ID', 'JSON', ['
 export const plainEditsPrefix = declare('/rollcall-edits/HASH/ID', 'JSON', ['operator'], 'state', {
   content: "who changed a key outside Consul's KV on the dashboard; the latest 1,000 are kept",
 })();
+export const entryVersionsPrefix = declare('/rollcall-kv/versions/HEX/ID', 'bytes', ['kv'], 'state', {
+  restore: 'registration',
+  content: 'a part of an [earlier value](earlier-values.md) of an entry, or the mark of a purge',
+})();
+export const plainVersionsPrefix = declare('/rollcall-versions/HEX/ID', 'bytes', ['operator'], 'state', {
+  restore: 'registration',
+  content: "a part of an earlier value of a key outside Consul's KV, or the mark of a purge",
+})();
+export const keptPrefixesKey = declare('/rollcall-kv/versions-for', 'JSON', ['operator'], 'data', {
+  restore: 'registration',
+  content: "the `prefixes` for which changes through Consul's API keep the earlier value",
+})();
+export const sweptKey = declare('/rollcall-kv/versions-swept', 'text', ['kv', 'core'], 'state', {
+  content: 'when expired earlier values were last removed',
+})();
 export const eventsPrefix = declare('events/ID', 'JSON', ['kv'], 'state', {
   content: 'one of the latest [events](kv.md#events)',
 })();
@@ -260,6 +275,12 @@ export const removalsPrefix = declare('/rollcall-join/removals/NODE', 'JSON', ['
 })();
 export const expulsionKey = declare('/rollcall-join/expulsion', 'JSON', ['operator'], 'state', {
   content: 'is put when an operator ends the access of a machine, so that links replace their keys',
+})();
+export const departureKey = declare('/rollcall-join/departure', 'JSON', ['core'], 'state', {
+  content: 'the cluster has removed a host by itself, and links have yet to replace their keys',
+})();
+export const handMadeKey = declare('/rollcall-join/hand-made', 'JSON', ['core'], 'state', {
+  content: 'the `certificates` in use that nothing renews, so that `cert rotate` can name them',
 })();
 export const passwordsKey = declare('/rollcall-join/passwords', 'JSON', ['core', 'operator'], 'state', {
   content: 'exists if clients with a password need no certificate',

@@ -190,3 +190,11 @@ const httpStatuses: Readonly<Record<Status, number>> = {
 export function httpStatus(status: Status): number {
   return httpStatuses[status];
 }
+
+/** Whether the request or its answer exceeds a limit, so that a part of it may pass. */
+export function isTooLarge(error: unknown): boolean {
+  if (!(error instanceof ApiError)) return false;
+  const codes = ['tooManyOps', 'requestTooLarge', 'answerTooLarge'] as const;
+  // The last is gRPC's own limit, which has no code in etcd's table.
+  return codes.some((code) => isApiError(error, code)) || error.message.includes('larger than max');
+}
