@@ -47,6 +47,7 @@ import { defrag } from './verbs/defrag.ts';
 import { del } from './verbs/del.ts';
 import { doctor } from './verbs/doctor.ts';
 import { downgradeCancel, downgradeEnable, downgradeValidate } from './verbs/downgrade.ts';
+import { earlierValuesKeep, earlierValuesPurge } from './verbs/earlier-values.ts';
 import { elect } from './verbs/elect.ts';
 import { endpointHashKv, endpointHealth, endpointStatus } from './verbs/endpoint.ts';
 import { get } from './verbs/get.ts';
@@ -94,6 +95,8 @@ export const registryVerbs: readonly Verb[] = [
   datacenterAdd,
   datacenterList,
   datacenterRemove,
+  earlierValuesKeep,
+  earlierValuesPurge,
   aclImport,
   aclBootstrap,
   aclCreateToken,
@@ -202,6 +205,7 @@ export const groupSummaries: Readonly<Record<string, string>> = {
   service: 'registers, lists and resolves services',
   node: 'lists the nodes, and drains them',
   datacenter: 'the other datacenters that this cluster knows',
+  'earlier-values': 'which replaced values of keys are kept for 30 days; purges them',
   acl: "Consul's ACLs: imports, enables and explains them",
   lease: 'grants, renews and revokes leases',
   endpoint: 'health, status and hashes of endpoints',

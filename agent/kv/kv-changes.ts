@@ -13,7 +13,7 @@ import { Task } from '../../common/runtime/task.ts';
 import { toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import type { Event, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { dataPrefix, kvPrefix, locksPrefix } from '../../registry/model/key-kinds.ts';
+import { dataPrefix, kvPrefix, locksPrefix, sessionsPrefix } from '../../registry/model/key-kinds.ts';
 import { dataKey } from '../../registry/model/kv-layout.ts';
 import { RecentDeletions } from './recent-deletions.ts';
 import { StorePulse } from './store-pulse.ts';
@@ -27,7 +27,9 @@ const freeSoonMs = 10;
 const freeLaterMs = 500;
 /** How long the watch may take to reach the revision of a read. */
 const reachMsMax = 1_000;
-const { key: firstKey, rangeEnd } = prefixRange(kvPrefix);
+const firstKey = Buffer.from(kvPrefix);
+/** Earlier values come after the sessions, and no client waits for them. */
+const { rangeEnd } = prefixRange(sessionsPrefix);
 
 /** What a client waits for: one key, or all keys with a prefix. In latin1, as in the store. */
 export interface Topic {

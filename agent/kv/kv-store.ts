@@ -3,20 +3,21 @@
 // has changed since; then it starts again. So every change is atomic, through any agent, and a lock
 // never has two holders.
 
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
-import { type Compare, type RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Compare, RequestOp } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { TxnParts } from '../../common/wire/api/txn.ts';
 import { isAbsent, isOlder, isUnchanged, noParts, put, remove } from '../../common/wire/api/txn.ts';
-import { callTimeoutMs, entryOf, type Reading, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
+import { entryOf, type Reading, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
 import { type KvEntry, type LockHolder, storedValue } from '../../registry/model/kv-entry.ts';
 import { dataKey, delayKey, keyBytes, lockKey, sessionKey } from '../../registry/model/kv-layout.ts';
 import type { EndedLocks } from './ended-locks.ts';
+import { type ChangeBasis, KeepingWrites } from './keeping-writes.ts';
 import type { RecentDeletions } from './recent-deletions.ts';
 import {
   isReadOperation,
@@ -46,6 +47,7 @@ export interface KvStoreOptions {
   readonly service: Service;
   readonly clock: Clock;
   readonly random: Random;
+  readonly log: Logger;
   readonly endedLocks: EndedLocks;
   /** Gets the deletions of this agent before their clients get an answer. */
   readonly deletions: RecentDeletions;
@@ -59,8 +61,7 @@ export interface KvEntries {
   readonly revision: number;
 }
 
-interface ReadState extends KvState {
-  readonly revision: number;
+interface ReadState extends KvState, ChangeBasis {
   readonly leases: ReadonlyMap<string, bigint>;
 }
 
@@ -73,6 +74,7 @@ interface PlannedRead {
 
 export class KvStore {
   readonly #options: KvStoreOptions;
+  readonly #writes: KeepingWrites;
   /** Reads that have not begun. Requests that arrive in the same turn share them. */
   readonly #planned = new Map<string, PlannedRead>();
   /** Changes that met another one run one at a time, so that each of them succeeds in the end. */
@@ -80,6 +82,7 @@ export class KvStore {
 
   constructor(options: KvStoreOptions) {
     this.#options = options;
+    this.#writes = new KeepingWrites(options);
   }
 
   /** By default, with every write that was acknowledged before. Keys are in latin1. */
@@ -145,12 +148,12 @@ export class KvStore {
     return revision === undefined ? undefined : withRevision(outcome, revision);
   }
 
-  /** Does not read the tree, however large it is. */
+  /** Reads only the parts of the tree whose values are kept. */
   async #deleteTree(prefix: string): Promise<KvOutcome> {
     // The deletion must not be repeated, so a read finds a member that answers.
-    await readKeys(this.#options.service, [sessionKey('')]);
-    const request = TxnRequest.create({ success: [remove(prefixRange(keyBytes(dataKey(prefix))))] });
-    const { header, responses } = await this.#options.service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
+    const basis = await this.#writes.read([sessionKey('')]);
+    const change = { compare: [], success: [remove(prefixRange(keyBytes(dataKey(prefix))))] };
+    const { header, responses } = await this.#writes.commit(change, basis, { changes: new Map(), trees: [prefix] });
     const deleted = responses[0]?.responseDeleteRange?.deleted ?? 0;
     if (deleted > 0) this.#options.deletions.tree(dataKey(prefix), header?.revision ?? 0);
     return { results: [], failures: [], changes: new Map() };
@@ -164,7 +167,9 @@ export class KvStore {
     const delays = new Set(locking.map(({ key }) => delayKey(key)));
     const keys = [...[...named].map(dataKey), ...sessions, ...delays];
     for (let reads = 0; reads < readsMax; reads++) {
-      const { rows, revision } = await readKeys(service, keys, reading);
+      let { chosen, rows, revision }: ChangeBasis = operations.every(isReadOperation)
+        ? { ...(await readKeys(service, keys, reading)), chosen: [] }
+        : await this.#writes.read(keys, reading);
       const entries = new Map<string, KvEntry>();
       const holders = new Map<string, LockHolder>();
       const leases = new Map<string, bigint>();
@@ -181,17 +186,16 @@ export class KvStore {
           entries.set(entry.key, entry);
         }
       }
-      let at = revision;
       for (const { verb, key } of operations) {
         if (!isTree(verb)) continue;
-        const tree = await readTree(service, dataKey(key), { ...reading, revision: at });
-        at = tree.revision;
+        const tree = await readTree(service, dataKey(key), { ...reading, revision });
+        [rows, revision] = [rows.concat(tree.rows), tree.revision];
         for (const entry of tree.rows.map(entryOf)) entries.set(entry.key, entry);
       }
       const settled = await this.#withoutEnded([...entries.values()], reading, operations);
       if (settled === undefined) continue;
       const byKey = new Map(settled.map((entry) => [entry.key, entry]));
-      return { entries: byKey, sessions: holders, leases, delayed, revision: at };
+      return { entries: byKey, sessions: holders, leases, delayed, revision, rows, chosen };
     }
     throw new Error(endingLocks);
   }
@@ -234,10 +238,9 @@ export class KvStore {
           'lock and unlock count twice, and get-tree counts every key',
       );
     }
-    const { deletions, service } = this.#options;
+    const { deletions } = this.#options;
     try {
-      const request = TxnRequest.create({ compare, success });
-      const { header, succeeded } = await service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
+      const { header, succeeded } = await this.#writes.commit({ compare, success }, state, { changes, trees: emptied });
       if (!succeeded) return undefined;
       const revision = header?.revision ?? 0;
       for (const [key, entry] of changes) if (entry === undefined) deletions.key(dataKey(key), revision);

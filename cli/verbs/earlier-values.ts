@@ -1,0 +1,78 @@
+// `earlier-values keep` and `earlier-values purge`. Both take the names that Consul's clients use.
+
+import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
+import { keptPrefixesBytesMax, parseKeptPrefixes } from '../../registry/kv/kept-prefixes.ts';
+import { keyOfFolder, treeOf } from '../../registry/kv/kept-records.ts';
+import { historiesBelow, purgeKeys, type StoreAccess } from '../../registry/kv/kept-store.ts';
+import { dataPrefix, keptPrefixesKey } from '../../registry/model/key-kinds.ts';
+import { keyBytes } from '../../registry/model/kv-layout.ts';
+import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { bytesOf } from '../format/byte-text.ts';
+import { goQuote } from '../format/go-quote.ts';
+import type { Session } from '../session.ts';
+import { defineVerb, flag } from '../verb.ts';
+
+const quoted = (prefix: string): string => goQuote(keyBytes(prefix));
+
+export const earlierValuesKeep = defineVerb({
+  name: 'earlier-values keep',
+  usage: '[flags] [PREFIX...]',
+  summary: "chooses or lists the prefixes for which changes through Consul's API keep the earlier value",
+  details: 'Earlier values last 30 days. Changes on the dashboard always keep them. The prefix "" stands for all keys.',
+  options: { stop: flag('take these prefixes off the list; the values that are kept already stay') },
+  async run({ args, session, values: { stop } }) {
+    if (stop && args.length === 0) throw badArgs('--stop needs a prefix');
+    const named = args.map(consulName);
+    const request = RangeRequest.create({ key: Buffer.from(keptPrefixesKey) });
+    const [stored] = (await orExit(session.client.range(request, session.call()))).kvs;
+    const before = parseKeptPrefixes(stored?.value);
+    const unknown = stop ? named.find((prefix) => !before.includes(prefix)) : undefined;
+    if (unknown !== undefined) throw new ExitError(exitCodes.error, `the prefix ${quoted(unknown)} is not on the list`);
+    const prefixes = stop ? before.filter((it) => !named.includes(it)) : [...new Set([...before, ...named])].sort();
+    if (prefixes.length !== before.length) await writePrefixes(session, prefixes, stored?.modRevision ?? 0);
+    session.out.write(
+      prefixes.length === 0
+        ? 'Only changes on the dashboard keep earlier values.\n'
+        : `Changes through Consul's API keep earlier values below:\n${prefixes.map(quoted).join('\n')}\n`,
+    );
+    return 0;
+  },
+});
+
+export const earlierValuesPurge = defineVerb({
+  name: 'earlier-values purge',
+  usage: '[flags] KEY',
+  summary: "deletes the earlier values of a key in Consul's KV, also of a deleted key",
+  details:
+    "The present value stays. etcd's API has the recent revisions until the next compaction, and backups do not change.",
+  options: {
+    prefix: flag('purge all keys that begin with KEY and have kept values'),
+    plain: flag("KEY is a plain key of etcd's clients"),
+  },
+  async run({ args: [name, ...more], session, values: { plain, prefix } }) {
+    if (name === undefined || more.length > 0 || (name === '' && !prefix))
+      throw badArgs('earlier-values purge takes one key');
+    const access: StoreAccess = { service: session.client, call: () => session.call() };
+    const key = plain ? bytesOf(name) : keyBytes(dataPrefix + consulName(name));
+    const keys = prefix ? [...(await orExit(historiesBelow(access, treeOf(key)))).keys()].map(keyOfFolder) : [key];
+    session.out.write(`Kept values deleted: ${await orExit(purgeKeys(access, keys, session.clock.wallMs()))}\n`);
+    return 0;
+  },
+});
+
+/** In latin1. */
+function consulName(text: string): string {
+  if (text.startsWith('/')) throw badArgs(`${goQuote(text)}: a name in Consul's KV does not begin with a slash`);
+  return bytesOf(text).toString('latin1');
+}
+
+async function writePrefixes(session: Session, prefixes: readonly string[], revision: number): Promise<void> {
+  const value = Buffer.from(JSON.stringify({ prefixes }));
+  if (value.length > keptPrefixesBytesMax)
+    throw badArgs(`the list has at most ${keptPrefixesBytesMax} bytes; choose fewer or shorter prefixes`);
+  const success = [prefixes.length === 0 ? remove(keptPrefixesKey) : put(keptPrefixesKey, value)];
+  const request = TxnRequest.create({ compare: [isUnchanged(keptPrefixesKey, revision)], success });
+  const { succeeded } = await orExit(session.client.txn(request, session.call()));
+  if (!succeeded) throw new ExitError(exitCodes.error, 'somebody else has just changed the list; try again');
+}
