@@ -15,6 +15,7 @@ import type { Declaration } from '../common/runtime/route-declaration.ts';
 import { UnreadSockets } from '../common/wire/unread-output.ts';
 import type { HostAcls } from '../registry/acl/host-acls.ts';
 import { audienceOf } from '../registry/acl/operations-sight.ts';
+import { sweepOnHost } from '../registry/kv/kept-sweep.ts';
 import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { type ListedAddress, listAddresses } from '../registry/virtual/listed-addresses.ts';
 import { readSetup } from '../registry/virtual/network-tools.ts';
@@ -117,6 +118,7 @@ export function serveApi(parts: ApiParts): AgentApi {
   const onChanged = (name: string): Promise<void> => kv.remoteSessions.nodeChanged(name);
   const room = new CatalogRoom({ ...parts, registeredBytesMax: values.maxRegisteredBytes });
   const catalogParts = { node, service: client, clock, registry, ignored, onChanged, room };
+  const sweep = sweepOnHost(client, parts);
   const streams: { close(): void }[] = [];
   const routes = agentRequestListener({
     access,
@@ -169,6 +171,7 @@ export function serveApi(parts: ApiParts): AgentApi {
     },
     async close(options) {
       agent.polls.close(options);
+      void sweep.stop();
       for (const stream of streams) stream.close();
       await Promise.all(listeners.map((listener) => listener.close()));
       // The next agent has a whole TTL to start before the sessions of this one end.

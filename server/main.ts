@@ -38,6 +38,7 @@ import { listenAddress, metricsAddress } from './listen-address.ts';
 import { ServerMetrics } from './metrics/server-metrics.ts';
 import { addV2StatsRoutes } from './metrics/v2-stats-routes.ts';
 import { type CoreNode, openCoreNode } from './node/core-node.ts';
+import { startSweep } from './node/start-sweep.ts';
 import { openListenerTls, openPeerTls } from './node-tls.ts';
 import { type OpenedAudit, openAuditLog } from './open-audit-log.ts';
 import { type NodeFiles, openStore, startError } from './open-store.ts';
@@ -242,10 +243,12 @@ interface Parts {
 }
 
 function running(
-  { config, entered, metrics, audit }: Setup,
+  { config, entered, environment, metrics, audit }: Setup,
   { node, transport, served, pages, peers, dashboard, joined, unfollow }: Parts,
 ): RunningMember {
+  const sweep = startSweep(node, environment);
   const stop = async (): Promise<void> => {
+    void sweep.stop();
     await joined?.close();
     await node.handOver();
     if (node.membership.members.length === 1) await keepForNext();
