@@ -2,10 +2,10 @@
 // entry of Consul's KV changes as by `?cas`: its flags and its lock stay. A plain key keeps its lease.
 
 import { posix } from 'node:path';
-import { isApiError } from '../common/wire/api/errors.ts';
-import { type KeyValue, type RequestOp, TxnRequest } from '../common/wire/api/generated/messages.ts';
+import type { KeyValue, RequestOp } from '../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { isUnchanged, put, putWith, remove } from '../common/wire/api/txn.ts';
+import { commitKeeping, isRefusedWrite } from '../registry/kv/keep-values.ts';
 import { storedValue } from '../registry/model/kv-entry.ts';
 import { keyBytes, lockKey } from '../registry/model/kv-layout.ts';
 import { recordOperations } from './key-edits.ts';
@@ -48,17 +48,19 @@ export async function changeKey(access: KeyAccess, change: KeyChange): Promise<C
   if (now && wanted ? wanted.flags === now.flags && wanted.value.equals(now.value) : now === wanted) return 'same';
   if ((kv?.modRevision ?? 0) !== revision) return 'conflict';
   const operations = wanted === undefined ? deletion(kv!) : [writing(key, kv, wanted)];
-  const commit = async (success: RequestOp[]): Promise<boolean> => {
-    const request = TxnRequest.create({ compare: [isUnchanged(key, revision)], success });
-    return (await access.service.txn(request, access.call())).succeeded;
+  const ending = kv === undefined ? [] : [{ kv, isDeleted: wanted === undefined }];
+  const commit = async (record: readonly RequestOp[]): Promise<ChangeOutcome> => {
+    const parts = { compare: [isUnchanged(key, revision)], success: [...operations, ...record] };
+    const { isKept, response } = await commitKeeping(access, parts, ending, nowMs);
+    if (!response.succeeded) return 'conflict';
+    return isKept && record.length > 0 ? 'done' : 'unrecorded';
   };
   try {
-    const edit = { key, scope, by, atMs: nowMs, verb: pastOf(change) };
-    return (await commit([...operations, ...(await recordOperations(access, edit))])) ? 'done' : 'conflict';
+    return await commit(await recordOperations(access, { key, scope, by, atMs: nowMs, verb: pastOf(change) }));
   } catch (error) {
     // A deletion is how an operator makes space.
-    if (!isApiError(error, 'permissionDenied') && !isApiError(error, 'noSpace')) throw error;
-    return (await commit(operations)) ? 'unrecorded' : 'conflict';
+    if (!isRefusedWrite(error)) throw error;
+    return commit([]);
   }
 }
 
@@ -79,12 +81,16 @@ function refuseUnfit({ key, revision }: KeyChange, value: Buffer): void {
 }
 
 /** Undefined for a deletion. `flags` are those of the key, if it exists. */
-async function wantedBy(access: KeyAccess, { action, key }: KeyChange, flags?: bigint): Promise<Wanted | undefined> {
+async function wantedBy(
+  access: KeyAccess,
+  { action, key, nowMs }: KeyChange,
+  flags?: bigint,
+): Promise<Wanted | undefined> {
   if (action.verb === 'delete') return undefined;
   if (action.verb === 'save') {
     return { value: action.value, flags: scopeOf(key) === 'entry' ? (action.flags ?? flags ?? 0n) : 0n };
   }
-  const earlier = contentOf(await valueAt(access, key, action.readAt));
+  const earlier = contentOf(await valueAt(access, key, { readAt: action.readAt, nowMs }));
   return { value: earlier.value, flags: flags ?? earlier.flags };
 }
 

@@ -1,13 +1,19 @@
-// Finds the earlier values of a key in the revisions of the store, also before a deletion. The store
-// has them until it is compacted.
+// Finds the earlier values of a key, also before a deletion: in the revisions of the store, which end with
+// compaction, and among the kept copies (registry/kv/DESIGN.md). A purge hides both.
 
-import { isApiError } from '../common/wire/api/errors.ts';
+import { isApiError, unless } from '../common/wire/api/errors.ts';
 import { type KeyValue, RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import type { KeyEdit } from './key-messages.ts';
-import type { KeyAccess } from './key-scope.ts';
+import { isCopyOf, type KeptHistory, type KeptValue, keptAreas, validValues } from '../registry/kv/kept-records.ts';
+import { historiesOf, readKept } from '../registry/kv/kept-store.ts';
+import type { KeyDetails, KeyEdit } from './key-messages.ts';
+import { type KeyAccess, scopeOf } from './key-scope.ts';
 
-const earlierMax = 10;
+/** The values in the first answer about a key, and the revisions of the store in the whole list. */
+const latestMax = 10;
+const revisionsMax = 50;
+/** The `readAt` of a copy is this plus its time, which is far from any revision. */
+const copyBase = 1e14;
 
 export interface StoredKey {
   /** Undefined if the key did not exist. */
@@ -15,10 +21,28 @@ export interface StoredKey {
   readonly readAt: number;
 }
 
-export interface EarlierValues {
+export interface EarlierValue {
+  readonly kv: KeyValue;
+  readonly readAt: number;
+  readonly keptMs?: number;
+}
+
+export interface EarlierValues extends Pick<KeyDetails, 'hasMore' | 'isCompacted' | 'purgedMs'> {
   /** Newest first. */
-  readonly values: readonly { readonly kv: KeyValue; readonly readAt: number }[];
-  readonly isCompacted: boolean;
+  readonly values: readonly EarlierValue[];
+}
+
+export interface HistoryQuestion {
+  readonly now: StoredKey;
+  /** Newest first. They say where the key was deleted. */
+  readonly edits: readonly KeyEdit[];
+  readonly nowMs: number;
+  readonly wantsAll: boolean;
+}
+
+interface Copies extends KeptHistory {
+  /** The store's revisions before this one are not shown. */
+  readonly firstRevision: number;
 }
 
 /** 0 stands for the present. */
@@ -37,23 +61,87 @@ async function ifKept(access: KeyAccess, key: Buffer, revision: number): Promise
   }
 }
 
-/** Rejects with an ApiError if the key had no value then, or the store has forgotten it. */
-export async function valueAt(access: KeyAccess, key: Buffer, revision: number): Promise<KeyValue> {
+/** None for a client that may not read them. */
+async function copiesOf(access: KeyAccess, key: Buffer, nowMs: number): Promise<Copies> {
+  const [history = { values: [], purges: [] }] =
+    scopeOf(key) === 'own' ? [] : ((await unless(['permissionDenied'], () => historiesOf(access, [key]))) ?? []);
+  // The revisions of a copy would show what was purged.
+  const isCopy = keptAreas.some((area) => key.toString('latin1').startsWith(area));
+  const firstRevision = isCopy ? Number.POSITIVE_INFINITY : (history.purges[0]?.revision ?? 1);
+  return { ...history, values: validValues(history, nowMs), firstRevision };
+}
+
+/** Rejects with an ApiError if the key had no such value, or that is gone. */
+export async function valueAt(
+  access: KeyAccess,
+  key: Buffer,
+  { nowMs, readAt }: Record<'readAt' | 'nowMs', number>,
+): Promise<KeyValue> {
+  const now = await storedAt(access, key, 0);
+  const isRevision = readAt < copyBase || readAt <= now.readAt;
   // The present value outlives the compaction of its revision.
-  const { kv: now } = await storedAt(access, key, 0);
-  const kv = now !== undefined && now.modRevision <= revision ? now : (await ifKept(access, key, revision))?.kv;
+  if (isRevision && now.kv !== undefined && now.kv.modRevision <= readAt) return now.kv;
+  const { firstRevision, values } = await copiesOf(access, key, nowMs);
+  const copy = values.find(({ atMs }) => copyBase + atMs === readAt);
+  const isInStore = copy === undefined && isRevision && readAt >= firstRevision;
+  const kv = isInStore ? (await ifKept(access, key, readAt))?.kv : copy && (await readKept(access, key, copy));
   if (kv === undefined) throw new ApiError(Status.NOT_FOUND, 'the store does not have this value any more');
   return kv;
 }
 
-/** `edits`, newest first, say where the key was deleted. */
-export async function earlierValues(
+export async function earlierValues(access: KeyAccess, key: Buffer, question: HistoryQuestion): Promise<EarlierValues> {
+  const { firstRevision, purges, values: copies } = await copiesOf(access, key, question.nowMs);
+  const stored = await revisionsOf(access, key, question, firstRevision);
+  const all = merged(question.now, stored.values, copies);
+  const listed = question.wantsAll ? all : all.slice(0, latestMax);
+  const values: EarlierValue[] = [];
+  for (const each of listed) {
+    const kv = 'kv' in each ? each.kv : await readKept(access, key, each);
+    if (kv === undefined) continue;
+    const copy = 'kv' in each ? copies.find((it) => isCopyOf(it, kv)) : each;
+    if (copy !== undefined) values.push({ kv, readAt: copyBase + copy.atMs, keptMs: copy.atMs });
+    else if ('kv' in each) values.push(each);
+  }
+  return {
+    values,
+    isCompacted: stored.isCompacted && values.at(-1)?.kv.version !== 1,
+    ...(listed.length < all.length && { hasMore: true }),
+    ...(purges[0] && { purgedMs: purges[0].atMs }),
+  };
+}
+
+/** Each value once, newest first. Copies keep their order, because a restored one may have any revision. */
+function merged(
+  now: StoredKey,
+  stored: readonly EarlierValue[],
+  copies: readonly KeptValue[],
+): readonly (EarlierValue | KeptValue)[] {
+  const others = copies.filter(
+    (copy, at) => !isRepeat(copy, copies[at - 1]) && ![now, ...stored].some(({ kv }) => kv && isCopyOf(copy, kv)),
+  );
+  const all: (EarlierValue | KeptValue)[] = [];
+  let newer = now.kv?.modRevision ?? now.readAt;
+  for (const value of stored) {
+    while (others[0] && others[0].revision > value.kv.modRevision && others[0].revision < newer)
+      all.push(others.shift()!);
+    all.push(value);
+    newer = value.kv.modRevision;
+  }
+  return [...all, ...others];
+}
+
+/** A change that failed may have left a copy of the same value. */
+function isRepeat({ bytes, revision, version }: KeptValue, newer: KeptValue | undefined): boolean {
+  return revision === newer?.revision && version === newer.version && bytes === newer.bytes;
+}
+
+async function revisionsOf(
   access: KeyAccess,
   key: Buffer,
-  now: StoredKey,
-  edits: readonly KeyEdit[],
+  { edits, now, wantsAll }: HistoryQuestion,
+  firstRevision: number,
 ): Promise<EarlierValues> {
-  const values: EarlierValues['values'][number][] = [];
+  const values: EarlierValue[] = [];
   /** The last revision at which the records say that the key existed, before `end`; otherwise 0. */
   const recordedBefore = (end: number): number => {
     const edit = edits.find(({ revision }) => revision < end);
@@ -63,7 +151,7 @@ export async function earlierValues(
     version > 1 ? modRevision - 1 : recordedBefore(modRevision);
   let readAt =
     now.kv === undefined ? await lastSeen(access, key, recordedBefore(now.readAt + 1), now.readAt) : before(now.kv);
-  while (readAt > 0 && values.length < earlierMax) {
+  while (readAt >= firstRevision && values.length < (wantsAll ? revisionsMax : latestMax + 1)) {
     const stored = await ifKept(access, key, readAt);
     if (stored?.kv === undefined) return { values, isCompacted: stored === undefined };
     values.push({ kv: stored.kv, readAt });

@@ -25,8 +25,10 @@ export const plainBytesMax = 1536 * 1024;
 /** A preview: nothing may be saved from it. */
 export interface KeyValueText {
   readonly revision: number;
-  /** A revision at which the store still has this value. */
+  /** Names the value in requests: a revision at which the store has it, or the number of its kept copy. */
   readonly readAt: number;
+  /** When it was replaced or deleted. Absent unless it is kept for 30 days. */
+  readonly keptMs?: number;
   /** How often the key has been written since it was created. */
   readonly version: number;
   /** Text, or a hexadecimal dump of a value that is not text. */
@@ -65,6 +67,10 @@ export interface KeyDetails {
   readonly current?: CurrentValue;
   /** Newest first, as far as the history goes back. */
   readonly earlier: readonly KeyValueText[];
+  /** `earlier` has only the latest values. */
+  readonly hasMore?: true;
+  /** When its earlier values were last purged. */
+  readonly purgedMs?: number;
   /** There were older values, which the store has forgotten. */
   readonly isCompacted: boolean;
   /** Newest first. */
@@ -77,11 +83,17 @@ export interface ShownKey extends KeyDetails {
 }
 
 /**
- * - `unrecorded`: done, but the client may not write who did it.
+ * - `unrecorded`: done, but the earlier value or the record of who did it could not be written.
  * - `same`: the key already was as wanted, so nothing was written.
  * - `conflict`: the key has another revision than the client saw, so nothing was written.
  */
 export type ChangeOutcome = 'done' | 'unrecorded' | 'same' | 'conflict';
+
+export interface DeletedKeys {
+  /** The latest first. `key` is base64url. */
+  readonly keys: readonly { readonly key: string; readonly atMs: number }[];
+  readonly hasMore: boolean;
+}
 
 export interface LeaseDetails {
   /** Hexadecimal. */

@@ -74,16 +74,25 @@ function entryOf(
   return { own: whole.subarray(start), whole, isFolder };
 }
 
-export async function readKey(access: KeyAccess, key: Buffer): Promise<KeyDetails> {
+export interface KeyReading {
+  /** Decides about the other keys of its lease. */
+  readonly sees: (key: Buffer) => boolean;
+  readonly nowMs: number;
+  /** Otherwise, only the latest earlier values are read. */
+  readonly wantsAll?: boolean;
+}
+
+export async function readKey(access: KeyAccess, key: Buffer, reading: KeyReading): Promise<KeyDetails> {
+  const { nowMs, sees, wantsAll = false } = reading;
   const scope = scopeOf(key);
   const now = await storedAt(access, key, 0);
   const edits = await editsOfKey(access, key);
-  const { values, isCompacted } = await earlierValues(access, key, now, edits);
+  const { values, ...ends } = await earlierValues(access, key, { now, edits, nowMs, wantsAll });
   return {
     scope,
-    ...(now.kv === undefined ? {} : { current: await currentOf(access, now.kv) }),
-    earlier: values.map(({ kv, readAt }) => textOf(kv, readAt, earlierBytesMax)),
-    isCompacted,
+    ...(now.kv === undefined ? {} : { current: await currentOf(access, now.kv, sees) }),
+    earlier: values.map(({ kv, ...source }) => ({ ...textOf(kv, source.readAt, earlierBytesMax), ...source })),
+    ...ends,
     edits,
   };
 }
@@ -94,12 +103,12 @@ export async function readRevision({ service, call }: KeyAccess, key: Buffer): P
   return kvs[0]?.modRevision ?? 0;
 }
 
-async function currentOf(access: KeyAccess, kv: KeyValue): Promise<CurrentValue> {
+async function currentOf(access: KeyAccess, kv: KeyValue, sees: KeyReading['sees']): Promise<CurrentValue> {
   const { flags, holder } = contentOf(kv);
   return {
     ...textOf(kv, kv.modRevision, valueBytesMax),
     createRevision: kv.createRevision,
-    ...(kv.lease === 0n ? {} : { lease: await leaseOf(access, kv.lease) }),
+    ...(kv.lease === 0n ? {} : { lease: await leaseOf(access, kv.lease, sees) }),
     ...(flags === 0n ? {} : { flags: String(flags) }),
     ...(holder === undefined ? {} : { lock: holder.behavior }),
   };
@@ -135,14 +144,15 @@ function dump(value: Buffer): string {
   return lines.join('\n');
 }
 
-async function leaseOf({ service, call }: KeyAccess, lease: bigint): Promise<LeaseDetails> {
+async function leaseOf({ service, call }: KeyAccess, lease: bigint, sees: KeyReading['sees']): Promise<LeaseDetails> {
   const id = lease.toString(16);
   try {
     const { ttl, grantedTtl, keys } = await service.leaseTimeToLive(
       LeaseTimeToLiveRequest.create({ id: lease, keys: true }),
       call(),
     );
-    return { id, ttl, grantedTtl, keys: keys.slice(0, leaseKeysMax).map(String), keysTotal: keys.length };
+    const seen = keys.filter((key) => sees(key));
+    return { id, ttl, grantedTtl, keys: seen.slice(0, leaseKeysMax).map(String), keysTotal: seen.length };
   } catch {
     // Somebody who may read the key may not read all keys of the lease.
     return { id, keys: [], keysTotal: 0 };

@@ -5,34 +5,45 @@ import type { Context } from 'koa';
 import type { BodyReader } from '../common/port/gateway/request-body.ts';
 import type { Routes } from '../common/port/routes/routes.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
+import { purgeKeys } from '../registry/kv/kept-store.ts';
+import { deletedKeys } from './deleted-keys.ts';
 import { changeKey, type KeyAction } from './key-changes.ts';
 import { type KeyRoutesOptions, keyDoor } from './key-door.ts';
-import { latestEdits } from './key-edits.ts';
+import { type EditedScope, latestEdits } from './key-edits.ts';
 import { valueAt } from './key-history.ts';
 import type { ShownKey } from './key-messages.ts';
 import { readKey, readRevision } from './key-reader.ts';
-import { contentOf } from './key-scope.ts';
+import { contentOf, entryName, scopeOf } from './key-scope.ts';
 
 export function addKeyRoutes(router: Routes, options: KeyRoutesOptions): void {
   const { clock, keys } = options;
   const door = keyDoor(router, options);
-  door.read('/ui/data/keys/edits', 'any', ({ caller, rights }) =>
-    latestEdits(
-      caller,
-      keys.host === undefined ? ['entry', 'plain'] : keys.host.isForwarding ? [] : ['entry'],
-      rights.sees,
-    ),
-  );
-  door.read('/ui/data/key', 'key', async ({ caller, key, rights }): Promise<ShownKey> => {
-    return { ...(await readKey(caller, key)), mayWrite: rights.mayChange(key) };
+  const scopes = (): readonly EditedScope[] =>
+    keys.host === undefined ? ['entry', 'plain'] : keys.host.isForwarding ? [] : ['entry'];
+  door.read('/ui/data/keys/edits', 'any', ({ caller, rights }) => latestEdits(caller, scopes(), rights.sees));
+  door.read('/ui/data/keys/deleted', 'any', ({ caller, context, rights }) => {
+    const text = Buffer.from(String(context.query.text ?? '')).toString('latin1');
+    const isWanted = (key: Buffer): boolean =>
+      (entryName(key) ?? key.toString('latin1')).includes(text) && rights.sees(key);
+    return deletedKeys(caller, scopes(), isWanted, clock.wallMs());
+  });
+  door.read('/ui/data/key', 'key', async ({ caller, context, key, rights }): Promise<ShownKey> => {
+    const reading = { sees: rights.sees, nowMs: clock.wallMs(), wantsAll: context.query.earlier === 'all' };
+    return { ...(await readKey(caller, key, reading)), mayWrite: rights.mayChange(key) };
   });
   door.read('/ui/data/key/revision', 'key', ({ caller, key }) => readRevision(caller, key));
   door.read('/ui/data/key/value', 'key', async ({ caller, context, key }) => {
-    const { value } = contentOf(await valueAt(caller, key, revisionIn(context, 'at', 1)));
+    const { value } = contentOf(
+      await valueAt(caller, key, { readAt: revisionIn(context, 'at', 1), nowMs: clock.wallMs() }),
+    );
     // A browser must never run what somebody has stored.
     context.set({ 'Content-Security-Policy': 'sandbox', 'Content-Disposition': 'attachment' });
     context.type = 'application/octet-stream';
     context.body = value;
+  });
+  door.change('/ui/data/key/purge', 'key', async ({ caller, key }) => {
+    if (scopeOf(key) === 'own') throw new ApiError(Status.PERMISSION_DENIED, "Rollcall's own keys are read-only");
+    return purgeKeys(caller, [key], clock.wallMs());
   });
   for (const verb of ['save', 'delete', 'put-back'] as const) {
     door.change(`/ui/data/key/${verb}`, 'key', async ({ caller, context, key }) => {

@@ -22,7 +22,8 @@ async function start() {
   const send = (key: string, revision: number, action: KeyAction, via = access) =>
     changeKey(via, { key: Buffer.from(key), revision, action, by: 'alice', nowMs: 1_000 });
   const change = (...args: Parameters<typeof send>) => node.answer(() => send(...args));
-  const read = (key: string) => node.answer(() => readKey(access, Buffer.from(key)));
+  const read = (key: string) =>
+    node.answer(() => readKey(access, Buffer.from(key), { sees: () => true, nowMs: 1_000 }));
   const stored = async (key: string) => (await node.range(key)).kvs[0];
   const below = async (prefix: string) => (await node.range(prefix, prefixRange(prefix))).kvs;
   return { node, access, send, change, read, stored, below };

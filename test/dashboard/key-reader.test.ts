@@ -18,7 +18,8 @@ async function start() {
   };
   const level = (prefix: string, after = '', sees?: (key: Buffer) => boolean): Promise<KeyLevel> =>
     node.answer(() => readLevel(access, Buffer.from(prefix), Buffer.from(after, 'base64url'), sees));
-  const key = (name: string): Promise<KeyDetails> => node.answer(() => readKey(access, Buffer.from(name)));
+  const key = (name: string): Promise<KeyDetails> =>
+    node.answer(() => readKey(access, Buffer.from(name), { sees: () => true, nowMs: 1_000 }));
   return { node, level, key, callCount: () => calls };
 }
 

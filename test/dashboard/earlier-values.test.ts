@@ -1,0 +1,178 @@
+// The limits of earlier values, on a core node with a simulated clock: age, size, space and purges.
+
+import test from 'ava';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import { silentLogger } from '../../common/log.ts';
+import { seededRandom } from '../../common/runtime/random.ts';
+import { AuthEnableRequest } from '../../common/wire/api/generated/messages.ts';
+import { changeKey } from '../../dashboard/key-changes.ts';
+import { valueAt } from '../../dashboard/key-history.ts';
+import { plainBytesMax } from '../../dashboard/key-messages.ts';
+import { readKey } from '../../dashboard/key-reader.ts';
+import { rootAccess } from '../../registry/etcd-roles/wanted-access.ts';
+import { JoinStore } from '../../registry/join/join-store.ts';
+import { keptLimits } from '../../registry/kv/kept-records.ts';
+import { historiesBelow, purgeKeys } from '../../registry/kv/kept-store.ts';
+import { sweepArea, sweepOnHost } from '../../registry/kv/kept-sweep.ts';
+import { entryVersionsPrefix, keptPrefixesKey, plainVersionsPrefix } from '../../registry/model/key-kinds.ts';
+import { dataKey } from '../../registry/model/kv-layout.ts';
+import { startSweep } from '../../server/node/start-sweep.ts';
+import { KvAgents, operation } from '../agent/kv/kv-agents.ts';
+import { SimulatedClock } from '../harness/simulated-clock.ts';
+import { TestNode, type TestNodeOptions, testCall } from '../harness/test-node.ts';
+
+const dayMs = 86_400_000;
+
+async function start(options: TestNodeOptions = {}) {
+  const node = await TestNode.open({ budgets: { segmentBytes: 2 ** 22 }, ...options });
+  /** That of the writers, so that the node need not live through a month. */
+  const clock = new SimulatedClock();
+  const access = { service: node.service, call: () => ({ ...testCall, certificateName: 'root' }) };
+  const set = async (key: string, value?: string | Buffer) => {
+    const revision = (await node.range(key)).kvs[0]?.modRevision ?? 0;
+    const action =
+      value === undefined ? ({ verb: 'delete' } as const) : ({ verb: 'save', value: Buffer.from(value) } as const);
+    return node.answer(() =>
+      changeKey(access, { key: Buffer.from(key), revision, action, by: 'alice', nowMs: clock.wallMs() }),
+    );
+  };
+  const read = (key: string, wantsAll = true) =>
+    node.answer(() =>
+      readKey(access, Buffer.from(key), { sees: (each) => !each.includes('hidden'), nowMs: clock.wallMs(), wantsAll }),
+    );
+  const earlier = async (key: string) => (await read(key)).earlier.map(({ value }) => value);
+  const whole = (key: string, readAt: number) =>
+    node.answer(() => valueAt(access, Buffer.from(key), { readAt, nowMs: clock.wallMs() }));
+  const kept = async (area = plainVersionsPrefix) => [
+    ...(await node.answer(() => historiesBelow(access, area))).values(),
+  ];
+  const purge = (key: string) => node.answer(() => purgeKeys(access, [Buffer.from(key)], clock.wallMs()));
+  return { node, clock, access, set, read, earlier, whole, kept, purge };
+}
+
+test('a copy has the revision of its change, and is listed between the revisions of the store', async (t) => {
+  const { node, set, earlier } = await start();
+  for (const value of ['a', 'b']) await set('k', value);
+  t.like((await node.range('', prefixRange(plainVersionsPrefix))).kvs, {
+    length: 1,
+    0: { modRevision: node.revision },
+  });
+  await node.put('k', 'c');
+  await set('k', 'd');
+  t.deepEqual(await earlier('k'), ['c', 'b', 'a']);
+  await node.compact(node.revision);
+  t.deepEqual(await earlier('k'), ['c', 'a']);
+});
+
+for (const sweeper of ['the leader', 'a host']) {
+  test(`a value is hidden after 30 days, and ${sweeper} deletes it`, async (t) => {
+    const { node, clock, access, set, earlier, kept } = await start();
+    const key = dataKey('k');
+    for (const value of ['old', 'new']) await set(key, value);
+    clock.advance(keptLimits.ageMs - 1);
+    await set(key);
+    await node.compact(node.revision);
+    t.deepEqual(await earlier(key), ['new', 'old']);
+    clock.advance(1);
+    t.deepEqual(await earlier(key), ['new']);
+    const environment = { clock, random: seededRandom(1), log: silentLogger };
+    if (sweeper === 'the leader') {
+      await node.answer(() => new JoinStore(node.service, access.call).grant(rootAccess));
+      await node.answer(() => node.service.authEnable(AuthEnableRequest.create(), testCall));
+    }
+    const task = sweeper === 'a host' ? sweepOnHost(node.service, environment) : startSweep(node.node, environment);
+    await clock.runFor(dayMs);
+    await node.clock.runUntil(() => !task.isRunning, 10_000);
+    t.is((await kept(entryVersionsPrefix))[0]?.values.length, 1);
+  });
+}
+
+test('a key keeps its latest 100 values, of which the first answer has ten', async (t) => {
+  const { node, set, read, earlier } = await start();
+  for (let count = 0; count <= 110; count++) await set('k', String(count));
+  await node.compact(node.revision);
+  t.like(await read('k', false), { earlier: { length: 10 }, hasMore: true });
+  t.deepEqual(
+    await earlier('k'),
+    Array.from({ length: 100 }, (_, at) => String(109 - at)),
+  );
+});
+
+test('busy keys stay within the total, and leave a quiet key its values', async (t) => {
+  t.timeout(120_000);
+  const { node, set, earlier, kept } = await start();
+  for (const value of ['a', 'b', 'c']) await set('quiet', value);
+  for (let count = 0; count < 80; count++) await set(`busy-${count % 10}`, Buffer.alloc(2 ** 20, count));
+  await node.compact(node.revision);
+  const bytes = (await kept()).flatMap(({ values }) => values).reduce((sum, value) => sum + value.bytes, 0);
+  t.is(bytes, keptLimits.bytes - 2 ** 20 + 2);
+  t.deepEqual(await earlier('quiet'), ['b', 'a']);
+});
+
+for (const requestBytesMax of [plainBytesMax, 300_000]) {
+  test(`the largest value is kept where a request has at most ${requestBytesMax} bytes`, async (t) => {
+    const { node, set, read, whole } = await start({ requestBytesMax });
+    const [first, second] = ['abcdefg', 'x'].map((text) => Buffer.alloc(requestBytesMax - 300, text));
+    for (const value of [first, second]) t.is(await set('k', value), 'done');
+    await node.compact(node.revision);
+    t.true((await whole('k', (await read('k')).earlier[0]!.readAt)).value.equals(first!));
+  });
+}
+
+test('a full store deletes a key without its copy, purges the kept values, and says what it could not do', async (t) => {
+  const { node, set, kept, purge } = await start({ quotaBytes: 200_000 });
+  for (const value of ['a', 'b']) await set('k', value);
+  await t.throwsAsync(
+    async () => {
+      for (let count = 0; count < 100; count++) await node.put(`filler-${count}`, 'x'.repeat(5_000));
+    },
+    { message: /space exceeded/ },
+  );
+  t.is(await set('k'), 'unrecorded');
+  t.is(await node.get('k'), undefined);
+  await t.throwsAsync(purge('k'), { message: /too full to hide/ });
+  t.deepEqual(await kept(), []);
+});
+
+test('a purge hides copies and revisions until they are compacted, but no later value', async (t) => {
+  const { node, clock, access, set, read, earlier, whole, kept, purge } = await start();
+  for (const key of ['k', 'k2']) for (const value of ['secret', 'public']) await set(key, value);
+  const { readAt, revision } = (await read('k')).earlier[0]!;
+  const [copy] = (await node.range('', prefixRange(plainVersionsPrefix))).kvs;
+  t.is(await purge('k'), 1);
+  for (const at of [readAt, revision]) await t.throwsAsync(whole('k', at), { message: /not have this value/ });
+  await t.throwsAsync(whole(String(copy!.key), copy!.modRevision), { message: /not have this value/ });
+  await set('k');
+  t.deepEqual([await earlier('k'), await earlier('k2')], [['public'], ['secret']]);
+  clock.advance(keptLimits.ageMs + dayMs);
+  const sweep = () => node.answer(() => sweepArea(access, plainVersionsPrefix, clock.wallMs()));
+  await sweep();
+  t.deepEqual(await earlier('k'), ['public']);
+  await node.compact(node.revision);
+  await sweep();
+  t.deepEqual(await kept(), []);
+});
+
+test('a value that is written just before the deletion of its tree is kept too', async (t) => {
+  const agents = new KvAgents(t);
+  const { clock, etcd } = agents;
+  etcd.put(keptPrefixesKey, '{"prefixes":["a/"]}');
+  etcd.put(dataKey('a/early'), 'x');
+  const { txn } = etcd.service;
+  etcd.service.txn = (request, call) => {
+    if (request.success[0]?.requestDeleteRange) etcd.put(dataKey('a/late'), 'y');
+    return txn(request, call);
+  };
+  await clock.outcome(agents.start('host-a').store.run([operation({ verb: 'delete-tree', key: '' })]));
+  t.is(
+    (await clock.outcome(historiesBelow({ service: etcd.service, call: () => testCall }, entryVersionsPrefix))).size,
+    2,
+  );
+});
+
+test('the lease of a key names and counts only the keys that the reader sees', async (t) => {
+  const { node, read } = await start();
+  const { id } = await node.grant(60);
+  for (const key of ['k', 'hidden']) await node.put(key, '', { lease: id });
+  t.like((await read('k')).current?.lease, { keys: ['k'], keysTotal: 1 });
+});
