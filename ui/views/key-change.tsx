@@ -61,7 +61,7 @@ export function KeyChange({ details, draft, end, id, read }: KeyChangeProps) {
       if (outcome !== 'conflict' && drafts.peek().get(id)?.after === after) {
         const unrecorded =
           outcome === 'unrecorded'
-            ? ' The history lacks this change, because you may not write it or the cluster is full.'
+            ? ' The history lacks this change or the earlier value, because you may not write them or the cluster is full.'
             : '';
         end(outcome === 'same' ? 'The key has your change.' : words[kind].done + unrecorded);
       }

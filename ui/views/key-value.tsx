@@ -129,7 +129,7 @@ export function ChosenKey({ id }: { readonly id: string }) {
         <>
           <Buttons details={details} begin={begin} save={(current) => attempt(() => download(id, current))} />
           <Value details={details} />
-          <KeyHistory details={details} putBack={details.mayWrite ? putBack : undefined} />
+          <KeyHistory id={id} details={details} read={read} putBack={details.mayWrite ? putBack : undefined} />
         </>
       )}
     </article>

@@ -7,6 +7,7 @@ import { hello, place } from '../browser/state.ts';
 import { isKeyId, keyName } from '../model/key-ids.ts';
 import { hashOf } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
+import { DeletedKeys } from './deleted-keys.tsx';
 import { editText } from './key-history.tsx';
 import { KeyNameForm } from './key-name-form.tsx';
 import { KeyLink, KeyTree } from './key-tree.tsx';
@@ -14,6 +15,7 @@ import { ChosenKey } from './key-value.tsx';
 
 /** No id of a key has a dot. */
 const [newItem, goItem] = ['.new', '.go'];
+const deletedItem = '.deleted';
 const editsPeriodMs = 10_000;
 
 export function Keys() {
@@ -27,6 +29,7 @@ export function Keys() {
         <p class="buttons">
           {known.mayWrite ? <a href={hashOf({ view: 'keys', item: newItem })}>New key</a> : null}
           <a href={hashOf({ view: 'keys', item: goItem })}>Go to…</a>
+          <a href={hashOf({ view: 'keys', item: deletedItem })}>Deleted keys</a>
         </p>
         {waiting.length === 0 ? null : (
           <ul class="waiting" aria-label="Drafts">
@@ -44,6 +47,8 @@ export function Keys() {
           <LatestEdits />
         ) : item === newItem || item === goItem ? (
           <KeyNameForm key={item} isNew={item === newItem} showsAllKeys={known.showsAllKeys} />
+        ) : item === deletedItem ? (
+          <DeletedKeys />
         ) : !isKeyId(item) ? (
           <p class="note wrong">This link does not name a key.</p>
         ) : (
