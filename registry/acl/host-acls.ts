@@ -5,12 +5,14 @@ import { hiddenSecret, hiddenSecretText } from '../../common/consul/consul-api.t
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { Disk } from '../../common/runtime/disk.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { Task } from '../../common/runtime/task.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
 import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type Reporter, reporterKey } from '../model/usage-keys.ts';
 import { anonymousToken, digestOf, isQueryMark, type Token } from './acl-records.ts';
 import type { Stored } from './acl-table.ts';
+import { endLoginsWithMethods } from './ended-methods.ts';
 import { FollowedAcls } from './followed-acls.ts';
 import { HostLogins } from './host-logins.ts';
 import { type Need, needText, type Rights } from './rights.ts';
@@ -54,6 +56,7 @@ export class HostAcls {
   readonly logins: HostLogins;
   readonly #options: HostAclsOptions;
   readonly #reports: UseReports;
+  readonly #endingLogins: Task;
   readonly #holders = new Map<string, Holder>();
   readonly #listeners = new Set<() => void>();
   /** Called when a decision may have changed. Returns a function that ends it. */
@@ -78,6 +81,7 @@ export class HostAcls {
     });
     this.rules.onChange(() => this.#changed());
     this.logins = new HostLogins({ ...options, onEnd: () => this.#changed() });
+    this.#endingLogins = endLoginsWithMethods(this.rules, this.logins, options);
   }
 
   /** Undefined if this process has none, so that the anonymous token counts. */
@@ -175,6 +179,7 @@ export class HostAcls {
   async close(): Promise<void> {
     this.#expiry?.timer.cancel();
     this.#reports.close();
+    void this.#endingLogins.stop();
     await Promise.all([this.rules.close(), this.logins.close()]);
   }
 
