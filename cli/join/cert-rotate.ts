@@ -1,15 +1,18 @@
 // `cert rotate`: asks the leader to replace the CA (registry/identity/upkeep.ts), and shows how far it is.
 // The cluster goes on if this command is interrupted.
 
-import { digestOf } from '../../common/join/authority.ts';
+import { type Authority, digestOf } from '../../common/join/authority.ts';
 import { firstNames } from '../../common/printable-text.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { PutRequest } from '../../common/wire/api/generated/messages.ts';
+import { handMadeMax, parseHandMade, stillInUse } from '../../registry/identity/hand-made.ts';
 import type { KnownRecords } from '../../registry/identity/known-records.ts';
 import { rotationReport } from '../../registry/identity/rotation-report.ts';
-import { rotationKey } from '../../registry/model/key-kinds.ts';
+import { handMadeKey, rotationKey } from '../../registry/model/key-kinds.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { goQuote } from '../format/go-quote.ts';
 import { recordedLeases } from '../reads/node-read.ts';
+import { readRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
 import { readJoinRecords, readMembers } from './cluster-records.ts';
@@ -27,13 +30,21 @@ export const certRotate = defineVerb({
   summary: 'replaces the CA of a cluster that was started with --init, while it serves',
   details:
     'Machines that have joined get new certificates by themselves, also if they are off now. All other certificates\n' +
-    'of the old CA become invalid, such as copies of the files in admin.env.',
-  options: { force: flag('go on although some hosts were set up by hand, and will lose their access') },
-  async run({ args, session, values: { force } }) {
+    'of the old CA become invalid, such as copies of the files in admin.env. It first names the hand-made ones in use.',
+  options: {
+    force: flag('go on although some hosts were set up by hand, and will lose their access'),
+    'dry-run': flag('only name the hand-made certificates in use that would become invalid'),
+  },
+  async run({ args, session, values: { dryRun, force } }) {
     if (args.length > 0) throw badArgs('cert rotate takes no arguments');
     const { clock, out } = session;
     const before = await readJoinRecords(session);
+    const named = await nameHandMade(session, before.authority);
     await refuseUnjoined(session, before, force);
+    if (dryRun) {
+      out.write(`Hand-made certificates in use: ${named}. Nothing was changed.\n`);
+      return 0;
+    }
     await orExit(session.client.put(PutRequest.create({ key: Buffer.from(rotationKey) }), session.call()));
     const endMs = clock.monotonicMs() + patienceMs;
     for (let shown = '', lastLooks = 0; clock.monotonicMs() < endMs; ) {
@@ -60,6 +71,22 @@ export const certRotate = defineVerb({
     );
   },
 });
+
+/** Resolves with their number. */
+async function nameHandMade(session: Session, authority: Authority): Promise<number> {
+  const { clock, out } = session;
+  const { rows } = await readRows(session, handMadeKey);
+  const used = stillInUse(parseHandMade(rows[0]?.value), authority, clock.wallMs());
+  if (used.length > 0)
+    out.complain('Warning: a new CA makes these certificates invalid; replace them with "rollcall cert create":');
+  for (const { from, name, seenMs, serial } of used) {
+    out.complain(
+      `  ${goQuote(name)}, serial ${serial}, used from ${from} on ${new Date(seenMs).toISOString().slice(0, 10)}`,
+    );
+  }
+  if (used.length === handMadeMax) out.complain(`  There may be more: the cluster remembers only ${handMadeMax}.`);
+  return used.length;
+}
 
 /** They would not get a new certificate. */
 async function refuseUnjoined(session: Session, records: KnownRecords, isForced: boolean): Promise<void> {

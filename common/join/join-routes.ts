@@ -79,6 +79,8 @@ export interface HostAnswer {
 export interface ReaderRequest extends Pick<HostRequest, 'node' | 'secret' | 'uses'> {
   /** The public key of those hosts, in PEM. The caller's own key is only for this route. */
   readonly delegate: string;
+  /** The key that it replaces counts until the next request. 0.4.0 ignores this. */
+  readonly keepsFormer?: boolean | undefined;
 }
 
 export interface RightsRequest {

@@ -15,10 +15,12 @@ import type { DatacenterRecord, LinkAccess } from '../model/datacenter-record.ts
 import { datacenterLimits } from '../model/datacenter-record.ts';
 import { dnsLabel } from '../model/dns-label.ts';
 import type { HostRecord, LinkRecord } from '../model/join-records.ts';
-import { hostRecordKey } from '../model/join-records.ts';
+import { hostRecordKey, linkKey } from '../model/join-records.ts';
+import { expulsionKey } from '../model/key-kinds.ts';
 import type { HostCase, HostStep, Received } from './host-case.ts';
 import { belongsToOther, claimOf, clearingOf, isValid, termsOf } from './host-case.ts';
 import { judgeToken } from './judge-token.ts';
+import type { Change } from './known-records.ts';
 
 function derived(secret: string, purpose: string): string {
   return createHash('sha256').update(`${purpose} ${secret}`).digest('hex').slice(0, 32);
@@ -40,9 +42,9 @@ export function newLink(
 export function linkQuestion(
   link: LinkRecord,
   expulsion: number,
-  way: { readonly urls: readonly string[]; readonly trust: JoinToken | LinkAccess },
+  way: { readonly urls: readonly string[]; readonly trust: JoinToken | LinkAccess; readonly keepsFormer?: boolean },
 ): Question {
-  const { trust } = way;
+  const { keepsFormer, trust } = way;
   const delegate = String(
     createPublicKey(keyOfLink(hostsSecret(link, expulsion))).export({ type: 'spki', format: 'pem' }),
   );
@@ -50,6 +52,7 @@ export function linkQuestion(
   const body: ReaderRequest = {
     node: link.node,
     delegate,
+    keepsFormer,
     ...(isToken ? { secret: trust.secret } : { uses: trust.signer }),
   };
   const key = keyOfLink(link.secret);
@@ -62,8 +65,21 @@ export function linkQuestion(
   };
 }
 
-function hostsSecret({ secret }: LinkRecord, expulsion: number): string {
-  return derived(secret, String(expulsion));
+function hostsSecret({ salt = '', secret }: LinkRecord, expulsion: number): string {
+  return derived(secret, `${salt}${expulsion}`);
+}
+
+/** Notes who can know the key of the hosts, and replaces that key if one of them is gone. `salt` is random. */
+export function linkUpdate(
+  name: string,
+  link: LinkRecord,
+  knownTo: readonly string[],
+  salt: string,
+): Change | undefined {
+  if (link.knownTo?.every((each) => knownTo.includes(each)) !== true) {
+    return { writes: { [linkKey(name)]: { ...link, knownTo, salt }, [expulsionKey]: {} } };
+  }
+  return link.knownTo.length === knownTo.length ? undefined : { writes: { [linkKey(name)]: { ...link, knownTo } } };
 }
 
 /** The record after this answer; `before` itself if that is still right, because hosts reconnect at each change. */
@@ -102,8 +118,11 @@ export function admitReader(
   const { key, node, secret, uses = signer } = request;
   const link = records.hosts.get(node);
   if (link?.key === key && link.delegate !== undefined) {
-    if (link.delegate === delegate && link.signer === uses) return { sign: link };
-    return { writes: { [hostRecordKey(node)]: { ...link, delegate, signer: uses } } };
+    const former = link.delegate === delegate ? link.formerDelegate : link.delegate;
+    const formerDelegate = request.keepsFormer ? former : undefined;
+    if (link.delegate === delegate && link.formerDelegate === formerDelegate && link.signer === uses)
+      return { sign: link };
+    return { writes: { [hostRecordKey(node)]: { ...link, delegate, formerDelegate, signer: uses } } };
   }
   if (secret === undefined) throw new JoinRefused('the token of this link was revoked; it needs a new one', 'removed');
   const token = judgeToken(records, secret, { ...request, kind: 'host' }, nowMs);

@@ -10,6 +10,7 @@ import {
   allDrainedPrefix,
   allFailedPrefix,
   allHeldPrefix,
+  departureKey,
   drainedNodesPrefix,
   expulsionKey,
   failedNodesPrefix,
@@ -37,7 +38,7 @@ export function removal(
     [removalKey(node)]: { key: host?.key ?? '', cause, atMs: nowMs } satisfies RemovalRecord,
     ...(isClaimed && { [claimKey(node)]: undefined }),
     ...(host !== undefined && { [claimOfKey(host.key)]: undefined }),
-    ...(cause === 'forgotten' && { [expulsionKey]: {} }),
+    ...(cause !== 'renamed' && { [cause === 'forgotten' ? expulsionKey : departureKey]: {} }),
     ...(host !== undefined && cause !== 'renamed' && closingUse(records, host)),
   };
 }
@@ -61,7 +62,9 @@ export function hostsCalled(records: KnownRecords, node: string): { meant: reado
 /** The token is the only credential of a sync or a link, so their access ends with it. Hosts stay. */
 export function revocation(records: KnownRecords, id: string, nowMs: number): Change['writes'] {
   const token = records.tokens.get(id)!;
-  const writes = { [tokenRecordKey(id)]: { revokedMs: nowMs, ...token } };
+  // A sync has the keys of links, and so have ephemeral hosts that have just left.
+  const expels = token.sync !== undefined || token.forgetAfterMs !== undefined;
+  const writes = { [tokenRecordKey(id)]: { revokedMs: nowMs, ...token }, ...(expels && { [expulsionKey]: {} }) };
   for (const node of dependents(records, id)) {
     // The instances of a sync stay for a successor with a new token.
     Object.assign(

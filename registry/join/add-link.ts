@@ -1,16 +1,18 @@
 // Joins another datacenter with a token for readers, and stores the link. From then on, the leader of this
 // cluster keeps it valid.
 
+import { digestOf } from '../../common/join/authority.ts';
 import { askCluster } from '../../common/join/join-client.ts';
 import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
 import type { HostAnswer } from '../../common/join/join-routes.ts';
 import type { JoinToken } from '../../common/join/join-token.ts';
 import { endpointUrl } from '../../common/join/machine-files.ts';
+import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
 import { linkedRecord, linkQuestion, newLink } from '../identity/link.ts';
 import type { DatacenterRecord } from '../model/datacenter-record.ts';
 import { formatDatacenter } from '../model/datacenter-record.ts';
 import { linkKey } from '../model/join-records.ts';
-import { datacentersPrefix, expulsionKey } from '../model/key-kinds.ts';
+import { authorityKey, datacentersPrefix, expulsionKey } from '../model/key-kinds.ts';
 import { changeRecords } from './end-access.ts';
 import type { JoinStore } from './join-store.ts';
 
@@ -30,7 +32,7 @@ export async function addLink(
   environment: JoinEnvironment,
 ): Promise<DatacenterRecord> {
   const { name, urls } = datacenter;
-  const link = newLink(token, own, urls.length > 0);
+  const link = { ...newLink(token, own, urls.length > 0), knownTo: await readKnownTo(store) };
   const key = datacentersPrefix() + name;
   const expulsion = (await store.read([expulsionKey])).revisionOf(expulsionKey);
   const way = { urls: link.hasOwnUrls ? urls : token.endpoints.map(endpointUrl), trust: token };
@@ -44,4 +46,12 @@ export async function addLink(
     writes: { [key]: JSON.parse(formatDatacenter(record)), [linkKey(name)]: link },
   }));
   return record;
+}
+
+/** The present value for `LinkRecord.knownTo`. */
+export async function readKnownTo(store: JoinStore): Promise<readonly string[]> {
+  const { authority } = await store.read([authorityKey]);
+  const { members } = await store.service.memberList(MemberListRequest.create(), store.call());
+  const trusted = authority?.lineage.slice(0, authority.trusted) ?? [];
+  return [...members.map(({ id }) => id.toString(16)), ...trusted.map(digestOf)];
 }

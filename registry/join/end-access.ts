@@ -14,7 +14,14 @@ import { hostsCalled, leftBehind, removal, revocation } from '../identity/remova
 import { clusterActor, noteKey } from '../model/change-note.ts';
 import type { RemovalRecord } from '../model/join-records.ts';
 import { hostRecordKey, removalKey, tokenRecordKey } from '../model/join-records.ts';
-import { claimsPrefix, hostsPrefix, removalsPrefix, tokensPrefix } from '../model/key-kinds.ts';
+import {
+  claimsPrefix,
+  departureKey,
+  expulsionKey,
+  hostsPrefix,
+  removalsPrefix,
+  tokensPrefix,
+} from '../model/key-kinds.ts';
 import type { JoinStore } from './join-store.ts';
 
 /** Another writer of the same record has made progress whenever one of them fails. */
@@ -41,12 +48,16 @@ export interface Forgotten extends ReturnType<typeof hostsCalled> {
 
 /** When it resolves, the hosts of this name have no access, and nothing that they wrote is left. */
 export async function forgetHosts(store: JoinStore, node: string, nowMs: number): Promise<Forgotten> {
-  const which = [hostsPrefix, tokensPrefix, claimsPrefix, removalsPrefix].map((prefix) => prefixRange(prefix));
+  const which = [hostsPrefix, tokensPrefix, claimsPrefix, removalsPrefix, departureKey].map((prefix) =>
+    prefixRange(prefix),
+  );
   const decide = (isFull: boolean) => (records: KnownRecords) => {
     const { meant } = hostsCalled(records, node);
     const writes = meant.flatMap((name) => Object.entries(removal(records, name, 'forgotten', nowMs)));
+    // The cluster may have removed this host by itself a moment ago.
+    if (!isFull && records.has(departureKey)) writes.push([expulsionKey, {}], [departureKey, undefined]);
     // A cluster that is out of space still deletes.
-    return meant.length === 0
+    return writes.length === 0
       ? undefined
       : { writes: Object.fromEntries(writes.filter(([, record]) => !isFull || !record)) };
   };

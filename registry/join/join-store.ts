@@ -15,12 +15,14 @@ import type { WantedAccess } from '../../registry/etcd-roles/wanted-access.ts';
 import type { Change } from '../identity/known-records.ts';
 import { KnownRecords } from '../identity/known-records.ts';
 import { clusterActor, noteOperation } from '../model/change-note.ts';
-import { expulsionKey } from '../model/key-kinds.ts';
+import { departureKey, expulsionKey } from '../model/key-kinds.ts';
 
 /** Bounds what one log entry makes a member write: the changes in it, times the size of their role. */
 const permissionsPerEntryMax = 8_000;
 /** Well below the default of --max-txn-ops. */
 const rangesPerCall = 32;
+/** Their writers do not depend on each other. */
+const signalKeys = [expulsionKey, departureKey];
 
 export class JoinStore {
   readonly service: Service;
@@ -58,7 +60,7 @@ export class JoinStore {
   async commit(records: KnownRecords, { absent = [], line, note, writes }: Change): Promise<boolean> {
     // A key that was not read counts as absent, and deleting it is right in either case.
     const replaced = Object.keys(writes).filter(
-      (key) => key !== expulsionKey && (writes[key] !== undefined || records.has(key)),
+      (key) => !signalKeys.includes(key) && (writes[key] !== undefined || records.has(key)),
     );
     const keys = [...new Set([...replaced, ...records.asked])];
     const compare = [...keys.map((key) => isUnchanged(key, records.revisionOf(key))), ...absent.map(isAbsent)];

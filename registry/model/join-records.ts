@@ -78,6 +78,8 @@ export interface HostRecord extends MachineRecord, HostRights {
   readonly formerRights?: HostRights | undefined;
   /** Only for the link of another datacenter: the digest of the key with which its hosts connect. */
   readonly delegate?: string | undefined;
+  /** The one before it, while those hosts change over. */
+  readonly formerDelegate?: string | undefined;
 }
 
 /**
@@ -112,6 +114,10 @@ export interface LinkRecord {
   readonly secret: string;
   /** The operator has given the URLs, so they do not follow the members. */
   readonly hasOwnUrls: boolean;
+  /** The members and CAs that give access to the key of the hosts. Absent after a restore, and up to 0.4.0. */
+  readonly knownTo?: readonly string[] | undefined;
+  /** Is part of that key, because a restored cluster uses revisions a second time. */
+  readonly salt?: string | undefined;
 }
 
 export interface CoreRecord extends MachineRecord {

@@ -11,14 +11,14 @@ import type { Call } from '../../common/wire/api/call.ts';
 import { rootName } from '../../registry/etcd-roles/wanted-access.ts';
 import { JoinStore } from '../../registry/join/join-store.ts';
 import { joinedEndpoints } from '../../registry/model/join-records.ts';
-import { expulsionKey } from '../../registry/model/key-kinds.ts';
+import { authorityKey, coresPrefix, expulsionKey } from '../../registry/model/key-kinds.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { decorated } from '../service/decorated-service.ts';
 import type { CoreParts } from './core-admission.ts';
 import { Entrance } from './entrance.ts';
 import type { HostConnections } from './host-connections.ts';
 import { JoinView } from './join-view.ts';
-import { linksEveryMs, renewLinks } from './links.ts';
+import { linkRounds, linksEveryMs } from './links.ts';
 import type { UpkeepParts } from './upkeep.ts';
 import { questionPauses, Upkeep } from './upkeep.ts';
 
@@ -61,7 +61,7 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
   const upkeep = new Upkeep(parts);
   let hostKeys: Mirror | undefined;
   const onRecords = (keys: readonly string[] | undefined): void => {
-    if (keys?.includes(expulsionKey)) links.hurry();
+    if (keys?.some((key) => key === expulsionKey || key === authorityKey || key.startsWith(coresPrefix))) links.hurry();
     options.onRecords();
   };
   const follow = async (): Promise<number | undefined> => {
@@ -76,8 +76,9 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
     if (upkeep.isSettled && !links.isStopped) options.onSettled();
     return hasMore ? hurriedMs : undefined;
   };
+  const renewLinks = linkRounds(parts);
   const tendLinks = async (): Promise<number> => {
-    if (node.raft.role === 'leader' && view.isLive) await renewLinks(parts);
+    if (node.raft.role === 'leader' && view.isLive) await renewLinks();
     return linksEveryMs;
   };
   // Each has a loop of its own, so that a slow cluster does not delay a certificate. Links keep their pace after a
@@ -88,6 +89,7 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
   });
   const loops = [
     links,
+    connections.handMade.startNoting(parts),
     repeat('renew the certificates of this node', () => identity.renewIfDue(), options),
     repeat('get the CA from another core node', () => upkeep.fetchKeys(), options, questionPauses),
     repeat('keep the records of joined machines', follow, options),

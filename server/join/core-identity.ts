@@ -32,6 +32,8 @@ export interface CoreIdentityOptions extends Pick<RoleEnvironment, 'clock' | 'ra
 }
 
 export const clientsCaFile = 'clients-ca.pem';
+/** The organization in the certificates that a core node renews by itself. */
+export const coreNodeMark = 'rollcall core node';
 const loopbackNames = ['localhost', '127.0.0.1', '::1'];
 
 export class CoreIdentity {
@@ -121,7 +123,7 @@ export class CoreIdentity {
   #certificates(): FileContents {
     const { files, hosts } = this.#options;
     const certificate = (commonName: string, key: KeyObject, rest: Pick<Subject, 'names' | 'usages'>): string =>
-      this.sign({ organization: 'rollcall', commonName, publicKey: createPublicKey(key), ...rest });
+      this.sign({ organization: coreNodeMark, commonName, publicKey: createPublicKey(key), ...rest });
     const names = [...new Set([...hosts, ...loopbackNames])];
     return {
       [files.paths().cert]: certificate(coreUser, this.key, { names, usages: ['server', 'client'] }),

@@ -13,6 +13,7 @@ import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
 import type { JoinStore } from '../../registry/join/join-store.ts';
 import { type HostRecord, hostRecordKey, parseJoinRecord } from '../../registry/model/join-records.ts';
 import { hostsPrefix } from '../../registry/model/key-kinds.ts';
+import { HandMadeUses } from './hand-made-uses.ts';
 
 /** The organization in the certificates that count only while their key is recorded. */
 export const joinedHostMark = 'rollcall joined host';
@@ -25,16 +26,18 @@ interface Connection {
 export class HostConnections {
   /** Undefined until the node is open; nobody connects before. */
   store: JoinStore | undefined;
+  readonly handMade = new HandMadeUses();
   /** By node: the digest of the key of each connection. */
   readonly #open = new Map<string, Map<Connection, string>>();
 
   /** Why the certificate is refused, in a sentence about it. */
   readonly objection = (
     certificate: X509Certificate,
-    _address: string,
+    address: string,
     socket: Connection,
   ): Promise<string | undefined> | undefined => {
-    if (!certificate.subject.split('\n').includes(`O=${joinedHostMark}`)) return undefined;
+    if (!certificate.subject.split('\n').includes(`O=${joinedHostMark}`))
+      return void this.handMade.connected(certificate, address, socket);
     const node = (commonNameOf(certificate) ?? '').slice(agentUser('').length);
     const key = keyDigest(certificate.publicKey);
     // First, so that a removal during the read is not missed.
@@ -54,16 +57,17 @@ export class HostConnections {
       ...service,
       range: (request, call) => service.range({ ...request, serializable: true }, call),
     };
-    const keys: FollowedKeys<string> = followKeys({
+    const keys: FollowedKeys<readonly string[]> = followKeys({
       clock,
       random,
       service: local,
       metadata: new Map(),
       prefix: hostsPrefix,
-      parse: ({ value }) => connectingKey(parseJoinRecord<HostRecord>(value)),
+      parse: ({ value }) => connectingKeys(parseJoinRecord<HostRecord>(value)),
       onChange: (nodes) => {
         for (const node of nodes ?? this.#open.keys()) {
-          for (const [socket, key] of this.#open.get(node) ?? []) if (key !== keys.values.get(node)) socket.destroy();
+          for (const [socket, key] of this.#open.get(node) ?? [])
+            if (!keys.values.get(node)?.includes(key)) socket.destroy();
         }
       },
     });
@@ -82,12 +86,13 @@ export class HostConnections {
   /** This member may not have heard of a host that has just joined at another. */
   async #isRecorded(node: string, key: string): Promise<boolean> {
     for (const from of ['local', 'cluster'] as const) {
-      if (connectingKey((await this.store!.read([hostRecordKey(node)], from)).hosts.get(node)) === key) return true;
+      if (connectingKeys((await this.store!.read([hostRecordKey(node)], from)).hosts.get(node)).includes(key))
+        return true;
     }
     return false;
   }
 }
 
-function connectingKey(host: HostRecord | undefined): string | undefined {
-  return host?.delegate ?? host?.key;
+function connectingKeys(host: HostRecord | undefined): readonly string[] {
+  return [host?.delegate ?? host?.key, host?.formerDelegate].filter((key) => key !== undefined);
 }

@@ -81,7 +81,13 @@ export function coreRequest({ memberId, name, peerUrls, secret }: Fields): join.
 
 export function readerRequest(fields: Fields): join.ReaderRequest {
   const { node, secret, uses } = hostRequest(fields);
-  return { node, secret, uses, delegate: text(fields.delegate, 'delegate', publicKey) };
+  return {
+    node,
+    secret,
+    uses,
+    delegate: text(fields.delegate, 'delegate', publicKey),
+    keepsFormer: fields.keepsFormer === true,
+  };
 }
 
 function publicKey(pem: string): string | undefined {

@@ -6,26 +6,60 @@ import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
 import type { HostAnswer } from '../../common/join/join-routes.ts';
 import { JoinRefused } from '../../common/join/join-routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
-import { linkedRecord, linkQuestion } from '../../registry/identity/link.ts';
+import { randomMark } from '../../common/runtime/random.ts';
+import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { put, remove } from '../../common/wire/api/txn.ts';
+import { linkedRecord, linkQuestion, linkUpdate } from '../../registry/identity/link.ts';
+import { readKnownTo } from '../../registry/join/add-link.ts';
+import { changeRecords } from '../../registry/join/end-access.ts';
 import type { JoinStore } from '../../registry/join/join-store.ts';
 import { formatDatacenter, parseDatacenter } from '../../registry/model/datacenter-record.ts';
 import { linkKey } from '../../registry/model/join-records.ts';
-import { datacentersPrefix, expulsionKey } from '../../registry/model/key-kinds.ts';
+import { datacentersPrefix, departureKey, expulsionKey } from '../../registry/model/key-kinds.ts';
 import type { JoinView } from './join-view.ts';
 
 /** The other cluster waits a minute for its links before it retires a CA. */
 export const linksEveryMs = 5_000;
+/** Hosts connect again for each new key, so the departures of this time share one. */
+const departuresEveryMs = 5 * 60_000;
 
 export interface LinkParts extends JoinEnvironment {
   readonly store: JoinStore;
   readonly view: JoinView;
 }
 
+/** Returns the function for one round. */
+export function linkRounds(parts: LinkParts): () => Promise<void> {
+  const { clock, store, view } = parts;
+  let notBeforeMs = Number.NEGATIVE_INFINITY;
+  let routine = { expulsion: -1, untilMs: 0 };
+  return async () => {
+    if (view.records.links.size === 0) return;
+    if (view.records.has(departureKey) && clock.monotonicMs() >= notBeforeMs) {
+      const success = [remove(departureKey), put(expulsionKey, '{}')];
+      const { header } = await store.service.txn(TxnRequest.create({ success }), store.call());
+      routine = { expulsion: header?.revision ?? -1, untilMs: clock.monotonicMs() + linksEveryMs };
+      notBeforeMs = clock.monotonicMs() + departuresEveryMs;
+    }
+    await noteKnownTo(parts);
+    await renewLinks(parts, clock.monotonicMs() < routine.untilMs ? routine.expulsion : undefined);
+  };
+}
+
+async function noteKnownTo({ random, store, view }: LinkParts): Promise<void> {
+  const knownTo = await readKnownTo(store);
+  for (const name of [...view.records.links.keys()]) {
+    await changeRecords(store, [linkKey(name)], ({ links }) => {
+      const link = links.get(name);
+      return link && linkUpdate(name, link, knownTo, randomMark(random));
+    });
+  }
+}
+
 /** One datacenter that is away delays no other. Rejects with what is wrong with them. */
-export async function renewLinks(parts: LinkParts): Promise<void> {
+async function renewLinks(parts: LinkParts, routine: number | undefined): Promise<void> {
   const names = [...parts.view.records.links.keys()];
-  const outcomes = await Promise.allSettled(names.map((name) => renewLink(parts, name)));
+  const outcomes = await Promise.allSettled(names.map((name) => renewLink(parts, name, routine)));
   const failures = outcomes.flatMap((outcome, at) =>
     outcome.status === 'rejected' ? [{ name: names[at], error: outcome.reason as unknown }] : [],
   );
@@ -36,7 +70,8 @@ export async function renewLinks(parts: LinkParts): Promise<void> {
   });
 }
 
-async function renewLink(parts: LinkParts, name: string): Promise<void> {
+/** While `routine` is the last expulsion, the former key stays valid, so that no lookup fails. */
+async function renewLink(parts: LinkParts, name: string, routine: number | undefined): Promise<void> {
   const { clock, store } = parts;
   const key = datacentersPrefix() + name;
   const { kvs } = await store.service.range(RangeRequest.create({ key: Buffer.from(key) }), store.call());
@@ -49,7 +84,7 @@ async function renewLink(parts: LinkParts, name: string): Promise<void> {
   if (before?.link === undefined) return void (await store.commit(records, { writes: { [linkKey(name)]: undefined } }));
   const expulsion = records.revisionOf(expulsionKey);
   const answer = await askCluster<HostAnswer>(
-    linkQuestion(link, expulsion, { urls: before.urls, trust: before.link }),
+    linkQuestion(link, expulsion, { urls: before.urls, trust: before.link, keepsFormer: expulsion === routine }),
     parts,
   );
   const after = linkedRecord(before, { link, expulsion, answer, nowMs: clock.wallMs() });
