@@ -7,6 +7,7 @@ import { type JWTPayload, jwtVerify, SignJWT } from 'jose';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
+import { authRevisionStep } from '../../registry/identity/after-restore.ts';
 import type { Requester } from '../commands/generated/commands.ts';
 import type { IssuedToken, Tokens } from './tokens.ts';
 
@@ -33,9 +34,12 @@ interface Verified {
 export class SignedTokens implements Tokens {
   readonly #keys: SigningKeys;
   readonly #clock: Clock;
+  readonly #revision: () => number;
   readonly #verified = new Map<string, Verified>();
 
-  constructor(keys: SigningKeys, clock: Clock) {
+  /** `revision` returns that of the users. */
+  constructor(keys: SigningKeys, clock: Clock, revision: () => number = () => 0) {
+    this.#revision = revision;
     this.#keys = keys;
     this.#clock = clock;
   }
@@ -56,7 +60,9 @@ export class SignedTokens implements Tokens {
       () => undefined,
     );
     const requester = claims === undefined ? undefined : identityOf(claims);
-    if (requester === undefined) return;
+    // Only calls about keys compare revisions, so a token from before a restore could still change users.
+    const restoredAt = this.#revision() - (this.#revision() % authRevisionStep);
+    if (requester === undefined || requester.revision < restoredAt) return;
     const [oldest] = this.#verified.keys();
     if (this.#verified.size >= rememberedMax && oldest !== undefined) this.#verified.delete(oldest);
     this.#verified.set(token, { requester, expiresMs: (claims?.exp ?? Number.POSITIVE_INFINITY) * 1000 });

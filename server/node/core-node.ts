@@ -178,7 +178,8 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
   });
   const { raft, replica, snapshots, duties, publisher } = opened;
   const { signingKeys } = options;
-  const tokens = signingKeys === undefined ? simpleTokens : new SignedTokens(signingKeys, clock);
+  const tokens =
+    signingKeys === undefined ? simpleTokens : new SignedTokens(signingKeys, clock, () => state.auth.revision);
   const calls = nodeService({ identity, options, state, raft, replica, compactor, watches, tokens });
   const unlistTokens = options.limitList?.add(simpleTokens);
   const timer = clock.every(houseworkEveryMs, () => {

@@ -9,6 +9,7 @@ import { authKeys, buckets, decodeRevision, metaKeys, type RevisionBytes } from 
 import { storageRefusal } from '../../common/snapshot/storage-version.ts';
 import { AlarmMember, AlarmType, KeyValue, Role, User } from '../../common/wire/api/generated/messages.ts';
 import { type Codec, encode } from '../../common/wire/protobuf/codec.ts';
+import { afterRestore, authRevisionStep } from '../../registry/identity/after-restore.ts';
 import { LeaseRow } from '../commands/generated/commands.ts';
 import { compactRevisionKey, currentRevisionKey, scrubbedRevisionKey } from '../mvcc/mvcc-store.ts';
 import { encodePutRow, encodeTombstoneRow } from '../mvcc/revision-row.ts';
@@ -133,7 +134,8 @@ class SnapshotRows {
     this.#result.revision = Math.max(this.#result.revision, main);
     // etcdutl's --bump-revision records the new revision as a row without a key.
     if (value.length === 0) return;
-    const kv = this.#decode(KeyValue, value, `revision ${main}`);
+    const kv = afterRestore(this.#decode(KeyValue, value, `revision ${main}`));
+    if (kv === undefined) return;
     if (kv.key.length === 0) throw this.#wrong(`revision ${main} changes a key without a name`);
     this.#result.changes++;
     if (revision.tombstone) this.#put(encodeRevisionKey(main, sub), encodeTombstoneRow(kv.key, main));
@@ -217,6 +219,7 @@ class SnapshotRows {
     };
     if (state.revision > Number.MAX_SAFE_INTEGER / 2) throw this.#wrong(`users have the revision ${state.revision}`);
     this.#result.hasAuthentication = state.enabled;
+    if (state.enabled) state.revision += BigInt(authRevisionStep);
     this.#put(encodeAuthStateKey(), encodeAuthState(state));
   }
 
