@@ -5,6 +5,7 @@ import test, { type ExecutionContext } from 'ava';
 import type { KvEntries } from '../../../agent/kv/kv-store.ts';
 import { KvWaits, ofEntries } from '../../../agent/requests/kv-waits.ts';
 import { LongPolls } from '../../../agent/requests/long-polls.ts';
+import { isRead } from '../../../common/client/retry-policy.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { sleep } from '../../../common/runtime/wait.ts';
 import type { Call } from '../../../common/wire/api/call.ts';
@@ -220,6 +221,7 @@ test('a change that meets others is not tried again for a client that has left',
   let writes = 0;
   Object.assign(etcd.service, {
     txn: (request, call) => {
+      if (isRead('txn', request)) return txn(request, call);
       etcd.put(dataKey('t/a'), `other ${++writes}`);
       if (writes === 3) client.abort();
       return txn(request, call);
