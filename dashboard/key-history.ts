@@ -4,8 +4,8 @@
 import { isApiError, unless } from '../common/wire/api/errors.ts';
 import { type KeyValue, RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import { isCopyOf, type KeptHistory, type KeptValue, keptAreas, validValues } from '../registry/kv/kept-records.ts';
-import { historiesOf, readKept } from '../registry/kv/kept-store.ts';
+import { type KeptHistory, type KeptValue, keptAreas, validValues } from '../registry/kv/kept-records.ts';
+import { historiesOf, isCopyOf, readKept } from '../registry/kv/kept-store.ts';
 import type { KeyDetails, KeyEdit } from './key-messages.ts';
 import { type KeyAccess, scopeOf } from './key-scope.ts';
 
@@ -92,13 +92,21 @@ export async function valueAt(
 export async function earlierValues(access: KeyAccess, key: Buffer, question: HistoryQuestion): Promise<EarlierValues> {
   const { firstRevision, purges, values: copies } = await copiesOf(access, key, question.nowMs);
   const stored = await revisionsOf(access, key, question, firstRevision);
-  const all = merged(question.now, stored.values, copies);
+  const originals = new Map<KeptValue, KeyValue>();
+  for (const { kv } of [question.now, ...stored.values]) {
+    for (const copy of copies) if (kv && (await isCopyOf(access, copy, kv))) originals.set(copy, kv);
+  }
+  const all = merged(
+    question.now,
+    stored.values,
+    copies.filter((copy) => !originals.has(copy)),
+  );
   const listed = question.wantsAll ? all : all.slice(0, latestMax);
   const values: EarlierValue[] = [];
   for (const each of listed) {
     const kv = 'kv' in each ? each.kv : await readKept(access, key, each);
     if (kv === undefined) continue;
-    const copy = 'kv' in each ? copies.find((it) => isCopyOf(it, kv)) : each;
+    const copy = 'kv' in each ? copies.find((it) => originals.get(it) === kv) : each;
     if (copy !== undefined) values.push({ kv, readAt: copyBase + copy.atMs, keptMs: copy.atMs });
     else if ('kv' in each) values.push(each);
   }
@@ -110,15 +118,13 @@ export async function earlierValues(access: KeyAccess, key: Buffer, question: Hi
   };
 }
 
-/** Each value once, newest first. Copies keep their order, because a restored one may have any revision. */
+/** Newest first. Copies keep their order, because a restored one may have any revision. */
 function merged(
   now: StoredKey,
   stored: readonly EarlierValue[],
   copies: readonly KeptValue[],
 ): readonly (EarlierValue | KeptValue)[] {
-  const others = copies.filter(
-    (copy, at) => !isRepeat(copy, copies[at - 1]) && ![now, ...stored].some(({ kv }) => kv && isCopyOf(copy, kv)),
-  );
+  const others = [...copies];
   const all: (EarlierValue | KeptValue)[] = [];
   let newer = now.kv?.modRevision ?? now.readAt;
   for (const value of stored) {
@@ -128,11 +134,6 @@ function merged(
     newer = value.kv.modRevision;
   }
   return [...all, ...others];
-}
-
-/** A change that failed may have left a copy of the same value. */
-function isRepeat({ bytes, revision, version }: KeptValue, newer: KeptValue | undefined): boolean {
-  return revision === newer?.revision && version === newer.version && bytes === newer.bytes;
 }
 
 async function revisionsOf(

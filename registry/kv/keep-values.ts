@@ -11,7 +11,7 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import { put, type TxnParts } from '../../common/wire/api/txn.ts';
 import { areaOf, chargeOf, excessIn, keptLimits, nextValue, partsOf } from './kept-records.ts';
-import { bytesOf, historiesOf, removalOf, requestLimits, type StoreAccess, sendAll } from './kept-store.ts';
+import { bytesOf, historiesOf, isCopyOf, removalOf, requestLimits, type StoreAccess, sendAll } from './kept-store.ts';
 import { sweepArea } from './kept-sweep.ts';
 
 /** The mean size of the copies between two sweeps. */
@@ -90,10 +90,12 @@ async function planCopies(access: StoreAccess, ending: readonly EndingValue[], n
     const value = nextValue(history, kv, isDeleted, nowMs);
     bytes += chargeOf(value);
     if (bytes > bytesMax) break;
-    for (let part = value.parts; part < partsOf(value); part++) {
+    for (let part = 0; part < partsOf(value); part++) {
       operations.push(put(value.name + part, kv.value.subarray(part * partBytes, (part + 1) * partBytes)));
     }
-    const values = [...new Set([value, ...history.values])];
+    const values = [value, ...history.values];
+    // An attempt that failed may have left a copy.
+    if (values[1] && (await isCopyOf(access, values[1], kv))) operations.push(...values.splice(1, 1).map(removalOf));
     operations.push(...excessIn([{ ...history, values }], nowMs).map(removalOf));
   }
   const { key, modRevision } = ending[0]!.kv;

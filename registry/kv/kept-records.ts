@@ -91,11 +91,10 @@ export function historiesIn(
 /** Clocks may differ by this much, and the values of a key still keep their order. */
 const skewMs = 3_600_000;
 
-/** The record for a value that is about to go. It is that of an earlier attempt, if there was one. */
+/** The record for a value that is about to go. */
 export function nextValue({ purges, values }: KeptHistory, kv: KeyValue, isDeleted: boolean, nowMs: number): KeptValue {
   const last = values.find(({ atMs }) => Math.abs(atMs - nowMs) < skewMs);
   const purgedMs = purges[0]?.atMs ?? 0;
-  if (last !== undefined && last.atMs > purgedMs && isCopyOf(last, kv) && last.isDeleted === isDeleted) return last;
   const atMs = Math.max(Math.floor(nowMs), (last?.atMs ?? 0) + 1, purgedMs + 1);
   const { modRevision: revision, version } = kv;
   const bytes = kv.value.length;
@@ -106,10 +105,6 @@ export function nextValue({ purges, values }: KeptHistory, kv: KeyValue, isDelet
 /** The name of a mark that covers all of `history`. */
 export function nextPurge(key: Buffer, { purges, values }: KeptHistory, nowMs: number): string {
   return `${folderOf(key)}${Math.max(Math.floor(nowMs), values[0]?.atMs ?? 0, (purges[0]?.atMs ?? 0) + 1)}-purged`;
-}
-
-export function isCopyOf({ bytes, revision, version }: KeptValue, kv: KeyValue): boolean {
-  return revision === kv.modRevision && version === kv.version && bytes === kv.value.length;
 }
 
 export function partsOf({ bytes }: KeptValue): number {

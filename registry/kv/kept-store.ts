@@ -88,6 +88,11 @@ export async function readKept(
   return KeyValue.create({ key, value, modRevision: kept.revision, version: kept.version });
 }
 
+/** Compares the bytes too, because a copy from another cluster can have the same revision. */
+export async function isCopyOf(access: StoreAccess, kept: KeptValue, kv: KeyValue): Promise<boolean> {
+  return kept.revision === kv.modRevision && (await readKept(access, kv.key, kept))?.value.equals(kv.value) === true;
+}
+
 export function removalOf({ name }: Pick<KeptValue, 'name'>): RequestOp {
   return remove(prefixRange(name));
 }

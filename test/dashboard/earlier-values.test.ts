@@ -176,3 +176,16 @@ test('the lease of a key names and counts only the keys that the reader sees', a
   for (const key of ['k', 'hidden']) await node.put(key, '', { lease: id });
   t.like((await read('k')).current?.lease, { keys: ['k'], keysTotal: 1 });
 });
+
+test('a restored copy is not taken for another value with the same revision and size', async (t) => {
+  const [lost, { node, clock, set, earlier }] = [await start(), await start()];
+  for (const value of ['a', 'b']) await lost.set('k', value);
+  await set('k', 'c');
+  const [copy] = (await lost.node.range('', prefixRange(plainVersionsPrefix))).kvs;
+  await node.put(String(copy!.key), String(copy!.value));
+  t.deepEqual(await earlier('k'), ['a']);
+  clock.advance(1_000);
+  await set('k', 'd');
+  await node.compact(node.revision);
+  t.deepEqual(await earlier('k'), ['c', 'a']);
+});

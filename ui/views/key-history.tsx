@@ -144,8 +144,9 @@ interface StepProps {
 
 function Step({ isFirst, ...step }: StepProps & { readonly isFirst: boolean }) {
   const { details, version } = step;
-  const [isOpen, setOpen] = useState(isFirst && details.earlier.length > 0);
   const older = version.version > 1 ? step.older : undefined;
+  // All lines of a long value would push the list out of sight.
+  const [isOpen, setOpen] = useState(isFirst && details.earlier.length > 0 && (older !== undefined || !version.isCut));
   const edit = details.edits.find(({ revision }) => revision === version.revision);
   const end =
     version.keptMs === undefined ? 'not kept for 30 days' : `in use until ${exactText(version.keptMs, nowMs.value)}`;
