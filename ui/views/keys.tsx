@@ -7,6 +7,7 @@ import { usePolled } from '../browser/polled.ts';
 import { hello, keyAccess, place } from '../browser/state.ts';
 import { folderItem, isKeyId } from '../model/key-ids.ts';
 import { hashOf } from '../model/place.ts';
+import { DeletedKeys } from './deleted-keys.tsx';
 import { ChosenFolder, jobText } from './key-folder.tsx';
 import { editText } from './key-history.tsx';
 import { NameWithKind } from './key-name.tsx';
@@ -16,6 +17,7 @@ import { ChosenKey } from './key-value.tsx';
 
 /** No id of a key has a dot. */
 const [newItem, goItem] = ['.new', '.go'];
+const deletedItem = '.deleted';
 const editsPeriodMs = 10_000;
 
 export function Keys() {
@@ -31,6 +33,7 @@ export function Keys() {
         <p class="buttons">
           {keyAccess.value === 'write' ? <a href={hashOf({ view: 'keys', item: newItem })}>New key</a> : null}
           <a href={hashOf({ view: 'keys', item: goItem })}>Go to…</a>
+          <a href={hashOf({ view: 'keys', item: deletedItem })}>Deleted keys</a>
         </p>
         {waiting.length === 0 && away === undefined ? null : (
           <ul class="waiting" aria-label="Drafts">
@@ -57,6 +60,8 @@ export function Keys() {
           <KeyNameForm key={item} isNew={item === newItem} showsAllKeys={known.showsAllKeys} />
         ) : folder !== undefined && (folder === '' || isKeyId(folder)) ? (
           <ChosenFolder key={item} id={folder} />
+        ) : item === deletedItem ? (
+          <DeletedKeys />
         ) : !isKeyId(item) ? (
           <p class="note wrong">This link does not name a key.</p>
         ) : (
