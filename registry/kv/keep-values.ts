@@ -16,6 +16,8 @@ import { sweepArea } from './kept-sweep.ts';
 
 /** The mean size of the copies between two sweeps. */
 const sweepEveryBytes = 1024 * 1024;
+/** Writers keep only the limits of size: one host with a wrong clock must not expire the values of all keys. */
+const noExpiry = 0;
 
 export interface EndingValue {
   readonly kv: KeyValue;
@@ -68,7 +70,7 @@ export async function commitKeeping(
   }
   response ??= await commit();
   // The client must learn of its change. The regular sweep repeats this, and reports a failure that lasts.
-  if (copies.mustSweep) await sweepArea(access, areaOf(ending[0]!.kv.key), nowMs).catch(() => {});
+  if (copies.mustSweep) await sweepArea(access, areaOf(ending[0]!.kv.key), noExpiry).catch(() => {});
   return { response, isKept: copies.isWhole };
 }
 
@@ -96,7 +98,7 @@ async function planCopies(access: StoreAccess, ending: readonly EndingValue[], n
     const values = [value, ...history.values];
     // An attempt that failed may have left a copy.
     if (values[1] && (await isCopyOf(access, values[1], kv))) operations.push(...values.splice(1, 1).map(removalOf));
-    operations.push(...excessIn([{ ...history, values }], nowMs).map(removalOf));
+    operations.push(...excessIn([{ ...history, values }], noExpiry).map(removalOf));
   }
   const { key, modRevision } = ending[0]!.kv;
   const lot = hash('sha256', `${modRevision} ${key}`, 'buffer').readUInt32BE() % sweepEveryBytes;

@@ -50,9 +50,13 @@ export function sweepOnCore(access: StoreAccess, isLeader: () => boolean, enviro
 export function sweepOnHost(service: StoreAccess['service'], environment: TaskEnvironment): Task {
   const { clock, random } = environment;
   const access: StoreAccess = { service, call: () => outgoingCall({ timeoutMs: callTimeoutMs }) };
+  let seenRevision: number | undefined;
   const look = async (): Promise<number> => {
     const { kvs } = await service.range(RangeRequest.create({ key: Buffer.from(sweptKey) }), access.call());
-    const isSwept = Math.abs(clock.wallMs() - Number(kvs[0]?.value.toString())) < 2 * hourMs;
+    const revision = kvs[0]?.modRevision ?? 0;
+    // Not by the noted time: a host with a wrong clock would take over from a leader with the right one.
+    const isSwept = revision !== (seenRevision ?? 0);
+    seenRevision = revision;
     if (!isSwept) await sweepAndNote(access, entryVersionsPrefix, clock.wallMs());
     return dayMs;
   };
