@@ -3,6 +3,7 @@
 //
 //     viewer   operator   operator:web   editor:app/   editor:/config/   editor:*
 
+import { treeOf } from '../kv/kept-records.ts';
 import { drainedPrefix } from '../model/drained-instances.ts';
 import * as kinds from '../model/key-kinds.ts';
 import { policyName } from '../model/routing-keys.ts';
@@ -43,11 +44,15 @@ export function permissionsOfRole(role: string, foreignPrefixes: readonly string
 
 /** No key of Consul's KV begins with a slash. */
 function editorOf(prefix: string): Parsed<WantedPermission[]> {
-  if (prefix === '*') return { value: [below(kinds.dataPrefix)] };
+  // With the earlier values, so that the editor's commands can purge them.
+  const editing = (keys: string): Parsed<WantedPermission[]> => ({
+    value: [keys, treeOf(Buffer.from(keys))].map(below),
+  });
+  if (prefix === '*') return editing(kinds.dataPrefix);
   if (prefix.endsWith('*')) return { problem: 'a prefix needs no "*" at its end' };
-  if (!prefix.startsWith('/')) return { value: [below(kinds.dataPrefix + prefix)] };
+  if (!prefix.startsWith('/')) return editing(kinds.dataPrefix + prefix);
   const isOurs = kinds.ownPrefixes.some((own) => own.startsWith(prefix) || prefix.startsWith(own));
-  return isOurs ? { problem: "this prefix has Rollcall's own keys" } : { value: [below(prefix)] };
+  return isOurs ? { problem: "this prefix has Rollcall's own keys" } : editing(prefix);
 }
 
 /** The name that a role has in etcd. */

@@ -79,6 +79,9 @@ test.serial('a role allows the same for a password, a link and a command', async
   }
   t.regex((await runAs('person0', 'service', 'rules', 'show')).stdout, /max-connections/);
 
+  t.like(await runAs('person3', 'earlier-values', 'purge', 'app/person3'), { exitCode: 0 });
+  t.regex((await runAs('person3', 'earlier-values', 'purge', 'other/person5')).stderr, /permission denied/);
+
   const written = [];
   for (const { prefix, rest } of keyKinds)
     if ((await runAs('person1', 'put', prefix + rest, '{}')).exitCode === 0) written.push(prefix.split('/')[3]);
