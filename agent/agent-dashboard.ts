@@ -58,6 +58,7 @@ export function agentDashboard(options: AgentDashboardOptions): AgentDashboard {
       showsAllKeys: false,
     },
     registry,
+    isWhole: () => registry.isWhole,
     cluster: coreSource(cluster),
     service: cluster,
     accessFiles: registry.accessFiles,

@@ -51,6 +51,10 @@ export class RegistryReader implements RegistryView {
     return this.#registry.isWhole || freshness === 'stale' ? freshness : 'loading';
   }
 
+  get isWhole(): boolean {
+    return this.#registry.isWhole;
+  }
+
   get problem(): string | undefined {
     return this.resolver.status.problem;
   }

@@ -72,6 +72,8 @@ export interface RegistryView {
 export interface DashboardOptions extends TaskEnvironment {
   readonly hello: Omit<Hello, 'mayWrite' | 'person'>;
   readonly registry: RegistryView;
+  /** Whether this process has all services of the registry. Default: yes. */
+  readonly isWhole?: () => boolean;
   /** Undefined: the page says nothing about the members. */
   readonly cluster: ClusterSource | undefined;
   /** For the journal, and for the reports of hosts. */
@@ -238,6 +240,7 @@ export class Dashboard implements PageSource {
       freshness,
       lostForMs: Math.round(lostForMs),
       problem,
+      hasOnlyUsed: (freshness === 'stale' && this.#options.isWhole?.() === false) || undefined,
       unreadable: catalog.unreadableCount,
       isUnkept: this.#hasNoKeeper || undefined,
       cluster: this.#clusterChange > change ? this.#cluster?.facts : undefined,

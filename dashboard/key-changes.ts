@@ -90,7 +90,7 @@ async function wantedBy(
   if (action.verb === 'save') {
     return { value: action.value, flags: scopeOf(key) === 'entry' ? (action.flags ?? flags ?? 0n) : 0n };
   }
-  const earlier = contentOf(await valueAt(access, key, { readAt: action.readAt, nowMs }));
+  const earlier = contentOf(await valueAt(access, key, action.readAt, { nowMs }));
   return { value: earlier.value, flags: flags ?? earlier.flags };
 }
 

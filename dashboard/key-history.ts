@@ -72,11 +72,7 @@ async function copiesOf(access: KeyAccess, key: Buffer, nowMs: number): Promise<
 }
 
 /** Rejects with an ApiError if the key had no such value, or that is gone. */
-export async function valueAt(
-  access: KeyAccess,
-  key: Buffer,
-  { nowMs, readAt }: Record<'readAt' | 'nowMs', number>,
-): Promise<KeyValue> {
+export async function valueAt(access: KeyAccess, key: Buffer, readAt: number, { nowMs = 0 } = {}): Promise<KeyValue> {
   const now = await storedAt(access, key, 0);
   const isRevision = readAt < copyBase || readAt <= now.readAt;
   // The present value outlives the compaction of its revision.

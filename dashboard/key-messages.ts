@@ -89,5 +89,7 @@ export interface LeaseDetails {
   readonly grantedTtl?: number;
   /** Names of the keys that end with it. */
   readonly keys: readonly string[];
+  /** The same keys in base64url, if a name is not UTF-8. */
+  readonly keyIds?: readonly string[];
   readonly keysTotal: number;
 }

@@ -23,8 +23,8 @@ export interface KeyReading {
   readonly wantsAll?: boolean;
 }
 
-export async function readKey(access: KeyAccess, key: Buffer, reading: KeyReading): Promise<KeyDetails> {
-  const { nowMs, sees, wantsAll = false } = reading;
+export async function readKey(access: KeyAccess, key: Buffer, reading: Partial<KeyReading> = {}): Promise<KeyDetails> {
+  const { nowMs = 0, sees = () => true, wantsAll = false } = reading;
   const scope = scopeOf(key);
   const now = await storedAt(access, key, 0);
   const edits = await editsOfKey(access, key);
@@ -93,7 +93,9 @@ async function leaseOf({ service, call }: KeyAccess, lease: bigint, sees: KeyRea
       call(),
     );
     const seen = keys.filter((key) => sees(key));
-    return { id, ttl, grantedTtl, keys: seen.slice(0, leaseKeysMax).map(String), keysTotal: seen.length };
+    const first = seen.slice(0, leaseKeysMax);
+    const keyIds = first.every((key) => isUtf8(key)) ? {} : { keyIds: first.map((key) => key.toString('base64url')) };
+    return { id, ttl, grantedTtl, keys: first.map(String), ...keyIds, keysTotal: seen.length };
   } catch {
     // Somebody who may read the key may not read all keys of the lease.
     return { id, keys: [], keysTotal: 0 };

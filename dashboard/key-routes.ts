@@ -33,9 +33,7 @@ export function addKeyRoutes(router: Routes, options: KeyRoutesOptions): void {
   });
   door.read('/ui/data/key/revision', 'key', ({ caller, key }) => readRevision(caller, key));
   door.read('/ui/data/key/value', 'key', async ({ caller, context, key }) => {
-    const { value } = contentOf(
-      await valueAt(caller, key, { readAt: revisionIn(context, 'at', 1), nowMs: clock.wallMs() }),
-    );
+    const { value } = contentOf(await valueAt(caller, key, revisionIn(context, 'at', 1), { nowMs: clock.wallMs() }));
     // A browser must never run what somebody has stored.
     context.set({ 'Content-Security-Policy': 'sandbox', 'Content-Disposition': 'attachment' });
     context.type = 'application/octet-stream';

@@ -204,6 +204,8 @@ export interface Update {
   /** For how long the cluster has been unavailable, in milliseconds. */
   readonly lostForMs: number;
   readonly problem?: string;
+  /** The last known state may lack the services that no client of this host uses. */
+  readonly hasOnlyUsed?: boolean;
   /** The lists replace everything that the page knows. */
   readonly isFull: boolean;
   readonly services: readonly ServiceRow[];

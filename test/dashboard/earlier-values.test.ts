@@ -42,7 +42,7 @@ async function start(options: TestNodeOptions = {}) {
     );
   const earlier = async (key: string) => (await read(key)).earlier.map(({ value }) => value);
   const whole = (key: string, readAt: number) =>
-    node.answer(() => valueAt(access, Buffer.from(key), { readAt, nowMs: clock.wallMs() }));
+    node.answer(() => valueAt(access, Buffer.from(key), readAt, { nowMs: clock.wallMs() }));
   const kept = async (area = plainVersionsPrefix) => [
     ...(await node.answer(() => historiesBelow(access, area))).values(),
   ];

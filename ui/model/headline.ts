@@ -78,7 +78,13 @@ export function headline({ connection, overview, place, nowMs, isPartial }: Head
       ? { ...found, text: 'There is no service that you may see.' }
       : found;
   const text = `The cluster has been unavailable for ${spanText(latest.lostForMs)}.`;
-  return { ...found, tone: 'bad', text, caveat: 'This is the last known state; changes since then are missing.' };
+  const part = latest.hasOnlyUsed ? ' This host knows only the services that its clients use.' : '';
+  return {
+    ...found,
+    tone: 'bad',
+    text,
+    caveat: `This is the last known state; changes since then are missing.${part}`,
+  };
 }
 
 /** The same for a time in the past. */

@@ -238,9 +238,9 @@ function LeaseKeys({ lease }: { readonly lease: LeaseDetails }) {
     <details>
       <summary>{lease.keysTotal} keys end with this lease</summary>
       <ul>
-        {lease.keys.map((key) => (
+        {(lease.keyIds ?? lease.keys.map((name) => keyId(name, false))).map((key) => (
           <li key={key}>
-            <KeyName id={keyId(key, false)} below="" />
+            <KeyName id={key} below="" />
           </li>
         ))}
       </ul>

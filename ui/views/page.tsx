@@ -92,6 +92,7 @@ export function Page() {
             <footer>
               {isNarrow.value ? server : null}
               {hasFactsFirst ? null : <Facts />}
+              {isOverview ? null : <SiteNotes />}
               {hello.value?.isPartial && place.value.view !== 'keys' ? (
                 <p class="note">You see an instance only if you may read its service and its node.</p>
               ) : null}
