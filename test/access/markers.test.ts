@@ -33,10 +33,10 @@ const decoded = (text: string) =>
 
 function requestsFor(route: string, keys: readonly string[]): string[] {
   const hex = (text: string) => Buffer.from(text).toString('hex');
-  if (/^\/ui\/data\/key(\/|$)/.test(route)) return keys.map((key) => `${route}?key=${idOf(key)}&at=999999`);
+  if (/^\/ui\/data\/key(\/|$)/.test(route)) return keys.map((key) => `${route}?key=${idOf(key)}&at=999999&earlier=all`);
   if (route.startsWith('/ui/data/keys')) {
     const folders = ['', '/rollcall/', '/rollcall/routing/', '/rollcall-join/', '/rollcall-kv/', dataPrefix];
-    return folders.map((prefix) => `${route}?prefix=${idOf(prefix)}&words=z`);
+    return folders.map((prefix) => `${route}?prefix=${idOf(prefix)}&words=z&values=true`);
   }
   const paths = /[:*]/.test(route)
     ? namesFor(route).map((name) => route.replace(/[{}]/g, '').replace(/[:*]\w+/g, name))
@@ -77,6 +77,12 @@ test('no door shows a secret, or a name that its client may not see', async (t) 
     const revision = (await boss(`/ui/data/key/revision?key=${idOf(key)}`)).text;
     t.like(await boss(`/ui/data/key/save?key=${idOf(key)}&revision=${revision}`, 'POST', value), { text: '"done"' });
   }
+  await boss(`/ui/data/key/save?key=${idOf(`${dataPrefix}zzkey-gone`)}&revision=0`, 'POST', 'zzkey-content');
+  const gone = `key=${idOf(`${dataPrefix}zzkey-gone`)}`;
+  t.like(
+    await boss(`/ui/data/key/delete?${gone}&revision=${(await boss(`/ui/data/key/revision?${gone}`)).text}`, 'POST'),
+    { text: '"done"' },
+  );
   // Only the door is tested with these: the records of the product follow below.
   for (const { prefix, secrets } of keyKinds.filter(
     (kind) => kind.secrets.length > 0 && kind.prefix.startsWith('/rollcall/'),
@@ -147,6 +153,8 @@ test('no door shows a secret, or a name that its client may not see', async (t) 
   const leaks: string[] = [];
   for (const [port, who, visit, hidden] of clients) {
     const seen = new Set<string>();
+    const review = await visit(`/ui/data/keys/named?prefix=${idOf(dataPrefix)}`, 'POST', idOf(`${dataPrefix}zzkey`));
+    if (hidden.includes('zzkey')) t.notRegex(decoded(review.text), /zzkey-content|"revision":[1-9]/, who);
     for (const path of routesOf(port).flatMap((route) => requestsFor(route, keys))) {
       const text = decoded((await visit(path)).text);
       for (const [marker] of text.matchAll(/zz(?:service|node|key|plain|event|query|far)(?:-content)?/g)) {
