@@ -189,3 +189,11 @@ test('a restored copy is not taken for another value with the same revision and 
   await node.compact(node.revision);
   t.deepEqual(await earlier('k'), ['c', 'a']);
 });
+
+test('a writer whose clock is a year ahead deletes no value', async (t) => {
+  const { clock, set, kept } = await start();
+  for (const value of ['a', 'b', 'c']) await set('k', value);
+  clock.advance(365 * dayMs);
+  await set('k', 'd');
+  t.is((await kept())[0]?.values.length, 3);
+});
