@@ -4,7 +4,7 @@
 import { isApiError, unless } from '../common/wire/api/errors.ts';
 import { type KeyValue, RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import { type KeptHistory, type KeptValue, keptAreas, validValues } from '../registry/kv/kept-records.ts';
+import { isKeptRecord, type KeptHistory, type KeptValue, validValues } from '../registry/kv/kept-records.ts';
 import { historiesOf, isCopyOf, readKept } from '../registry/kv/kept-store.ts';
 import type { KeyDetails, KeyEdit } from './key-messages.ts';
 import { type KeyAccess, scopeOf } from './key-scope.ts';
@@ -66,7 +66,7 @@ async function copiesOf(access: KeyAccess, key: Buffer, nowMs: number): Promise<
   const [history = { values: [], purges: [] }] =
     scopeOf(key) === 'own' ? [] : ((await unless(['permissionDenied'], () => historiesOf(access, [key]))) ?? []);
   // The revisions of a copy would show what was purged.
-  const isCopy = keptAreas.some((area) => key.toString('latin1').startsWith(area));
+  const isCopy = isKeptRecord(key.toString('latin1'));
   const firstRevision = isCopy ? Number.POSITIVE_INFINITY : (history.purges[0]?.revision ?? 1);
   return { ...history, values: validValues(history, nowMs), firstRevision };
 }

@@ -2,6 +2,7 @@
 // differences. It writes nothing; key-rules.ts decides about each key.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
+import { isKeptRecord, purgedAmong } from '../../registry/kv/kept-records.ts';
 import type { BackupKey } from './backup-keys.ts';
 import { batches } from './batches.ts';
 import type { ClusterKeys } from './cluster-keys.ts';
@@ -50,6 +51,7 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
     }
   };
   const expectedBytes = (key: string): number => key.length + (backup.get(key)?.valueBytes ?? 0);
+  const present: string[] = [];
   let compared = 0;
   for await (const keys of batches(comparableKeys(cluster, prefix), expectedBytes)) {
     const rows = await cluster.read(keys);
@@ -57,9 +59,11 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
       unseen.delete(key);
       add(key, rows[index]);
     }
+    present.push(...keys.filter(isKeptRecord));
     compared += keys.length;
     onProgress(compared);
   }
+  for (const key of purgedAmong({ present, restored: [...unseen].filter(isKeptRecord) })) unseen.delete(key);
   for (const key of unseen) add(key, undefined);
   return plan;
 }

@@ -1,17 +1,24 @@
 // `earlier-values keep` and `earlier-values purge`. Both take the names that Consul's clients use.
 
+import { eachKey } from '../../common/client/pages.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
+import { entryName, scopeOf } from '../../dashboard/key-scope.ts';
 import { keptPrefixesBytesMax, parseKeptPrefixes } from '../../registry/kv/kept-prefixes.ts';
-import { keyOfFolder, treeOf } from '../../registry/kv/kept-records.ts';
+import { folderOf, keyOfFolder, treeOf } from '../../registry/kv/kept-records.ts';
 import { historiesBelow, purgeKeys, type StoreAccess } from '../../registry/kv/kept-store.ts';
 import { dataPrefix, keptPrefixesKey } from '../../registry/model/key-kinds.ts';
 import { keyBytes } from '../../registry/model/kv-layout.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import { goQuote } from '../format/go-quote.ts';
+import { pagesOf } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
+
+/** Each gets a mark. */
+const purgedMax = 100_000;
 
 const quoted = (prefix: string): string => goQuote(keyBytes(prefix));
 
@@ -47,7 +54,7 @@ export const earlierValuesPurge = defineVerb({
   details:
     "The present value stays. etcd's API has the recent revisions until the next compaction, and backups do not change.",
   options: {
-    prefix: flag('purge all keys that begin with KEY and have kept values'),
+    prefix: flag('purge all keys that begin with KEY, and exist or have kept values'),
     plain: flag("KEY is a plain key of etcd's clients"),
   },
   async run({ args: [name, ...more], session, values: { plain, prefix } }) {
@@ -55,15 +62,30 @@ export const earlierValuesPurge = defineVerb({
       throw badArgs('earlier-values purge takes one key');
     const access: StoreAccess = { service: session.client, call: () => session.call() };
     const key = plain ? bytesOf(name) : keyBytes(dataPrefix + consulName(name));
-    const keys = prefix ? [...(await orExit(historiesBelow(access, treeOf(key)))).keys()].map(keyOfFolder) : [key];
+    const keys = prefix ? await keysBelow(session, access, key) : [key];
     session.out.write(`Kept values deleted: ${await orExit(purgeKeys(access, keys, session.clock.wallMs()))}\n`);
     return 0;
   },
 });
 
+/** A key without kept values still has revisions that the dashboard shows. */
+async function keysBelow(session: Session, access: StoreAccess, prefix: Buffer): Promise<Buffer[]> {
+  const folders = new Set((await orExit(historiesBelow(access, treeOf(prefix)))).keys());
+  const scope = entryName(prefix) === undefined ? 'plain' : 'entry';
+  await eachKey(pagesOf(session), { ...prefixRange(prefix), keysOnly: true }, ({ key }) => {
+    if (scopeOf(key) === scope) folders.add(folderOf(key));
+    if (folders.size > purgedMax) throw badArgs(`more than ${purgedMax} keys have this prefix; choose a longer one`);
+  });
+  session.out.complain('Note: a deleted key without kept values cannot be found; purge it by its whole name');
+  return [...folders].map(keyOfFolder);
+}
+
 /** In latin1. */
 function consulName(text: string): string {
-  if (text.startsWith('/')) throw badArgs(`${goQuote(text)}: a name in Consul's KV does not begin with a slash`);
+  if (text.startsWith('/'))
+    throw badArgs(
+      `${goQuote(text)}: a name in Consul's KV does not begin with a slash; a purge takes --plain for other keys`,
+    );
   return bytesOf(text).toString('latin1');
 }
 

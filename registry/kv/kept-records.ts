@@ -119,6 +119,22 @@ function isOver({ atMs }: KeptValue, { purges }: KeptHistory, nowMs: number): bo
   return atMs <= Math.max(nowMs - keptLimits.ageMs, purges[0]?.atMs ?? 0);
 }
 
+/** Those of the `restored` keys that a purge among the `present` keys has deleted. */
+export function purgedAmong({ present, restored }: Record<'present' | 'restored', readonly string[]>): string[] {
+  const historiesOf = (keys: readonly string[]): Map<string, KeptHistory> =>
+    historiesIn(keys.map((key) => ({ key, modRevision: 0 })));
+  const known = historiesOf(present);
+  return restored.filter((key) =>
+    [...historiesOf([key])].some(
+      ([folder, { purges, values }]) => (values[0] ?? purges[0])!.atMs <= (known.get(folder)?.purges[0]?.atMs ?? 0),
+    ),
+  );
+}
+
+export function isKeptRecord(key: string): boolean {
+  return keptAreas.some((area) => key.startsWith(area));
+}
+
 /** Those that a reader may get. */
 export function validValues(history: KeptHistory, nowMs: number): KeptValue[] {
   return history.values.filter((value) => value.parts === partsOf(value) && !isOver(value, history, nowMs));
