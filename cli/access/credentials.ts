@@ -5,9 +5,10 @@ import * as m from '../../common/wire/api/generated/messages.ts';
 import { anonymousToken } from '../../registry/acl/acl-records.ts';
 import { namedRole } from '../../registry/etcd-roles/people-roles.ts';
 import { agentUser, rootName } from '../../registry/etcd-roles/wanted-access.ts';
+import { parseHandMade, stillInUse } from '../../registry/identity/hand-made.ts';
 import { KnownRecords } from '../../registry/identity/known-records.ts';
 import { type HostRights, tokenState } from '../../registry/model/join-records.ts';
-import { joinPrefix } from '../../registry/model/key-kinds.ts';
+import { handMadeKey, joinPrefix } from '../../registry/model/key-kinds.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';
 import { changeAcls, readTable } from '../acl/cluster-acls.ts';
 import { linkNames, linksText } from '../acl/token-links.ts';
@@ -20,7 +21,17 @@ import { asRoot, readSignIns, signIns } from './links.ts';
 export interface Credential {
   /** A person or a machine. Empty if the cluster does not know who has it. */
   readonly holder: string;
-  readonly kind: 'user' | 'link' | 'session' | 'ACL token' | 'host' | 'core node' | 'join token';
+  readonly kind:
+    | 'user'
+    | 'certificate'
+    | 'link'
+    | 'session'
+    | 'ACL token'
+    | 'host'
+    | 'sync'
+    | 'datacenter'
+    | 'core node'
+    | 'join token';
   readonly id: string;
   readonly rights: readonly string[];
   /** Wall-clock ms. Undefined for never. */
@@ -44,6 +55,16 @@ export async function readCredentials(session: Session, name?: string): Promise<
     if (!isJoined && holder === (name ?? holder)) found.push(await ofUser(session, { holder, user }));
   }
   const others = [...(await ofSignIns(session)), ...(await ofMachines(session, records, name))];
+  const { rows } = await readRows(session, handMadeKey);
+  const used = records.authority
+    ? stillInUse(parseHandMade(rows[0]?.value), records.authority, session.clock.wallMs())
+    : [];
+  for (const { endMs: expires, name: user, serial: id } of used) {
+    const owner = found.find((each) => each.id === user);
+    // It ends with its user.
+    const end = typeof owner?.end === 'string' ? 'rollcall cert rotate' : async (): Promise<void> => {};
+    if (owner) found.push({ ...owner, kind: 'certificate', id, expires, end });
+  }
   return [...found, ...others.filter(({ holder }) => holder === (name ?? holder)), ...(await ofTokens(session, name))];
 }
 
@@ -69,7 +90,13 @@ async function ofMachines(session: Session, records: KnownRecords, name: string 
       host.delegate === undefined ? [...new Set([host, host.granted ?? host].flatMap(rightsText))] : ['read'];
     // The token of a sync decides about its access.
     const end = isSyncNode(holder) ? `rollcall join-token revoke ${host.tokenId}` : () => forget(session, holder);
-    found.push({ holder, kind: 'host', id: agentUser(holder), rights, end });
+    found.push({
+      holder,
+      kind: isSyncNode(holder) ? 'sync' : host.delegate === undefined ? 'host' : 'datacenter',
+      id: agentUser(holder),
+      rights,
+      end,
+    });
   }
   for (const [holder, { memberId: id }] of records.cores) {
     if (members.has(id))

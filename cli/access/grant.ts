@@ -4,6 +4,7 @@
 import { AuthStatusRequest } from '../../common/wire/api/generated/messages.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import { namedRole, peopleAccess, permissionsOfRole } from '../../registry/etcd-roles/people-roles.ts';
+import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
 import { badArgs } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
 import { askNewPassword, readPassword } from '../secret-prompt.ts';
@@ -37,6 +38,8 @@ export const accessGrant: Verb = defineVerb({
     checkName(name, 'NAME');
     const unused = (values.link ? ['password-stdin'] : Object.keys(linkOptions)).find((option) => given.has(option));
     if (unused) throw badArgs(`--${unused} ${values.link ? 'cannot be used with' : 'needs'} --link`);
+    if (await asRoot(joinStore(session).rolesOf(agentUser(name))))
+      throw badArgs(`a host is called ${name}: choose another name`);
     if (values.link) {
       const mayWrite = roles.some((role) => role !== 'viewer');
       await printLink(session, { name, roles, mayWrite, ttlMs: values.ttl }, values.url);

@@ -30,7 +30,10 @@ export const accessRevoke: Verb = defineVerb({
 
 async function endAll(session: Session, name: string): Promise<number> {
   const found = await readCredentials(session, name);
-  if (found.length === 0) throw refusal(`${name} has no access; "rollcall access list" shows who has`);
+  if (found.length === 0) {
+    const advice = 'a sync is called NAME.sync, and "consul acl token delete" on its host ends the token of a login';
+    throw refusal(`the cluster knows no credential of ${name}; see "rollcall access list"; ${advice}`);
+  }
   const isPerson = found.some(({ id, kind }) => kind === 'link' || kind === 'session' || id === name);
   if (isPerson && found.some(({ id }) => id === agentUser(name))) {
     throw refusal(

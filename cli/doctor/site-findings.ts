@@ -21,7 +21,8 @@ export async function siteFindings(
   session: Session,
   { instances, nodes }: { readonly instances: readonly Instance[]; readonly nodes: readonly Node[] },
 ): Promise<Finding[]> {
-  const { table, unreadable } = await readRoutingIfAllowed(session);
+  let knowsOthers = true;
+  const { table, unreadable } = await readRoutingIfAllowed(session, () => (knowsOthers = false));
   const agents = nodes.filter(({ external }) => external === undefined);
   const advice = 'set it again or remove it: until then, hosts do without it';
   return [
@@ -32,7 +33,7 @@ export async function siteFindings(
     ),
     ...(await linkFindings(session, table)),
     ...nameFindings(table, agents),
-    ...policyFindings(table, agents),
+    ...policyFindings(table, agents, knowsOthers),
     ...(await failoverFindings(session, table, instances)),
   ];
 }
@@ -71,10 +72,14 @@ function nameFindings({ datacenters }: RoutingTable, agents: readonly Node[]): F
   return [problem('datacenters', `hosts call this datacenter ${text.join(' and ')}`, advice)];
 }
 
-function policyFindings({ datacenters, policies }: RoutingTable, agents: readonly Node[]): Finding[] {
+function policyFindings(
+  { datacenters, policies }: RoutingTable,
+  agents: readonly Node[],
+  knowsOthers: boolean,
+): Finding[] {
   const unknown = [...policies].flatMap(([service, policy]) =>
     (policy?.failover ?? [])
-      .filter((name) => !datacenters.has(name))
+      .filter((name) => knowsOthers && !datacenters.has(name))
       .map((name) =>
         problem(
           'policies',

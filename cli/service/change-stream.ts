@@ -2,17 +2,24 @@
 // keeper to write it.
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
-import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { createWatcher, type Watcher, type WatcherOptions } from '../../common/client/watcher.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { unless } from '../../common/wire/api/errors.ts';
+import { type Event, RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import { ChangeReader, withoutLists } from '../../registry/journal/change-reader.ts';
 import { parseBatch } from '../../registry/journal/journal-batch.ts';
 import { isReported, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import { registryPrefix } from '../../registry/model/keeper-keys.ts';
-import { journalPrefix } from '../../registry/model/key-kinds.ts';
+import { journalPrefix, nodesPrefix, rulesPrefix, servicesPrefix } from '../../registry/model/key-kinds.ts';
 import { registryRange } from '../../registry/model/key-layout.ts';
+import { routingPrefix } from '../../registry/model/routing-keys.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
+
+/** The registry without the records that have secrets. */
+const viewersRanges = [nodesPrefix(), registryPrefix(), rulesPrefix(), servicesPrefix()].map(prefixRange);
+const gatherMs = 200;
 
 /**
  * Calls `onEntries` from now on, and `onRefused` if the cluster refuses to continue. Returns a
@@ -24,33 +31,59 @@ export async function followChanges(
   onRefused: (error: Error) => void,
 ): Promise<() => void> {
   const { client, clock, out, random } = session;
-  let watcher: Watcher;
+  const probe = RangeRequest.create({ ...prefixRange(routingPrefix()), countOnly: true });
+  const mayReadAll = await orExit(unless(['permissionDenied'], () => client.range(probe, session.call())));
+  const ranges = mayReadAll ? [registryRange()] : viewersRanges;
+  let watchers: readonly Watcher[] = [];
+  const close = (): void => {
+    for (const watcher of watchers) watcher.close();
+  };
   /** After this revision; 0: from now on. */
   const follow = async (revision: number): Promise<void> => {
     const success = withoutLists(prefixRange(registryPrefix())).map((range) => get({ ...range, revision }));
     const { header, responses } = await orExit(client.txn(TxnRequest.create({ success }), session.call()));
     const kvs = responses.flatMap(({ responseRange }) => responseRange?.kvs ?? []);
     const reader = new ChangeReader(undefined, kvs);
-    watcher = createWatcher(client, {
+    const deliver = (events: readonly Event[]): void => {
+      const nowMs = clock.wallMs();
+      onEntries(reader.read(events, () => ({ firstMs: nowMs, atMs: nowMs })));
+    };
+    const options: Omit<WatcherOptions, 'key'> = {
       clock,
       random,
-      ...registryRange(),
       startRevision: (revision || (header?.revision ?? 0)) + 1,
       prevKv: true,
-      onEvents: (events) => {
-        const nowMs = clock.wallMs();
-        onEntries(reader.read(events, () => ({ firstMs: nowMs, atMs: nowMs })));
-      },
+      onEvents: mayReadAll ? deliver : inOrder(clock, deliver),
       onLost: (error) => out.complain(`the connection to the cluster was lost: ${error.message}; trying again`),
       onCompacted: (compactRevision) => {
         out.complain('changes were missed: the cluster has compacted them');
+        close();
         follow(compactRevision).catch(onRefused);
       },
       onRefused,
-    });
+    };
+    watchers = ranges.map((range) => createWatcher(client, { ...options, ...range }));
   };
   await follow(0);
-  return () => watcher.close();
+  return close;
+}
+
+/** Joins several watches. An event that is later than `gatherMs` is still delivered, but may lack its cause. */
+function inOrder(clock: Clock, deliver: (events: readonly Event[]) => void): WatcherOptions['onEvents'] {
+  let waiting: readonly Event[] = [];
+  return (events) => {
+    const last = events.at(-1)?.kv?.modRevision ?? 0;
+    waiting = waiting.concat(events.map(({ kv, prevKv, type }) => ({ type, kv: copyOf(kv), prevKv: copyOf(prevKv) })));
+    clock.after(gatherMs, () => {
+      const due = waiting.filter(({ kv }) => kv!.modRevision <= last);
+      waiting = waiting.filter(({ kv }) => kv!.modRevision > last);
+      deliver(due.sort((a, b) => a.kv!.modRevision - b.kv!.modRevision));
+    });
+  };
+}
+
+function copyOf(kv: Event['kv']): Event['kv'] {
+  return kv && { ...kv, key: Buffer.from(kv.key), value: Buffer.from(kv.value) };
 }
 
 /** The same for the entries about errors that proxies see, and services without instances. Only the keeper makes those. */

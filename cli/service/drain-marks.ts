@@ -1,6 +1,7 @@
 // Sets the marks of drained instances and nodes, or takes them back.
 
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import { LeaseGrantRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
 import type { DrainMark } from '../../registry/model/drained-instances.ts';
@@ -48,12 +49,18 @@ export async function markDrained(
     return isDrained ? put(key, value, lease) : remove(key);
   });
   for (let start = 0; start < operations.length; start += marksPerCall) {
-    await changeWithNote(session, operations.slice(start, start + marksPerCall), command);
+    await changeWithNote(session, operations.slice(start, start + marksPerCall), command).catch(withRoleAdvice);
   }
   const last = instances.at(-1);
   if (last === undefined) return 0;
   const request = RangeRequest.create({ key: Buffer.from(drainedKey(last.service, last.slot)), keysOnly: true });
   return (await orExit(client.range(request, session.call()))).kvs[0]?.modRevision ?? 0;
+}
+
+function withRoleAdvice(error: Error): never {
+  if (isApiError(error.cause, 'permissionDenied'))
+    error.message += '; a person needs the role operator for each of these services';
+  throw error;
 }
 
 /** The marks in one service, or in all. */

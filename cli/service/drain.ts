@@ -110,7 +110,10 @@ async function markNodeIfAllowed(session: Session, node: string, change: MarkCha
     if (change.isDrained) return false;
     const { rows } = await readRows(session, drainedNodesPrefix());
     if (!rows.some(({ key }) => key.toString() === drainedNodesPrefix() + node)) return false;
-    throw new ExitError(exitCodes.error, `${node} stays drained: ${mayNotMark}; run the command as root`);
+    throw new ExitError(
+      exitCodes.error,
+      `${node} stays drained: ${mayNotMark}; run the command as root, or with the role operator`,
+    );
   }
 }
 

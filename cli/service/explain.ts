@@ -20,7 +20,7 @@ import { serviceNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { type PlacedInstances, placeInstances } from '../sites/placed-instances.ts';
 import { placementJson, placementText } from '../sites/placement-text.ts';
-import { readRoutingIfAllowed } from '../sites/routing-read.ts';
+import { othersHidden, readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { addressesOf, addressesText } from '../virtual/list.ts';
 import { readAllLayouts } from './all-layouts.ts';
@@ -74,7 +74,8 @@ async function explainOne(session: Session, service: string, id: string | undefi
   const [applied, split] = [appliedRules(routing.table.rules, label), routing.table.rules.splitOf(label)];
   const explanation = explainService({ service, id, instances: known, entries, serviceNames, nowMs, split });
   const policy = id === undefined ? placed.policy : undefined;
-  const isElsewhere = policy !== undefined && placed.tiers.some((tier) => tier.instances.length > 0);
+  const isElsewhere =
+    policy !== undefined && placed.tiers.some((tier) => tier.instances.length > 0 || tier.problem === othersHidden);
   const isFound = isElsewhere || explanation.instances.length + explanation.gone.length + unreadable.length > 0;
   const explained = explanation.instances.map(({ instance }) => instance);
   const { probed } = await probePorts(explained, probesMax);

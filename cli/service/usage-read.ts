@@ -11,7 +11,7 @@ import { type HostComplaints, hostComplaints, type Trouble, troublesOf } from '.
 import { pagesOf, readRowsIfAllowed } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 import { inRemote } from '../sites/remote-session.ts';
-import { readRoutingIfAllowed } from '../sites/routing-read.ts';
+import { othersHidden, readRoutingIfAllowed } from '../sites/routing-read.ts';
 import type { JudgedService } from './service-rows.ts';
 import { troubledName, troubleText } from './trouble-text.ts';
 
@@ -32,7 +32,8 @@ export function readUsageIfAllowed(session: Session): Promise<ClusterUsage | und
 
 /** The hosts of other datacenters may use our services, and say so in their own clusters. */
 export async function readRemoteUsage(session: Session, own: ClusterUsage): Promise<RemoteUsage> {
-  const { datacenters } = (await readRoutingIfAllowed(session)).table;
+  const note = (): void => session.out.complain(`Note: only this datacenter counts, because ${othersHidden}`);
+  const { datacenters } = (await readRoutingIfAllowed(session, note)).table;
   const others = [...datacenters.values()].filter(({ name }) => !own.records.some((it) => it.datacenter === name));
   const results = await Promise.all(
     others.map(async (record) => [record.name, await inRemote(session, record, readUsage).catch(messageOf)] as const),

@@ -10,7 +10,7 @@ import { checkedZone } from '../../registry/sites/site-options.ts';
 import type { Session } from '../session.ts';
 import { ReadSource } from './read-source.ts';
 import { inRemote } from './remote-session.ts';
-import { ownDatacenterText } from './routing-read.ts';
+import { othersHidden, ownDatacenterText } from './routing-read.ts';
 
 /**
  * Calls `use` with a resolver that knows `service`. `namesDatacenter`: the caller needs the name of
@@ -38,8 +38,15 @@ export async function withResolver<T>(
     });
     remotes.set(datacenter, source);
   }
+  const remote = (datacenter: string): ReadSource | undefined => {
+    if (!home.knowsOthers && !remotes.has(datacenter) && datacenter !== home.name) {
+      const enter = (): Promise<void> => Promise.reject(new Error(othersHidden));
+      remotes.set(datacenter, new ReadSource({ service, datacenter, enter }));
+    }
+    return remotes.get(datacenter);
+  };
   const resolver = new Resolver({
-    sources: { home, remotes, remote: (name) => remotes.get(name) },
+    sources: { home, remotes, remote },
     zone: checkedZone(session.global.zone).toLowerCase(),
     clock: session.clock,
     log: silentLogger,

@@ -45,7 +45,7 @@ export function placeInstances(session: Session, service: string, selector?: Sel
       return { datacenter, zone, instances, passing, problem: place.source.problem };
     });
     const unknown = failover
-      .filter((name) => name !== resolver.home.datacenter && !resolver.isOther(name))
+      .filter((name) => name !== resolver.home.datacenter && !resolver.remotes.has(name))
       .map((datacenter) => ({ datacenter, zone: undefined, instances: [], passing: 0, problem: unknownProblem }));
     return {
       policy,

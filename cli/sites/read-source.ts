@@ -29,6 +29,8 @@ export class ReadSource implements Source {
   name: string;
   freshness: Freshness = 'loading';
   problem: string | undefined;
+  /** False if the user may not read which other datacenters there are. */
+  knowsOthers = true;
   readonly lostForMs = 0;
   readonly catalog: Catalog;
   readonly #options: ReadSourceOptions;
@@ -97,7 +99,7 @@ export class ReadSource implements Source {
     const [directory, keeper, routing] = await Promise.all([
       read(namesPrefix()),
       read(keeperKey()),
-      readRoutingRows(session, read, { revision }),
+      readRoutingRows(session, read, { revision, onPart: () => (this.knowsOthers = false) }),
     ]);
     const nameOf = ({ key }: { readonly key: Buffer }): string => key.toString().slice(namesPrefix().length);
     // Without a keeper, nothing is about to be decided, and the directory may be outdated.

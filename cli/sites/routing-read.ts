@@ -15,6 +15,8 @@ import type { Session } from '../session.ts';
 /** Enough to find an agent among nodes without one. */
 const nodesMax = 20;
 
+export const othersHidden = 'this user may not read other datacenters; the dashboard shows them';
+
 export interface Routing {
   readonly table: RoutingTable;
   readonly unreadable: readonly UnreadableInstance[];

@@ -7,7 +7,7 @@ import test from 'ava';
 import { dataPrefix, keyKinds } from '../../registry/model/key-kinds.ts';
 import { eventually } from '../harness/eventually.ts';
 import { foundCluster } from '../harness/joined-cluster.ts';
-import { temporaryDirectory } from '../harness/rollcall.ts';
+import { spawnRollcall, temporaryDirectory } from '../harness/rollcall.ts';
 import { holderRows, modeRow } from '../registry/acl/records.ts';
 import { idOf, peopleOf, putInstance, startHost } from './people.ts';
 
@@ -175,4 +175,54 @@ test.serial('on a host, the name with which a service was registered decides who
     t.like(await visit('other')(path, 'POST'), { status: 403 });
     t.like(await visit('owner')(path, 'POST'), { status: 200 });
   }
+});
+
+test.serial('a viewer watches a service, and is told that other datacenters are hidden', async (t) => {
+  t.timeout(300_000);
+  const [core] = await foundCluster(t, 1);
+  const { byPassword, runAs } = peopleOf(core);
+  await byPassword('vera', 'viewer');
+  await core.run('put', '/rollcall/routing/datacenters/dc2', '{"urls":["http://127.0.0.1:1"]}');
+  await core.run('service', 'policy', 'set', 'ledger', '--failover=dc2');
+  for (const command of ['explain ledger', 'service resolve ledger', 'service resolve ledger --datacenter=dc2']) {
+    const { stderr, stdout } = await runAs('vera', ...command.split(' '));
+    t.regex(stdout + stderr, /may not read other datacenters/, command);
+    t.notRegex(stdout + stderr, /does not exist|does not know|there is no datacenter/, command);
+  }
+  t.notRegex((await runAs('vera', 'doctor')).stdout, /unknown datacenter/);
+
+  const flags = core.flags().filter((flag) => /^--(endpoints|cacert)/.test(flag));
+  const watch = spawnRollcall(t, [
+    'service',
+    'watch',
+    'web',
+    '--user=vera:password',
+    '--dial-timeout=20s',
+    '--command-timeout=30s',
+    ...flags,
+  ]);
+  let count = 0;
+  await eventually(watch.output, () =>
+    putInstance(core, 'web', `vm${count++}`).then(() => /registered/.test(watch.output())),
+  );
+  await core.run('service', 'rules', 'set', 'web', '--balance=least');
+  await eventually(watch.output, () => /least/.test(watch.output()));
+});
+
+test.serial('a purge of a prefix hides revisions too, and an online restore does not undo it', async (t) => {
+  t.timeout(300_000);
+  const [core] = await foundCluster(t, 1);
+  const { byPassword, runAs } = peopleOf(core);
+  const page = await byPassword('edda', 'editor:app/');
+  const [kept, unkept, backup] = [`${keys.app}kept`, `${keys.app}unkept`, join(temporaryDirectory(t), 'backup.db')];
+  for (const key of [kept, unkept]) await core.run('put', key, 'leaked');
+  const revision = (await page(`/ui/data/key/revision?key=${idOf(kept)}`)).text;
+  await page(`/ui/data/key/save?key=${idOf(kept)}&revision=${revision}`, 'POST', 'new');
+  await core.run('put', unkept, 'new');
+  await core.run('snapshot', 'save', backup);
+  t.like(await runAs('edda', 'earlier-values', 'purge', '--prefix', 'app/'), { stdout: 'Kept values deleted: 1\n' });
+  await core.run('snapshot', 'restore', backup, '--online', '--yes');
+  for (const key of [kept, unkept])
+    t.deepEqual(JSON.parse((await page(`/ui/data/key?key=${idOf(key)}`)).text).earlier, []);
+  t.notRegex(await core.run('get', '--prefix', '/'), /leaked/);
 });
