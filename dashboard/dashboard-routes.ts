@@ -15,7 +15,7 @@ import { apiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { type Need, toReadAny } from '../registry/acl/rights.ts';
 import { reads, writes } from '../registry/acl/route-needs.ts';
-import { limitsOf, seesEverywhere } from '../registry/acl/sight.ts';
+import { limitsOf } from '../registry/acl/sight.ts';
 import { refusingService } from '../registry/acl/visible-registry.ts';
 import { labelOfService } from '../registry/model/dns-label.ts';
 import { defaultPrefix } from '../registry/model/key-kinds.ts';
@@ -76,7 +76,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
   // `dc` and `datacenter` are Consul's, and the agent's guard judges them.
   const wantedBy = ({ query }: Context, caller: PageCaller): WantedView => ({
     datacenter: String(query.site ?? ''),
-    rights: limitsOf(caller.access(), String(query.site ?? '')),
+    rights: limitsOf(caller.access(), views.home.registry.catalog, String(query.site ?? '')),
     holder: caller.holder,
   });
   const show = (context: Context, read: (view: Dashboard, caller: PageCaller) => Promise<unknown>): Promise<void> =>
@@ -133,7 +133,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
         throw new ApiError(Status.NOT_FOUND, 'this service is not registered, and was not in the last day');
       const may = allowedActions(client, catalog, details.name);
       // The responder answers with its own token, and may fail over.
-      if (dashboard !== views.home || !seesEverywhere(client.access(), catalog)) return { ...details, may };
+      if (dashboard !== views.home) return { ...details, may };
       const [asked, responder] = [labelOfService(details.name), dns?.()];
       const answers = { dns: await dnsAnswer(asked, responder), virtual: await virtualAnswer(asked, responder) };
       return { ...details, ...answers, may } satisfies ServiceDetails;

@@ -114,7 +114,7 @@ export class DashboardViews {
     const whole = client ?? options.service;
     // The user of a link may read only the registry.
     const foreignLayouts = record === undefined ? options.foreignLayouts : [];
-    const sees = (need: Need): boolean => rights?.decide({ ...need, datacenter: record?.name }).isAllowed ?? true;
+    const sees = (need: Need): boolean => rights?.decide({ datacenter: record?.name, ...need }).isAllowed ?? true;
     const service = rights === undefined ? whole : visibleRegistry(whole, sees, foreignLayouts);
     const lastKnown: OnDemandRegistryOptions['lastKnown'] = () => {
       const { resolver } = options.registry;

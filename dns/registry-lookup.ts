@@ -5,7 +5,7 @@
 
 import { type Access, fullAccess } from '../registry/acl/access.ts';
 import { toRead } from '../registry/acl/rights.ts';
-import { seenWith, seesEverywhere, toSee } from '../registry/acl/sight.ts';
+import { limitsOf, seenWith, toSee } from '../registry/acl/sight.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import { emptySelection, type Selection, versioned } from '../registry/catalog/selection.ts';
 import type { Need, Obstacle } from '../registry/catalog/source.ts';
@@ -129,8 +129,8 @@ export class RegistryLookup {
 
   #ask(query: Query & { readonly selector: Selector }, access: Access, tag: string | undefined): Selection {
     const { isRefused, rules } = access;
-    const isWhole = rules === undefined || seesEverywhere(access, this.#resolver.status.catalog);
-    const seen = isWhole ? query : { ...query, selector: seenWith(query.selector, rules) };
+    const limits = limitsOf(access, this.#resolver.status.catalog);
+    const seen = limits === undefined ? query : { ...query, selector: seenWith(query.selector, limits) };
     const resolution = isRefused ? withoutRules : this.#resolver.resolve(seen, this.mayWait);
     if (resolution.kind !== 'pending' && !this.#isFinished) this.#consider(query, resolution, tag);
     if (resolution.kind === 'pending' || resolution.kind === 'unavailable') {

@@ -52,7 +52,7 @@ export function addCommandRoutes(router: Routes, options: CommandRoutesOptions):
   const sightOf = (context: Context, datacenter?: string): Sees => {
     const { may, sees } = callerOf(context).view();
     // The rules ask for everything only to choose how much of a record to show, which is no denial to report.
-    return (need) => (need.isTree ? may : sees)({ ...need, datacenter });
+    return (need) => (need.isTree ? may : sees)({ datacenter, ...need });
   };
   const registryOf = async (context: Context): Promise<Service> => {
     const other = otherDatacenter(datacenterIn(context.query), options.datacenter);

@@ -7,7 +7,7 @@ import type { Audience, Sight } from '../../common/metrics/hidden-services.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { HostAcls } from './host-acls.ts';
 import { type Rights, toRead } from './rights.ts';
-import { registeredNames, seesEverywhere } from './sight.ts';
+import { limitsOf, registeredNames } from './sight.ts';
 
 type Client = Parameters<Audience>[0];
 
@@ -23,7 +23,7 @@ export function audienceOf(
     const { knowledge, report } = acls.rules;
     if (knowledge === 'unknown') return report.trouble === 'denied' || isFromThisHost(client) ? undefined : noSight;
     const access = acls.accessOf(undefined, undefined, acls.isOn ? rightsOf(client) : undefined);
-    if (seesEverywhere(access, catalog())) return undefined;
+    if (limitsOf(access, catalog()) === undefined) return undefined;
     const spellings = new Map<string, readonly string[]>();
     return {
       key: access.rules?.digest ?? '',

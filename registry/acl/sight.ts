@@ -12,14 +12,14 @@ import { type Need, Rights, type Rules, toRead, toReadAny } from './rights.ts';
 
 const noRights = new Rights([]);
 
-/** The rules that are enforced, if they hide a part of that catalog. */
-export function limitsOf({ isEnforced, rules = noRights }: Access, datacenter?: string): Rules | undefined {
-  return isEnforced && !rules.showsAll(datacenter) ? rules : undefined;
-}
-
-/** Whether nothing is hidden here, or in any other datacenter that the catalog knows. */
-export function seesEverywhere(access: Access, { routing }: Catalog): boolean {
-  return [undefined, ...routing.datacenters.keys()].every((datacenter) => !limitsOf(access, datacenter));
+/** The rules that are enforced, if they hide anything here, in `asked`, or in a datacenter that the catalog knows. */
+export function limitsOf(
+  { isEnforced, rules = noRights }: Access,
+  { routing }: Catalog,
+  asked?: string,
+): Rules | undefined {
+  if (!isEnforced) return undefined;
+  return [undefined, asked, ...routing.datacenters.keys()].every((it) => rules.showsAll(it)) ? undefined : rules;
 }
 
 export function seesNothing(rules: Rules): boolean {

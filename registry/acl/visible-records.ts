@@ -141,7 +141,13 @@ function seesStoredInstance(sees: Sees, rest: string, value: Buffer | string = '
   return 'instance' in parsed ? seesInstance(sees, parsed.instance) : seesPlace(sees, { service, slot: id });
 }
 
-function seesPlace(sees: Sees, { node, service, slot }: Fields): boolean {
+/** A row of a report may be about another datacenter. */
+function inPlaceOf(sees: Sees, { datacenter }: Fields): Sees {
+  return typeof datacenter === 'string' ? (need) => sees({ ...need, datacenter }) : sees;
+}
+
+function seesPlace(here: Sees, row: Fields): boolean {
+  const [{ node, service, slot }, sees] = [row, inPlaceOf(here, row)];
   return seesService(sees, textOf(service)) && seesNode(sees, shownNodeOfSlot(textOf(slot)) ?? textOf(node));
 }
 
@@ -197,6 +203,10 @@ function journalEntry(sees: Sees, packed: Fields): Fields | undefined {
   // The keeper concludes these from reports, and names their hosts and callers in the cause.
   const concluded = (): Fields => (seesAll(sees) ? packed : { ...shown(), cause: undefined });
   if (kind === 'instance') return seesPlace(sees, { ...entry }) ? shown() : undefined;
+  if (kind === 'traffic' && entry.slot.includes('/')) {
+    const [datacenter, slot] = entry.slot.split('/');
+    return seesPlace(sees, { ...entry, datacenter, slot }) ? concluded() : undefined;
+  }
   if (kind === 'traffic') return seesPlace(sees, { ...entry }) ? concluded() : undefined;
   if (kind === 'service') return seesService(sees, name) ? concluded() : undefined;
   if (kind === 'rules') return seesRouting(sees, name) ? shown() : undefined;
@@ -224,7 +234,9 @@ function usageRecord(sees: Sees, { missing, scanners, uses }: Fields, rest: stri
       ? use
       : { ...use, caller: undefined };
   const ofService = (use: Fields): Fields | undefined =>
-    seesService(sees, textOf(use.spelling ?? use.name)) ? withCaller(use) : undefined;
+    [sees, inPlaceOf(sees, use)].every((each) => seesService(each, textOf(use.spelling ?? use.name)))
+      ? withCaller(use)
+      : undefined;
   return { uses: rowsOf(uses, ofService), missing: rowsOf(missing, ofService), scanners: rowsOf(scanners, withCaller) };
 }
 

@@ -6,7 +6,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { digestOf } from '../../registry/acl/acl-records.ts';
-import { dataPrefix, keyKinds } from '../../registry/model/key-kinds.ts';
+import { journalEntry, packEntry } from '../../registry/model/journal-entry.ts';
+import { dataPrefix, journalPrefix, keyKinds } from '../../registry/model/key-kinds.ts';
 import { eventually } from '../harness/eventually.ts';
 import { temporaryDirectory } from '../harness/rollcall.ts';
 import { idOf, linkedSites, peopleOf, putInstance, startHost, type Visitor } from './people.ts';
@@ -67,6 +68,17 @@ test('no door shows a secret, or a name that its client may not see', async (t) 
   // As in Consul, the tags of a service need no right to its nodes.
   await putInstance(core, 'web', 'zznode', { meta: { marker: 'zznode-content' } });
   await putInstance(other, 'zzfar', 'a', { tags: ['zzfar-content'] });
+  const far = journalEntry({
+    kind: 'traffic',
+    event: 'errors',
+    service: 'zzfar',
+    name: 'zzfar-content',
+    slot: 'dc2/zzfar-content',
+    node: 'a',
+    atMs: Date.now(),
+    firstMs: Date.now(),
+  });
+  await core.run('put', `${journalPrefix()}${Date.now()}`, JSON.stringify({ entries: [packEntry(far)] }));
   await core.run('service', 'rules', 'set', 'zzservice', '--balance=least');
   await put('event/fire/zzevent', 'zzevent-content');
   await put('query', { Name: 'zzquery', Token: root, Service: { Service: 'nothing' } }, 'POST');

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { ServiceNames } from '../../proxy/http/service-names.ts';
+import { accessOf } from '../../registry/acl/access.ts';
 import { Rights } from '../../registry/acl/rights.ts';
 import { TableWorld } from '../registry/virtual/table-world.ts';
 import { buildQuery } from './harness/build-query.ts';
@@ -97,7 +98,7 @@ test('a service that the ACLs hide has no twin, even if it has an address', asyn
   const { ask, zone } = await virtualZone();
   await ask('web.virtual');
   const rights = new Rights([]);
-  zone.rights = { current: () => ({ rights, isEnforced: true, report: () => {} }) };
+  zone.rights = { current: () => accessOf({ mode: 'enforce', rules: rights }) };
   t.is(await ask('web.virtual'), noName);
 });
 
