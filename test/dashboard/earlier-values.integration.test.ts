@@ -114,7 +114,7 @@ withTools('chromium').serial(
     await compact();
     const { page, complaints } = await openPage(t, `${url}/ui/#/keys`);
     const button = (name: string | RegExp) => page.getByRole('button', { name, exact: true });
-    await page.getByRole('link', { name: 'Deleted keys' }).click();
+    await page.getByRole('link', { name: 'Recently deleted' }).click();
     await page.getByRole('link', { name: 'app/é/k' }).click();
     await page.getByText('+ last 11').waitFor();
     await button('Show older values').click();

@@ -9,7 +9,10 @@ export interface Overview {
   readonly sites?: SiteFacts | undefined;
   readonly timeline: Timeline | undefined;
   readonly latest:
-    | Pick<Update, 'at' | 'revision' | 'freshness' | 'lostForMs' | 'problem' | 'unreadable' | 'isUnkept'>
+    | Pick<
+        Update,
+        'at' | 'revision' | 'freshness' | 'lostForMs' | 'problem' | 'unreadable' | 'isUnkept' | 'hasOnlyUsed'
+      >
     | undefined;
 }
 

@@ -16,7 +16,7 @@ export function DeletedKeys() {
   const { data, problem } = usePolled<Found>(`data/keys/deleted?text=${encodeURIComponent(text)}`, periodMs);
   return (
     <>
-      <h2>Deleted keys</h2>
+      <h2>Recently deleted</h2>
       <form
         class="buttons"
         onSubmit={(event) => {

@@ -35,7 +35,7 @@ interface KeyHistoryProps {
 export function KeyHistory({ details: latest, id, putBack, read }: KeyHistoryProps) {
   const [whole, setWhole] = useState<{ readonly of: KeyDetails; readonly details: KeyDetails } | undefined>(undefined);
   const [problem, setProblem] = useState('');
-  const details = whole?.of === latest ? whole.details : latest;
+  const details = whole && valuesIn(whole.of) === valuesIn(latest) ? whole.details : latest;
   const { current, earlier, edits, hasMore, isCompacted, purgedMs } = details;
   if (earlier.length + edits.length === 0 && !isCompacted && purgedMs === undefined) return null;
   const attempt = (work: () => Promise<void>) => (): void => {
@@ -96,6 +96,10 @@ export function KeyHistory({ details: latest, id, putBack, read }: KeyHistoryPro
       )}
     </>
   );
+}
+
+function valuesIn({ current, earlier }: KeyDetails): string {
+  return [current, ...earlier].map((version) => version?.readAt).join();
 }
 
 /** The values in their order, and between them the changes whose value is not there. */

@@ -30,6 +30,7 @@ import { KeyName } from './key-name.tsx';
 export const newKey = signal('');
 
 const periodMs = 2_000;
+const pollsPerRead = 4;
 const scopeNames = { entry: "Consul's KV", own: "Rollcall's own, read-only", plain: 'plain key' } as const;
 
 interface ReadKey {
@@ -43,14 +44,14 @@ interface ReadKey {
 function useKey(id: string): ReadKey {
   const [details, setDetails] = useState<ShownKey | undefined>(undefined);
   const [problem, setProblem] = useState('');
-  const turns = useRef({ asked: 0, shown: 0 }).current;
+  const turns = useRef({ asked: 0, shown: 0, polls: 0 }).current;
   const read = async (): Promise<void> => {
     const turn = ++turns.asked;
     try {
       const answer = await askJson<ShownKey>(`data/key?key=${id}`, AbortSignal.timeout(10 * periodMs));
       if (turn < turns.shown) return;
       turns.shown = turn;
-      setDetails(answer);
+      setDetails((known) => (JSON.stringify(known) === JSON.stringify(answer) ? known : answer));
       setProblem('');
     } catch (error) {
       setProblem(problemText(error));
@@ -59,7 +60,9 @@ function useKey(id: string): ReadKey {
   const polled = usePolled<number>(`data/key/revision?key=${id}`, periodMs);
   useEffect(() => {
     const revision = details && problem === '' ? (details.current?.revision ?? 0) : undefined;
-    if (polled.problem === '' && polled.data !== undefined && polled.data !== revision) void read();
+    // A purge or another role changes no revision.
+    const isDue = polled.data !== revision || ++turns.polls % pollsPerRead === 0;
+    if (polled.problem === '' && polled.data !== undefined && isDue) void read();
   }, [polled]);
   const exists = details && details.current !== undefined;
   const existed = useRef(exists);

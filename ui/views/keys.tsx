@@ -33,7 +33,7 @@ export function Keys() {
         <p class="buttons">
           {keyAccess.value === 'write' ? <a href={hashOf({ view: 'keys', item: newItem })}>New key</a> : null}
           <a href={hashOf({ view: 'keys', item: goItem })}>Go to…</a>
-          <a href={hashOf({ view: 'keys', item: deletedItem })}>Deleted keys</a>
+          <a href={hashOf({ view: 'keys', item: deletedItem })}>Recently deleted</a>
         </p>
         {waiting.length === 0 && away === undefined ? null : (
           <ul class="waiting" aria-label="Drafts">

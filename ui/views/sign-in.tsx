@@ -52,7 +52,8 @@ export function SignIn() {
             <input name="password" type="password" autocomplete="current-password" required />
           </label>
           <small>
-            Without a password, use the address that <code>rollcall dashboard link</code> prints on a core node.
+            Without a password, use the address that <code>rollcall dashboard link</code> or{' '}
+            <code>rollcall access grant --link</code> prints on a core node.
           </small>
         </>
       ) : (
