@@ -92,19 +92,20 @@ export async function earlierValues(access: KeyAccess, key: Buffer, question: Hi
   for (const { kv } of [question.now, ...stored.values]) {
     for (const copy of copies) if (kv && (await isCopyOf(access, copy, kv))) originals.set(copy, kv);
   }
+  const dated = stored.values.map((value) => {
+    const copy = copies.find((it) => originals.get(it) === value.kv);
+    return copy === undefined ? value : keptAs(copy, value.kv);
+  });
   const all = merged(
     question.now,
-    stored.values,
+    dated,
     copies.filter((copy) => !originals.has(copy)),
   );
   const listed = question.wantsAll ? all : all.slice(0, latestMax);
   const values: EarlierValue[] = [];
   for (const each of listed) {
     const kv = 'kv' in each ? each.kv : await readKept(access, key, each);
-    if (kv === undefined) continue;
-    const copy = 'kv' in each ? copies.find((it) => originals.get(it) === kv) : each;
-    if (copy !== undefined) values.push({ kv, readAt: copyBase + copy.atMs, keptMs: copy.atMs });
-    else if ('kv' in each) values.push(each);
+    if (kv !== undefined) values.push('kv' in each ? each : keptAs(each, kv));
   }
   return {
     values,
@@ -112,6 +113,10 @@ export async function earlierValues(access: KeyAccess, key: Buffer, question: Hi
     ...(listed.length < all.length && { hasMore: true }),
     ...(purges[0] && { purgedMs: purges[0].atMs }),
   };
+}
+
+function keptAs({ atMs }: KeptValue, kv: KeyValue): EarlierValue {
+  return { kv, readAt: copyBase + atMs, keptMs: atMs };
 }
 
 /** Newest first. Copies keep their order, because a restored one may have any revision. */
@@ -124,8 +129,9 @@ function merged(
   const all: (EarlierValue | KeptValue)[] = [];
   let newer = now.kv?.modRevision ?? now.readAt;
   for (const value of stored) {
-    while (others[0] && others[0].revision > value.kv.modRevision && others[0].revision < newer)
-      all.push(others.shift()!);
+    const isNewer = ({ atMs, revision }: KeptValue): boolean =>
+      value.keptMs === undefined ? revision > value.kv.modRevision && revision < newer : atMs > value.keptMs;
+    while (others[0] && isNewer(others[0])) all.push(others.shift()!);
     all.push(value);
     newer = value.kv.modRevision;
   }

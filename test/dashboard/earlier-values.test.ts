@@ -197,3 +197,11 @@ test('a writer whose clock is a year ahead deletes no value', async (t) => {
   await set('k', 'd');
   t.is((await kept())[0]?.values.length, 3);
 });
+
+test('a copy from another cluster is listed by its time, whatever revision it had there', async (t) => {
+  const { node, clock, set, earlier } = await start();
+  await set('k', 'b');
+  await node.put(`${plainVersionsPrefix}6b/${clock.wallMs() - 1}-${node.revision + 1}-1-1-replaced-0`, 'a');
+  await set('k', 'c');
+  t.deepEqual(await earlier('k'), ['b', 'a']);
+});
