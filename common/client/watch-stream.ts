@@ -30,6 +30,7 @@ const provenSilencesMax = 9;
 export const outageMs = 5_000;
 /** A member that is cut off ends its streams within this time, with etcd's default election timeout. */
 const leaderlessMs = 5_000;
+const lateAnswerMs = 1_000;
 const noWatchId = -1;
 /**
  * etcd's WithRequireLeader: the server ends the stream with `no leader` instead of going silent.
@@ -95,6 +96,8 @@ export class WatchStream {
   #askedAtMs: number | undefined;
   /** The request that was answered last on this stream. */
   #askedBeforeMs = Number.POSITIVE_INFINITY;
+  /** After a late answer, the member may have been paused, and not know yet that it has no leader. */
+  #doubtedUntilMs = Number.NEGATIVE_INFINITY;
   #currentAtMs = Number.NEGATIVE_INFINITY;
   /** Undefined while the server answers. */
   #lostAtMs: number | undefined;
@@ -270,11 +273,13 @@ export class WatchStream {
   /** etcd's grpc-proxy also answers while its cluster is away, but without a revision. */
   #answered({ header }: WatchResponse): void {
     const isProof = (header?.revision ?? 0) > 0 && this.#service.watchesLag?.() !== true;
-    if (isProof && this.#askedAtMs !== undefined) {
+    if (isProof && this.#askedAtMs !== undefined && this.#askedAtMs >= this.#doubtedUntilMs) {
       // A member that was paused since the request before answers for a while from its old state.
       this.#currentAtMs = Math.min(this.#askedAtMs - leaderlessMs, this.#askedBeforeMs);
       this.#askedBeforeMs = this.#askedAtMs;
     }
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - (this.#askedAtMs ?? nowMs) > lateAnswerMs) this.#doubtedUntilMs = nowMs + leaderlessMs;
     this.#askedAtMs = undefined;
   }
 
