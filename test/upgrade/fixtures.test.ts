@@ -13,7 +13,7 @@ import { seededRandom } from '../../common/runtime/random.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { openRegistryCopy } from '../../registry/follow/registry-copy.ts';
 import { parseHeldRecord } from '../../registry/model/held-record.ts';
-import { defaultPrefix } from '../../registry/model/key-kinds.ts';
+import { defaultPrefix, signInsPrefix } from '../../registry/model/key-kinds.ts';
 import { parseUsageRecord } from '../../registry/model/usage-record.ts';
 import { eventually } from '../harness/eventually.ts';
 import { missingIsolation } from '../harness/isolated-machine.ts';
@@ -54,9 +54,18 @@ async function unpacked(t: ExecutionContext, name: string): Promise<{ at: Instal
   return { at, expected };
 }
 
-async function holdsStore(t: ExecutionContext, at: Installation, expected: Expected): Promise<void> {
+async function holdsStore(
+  t: ExecutionContext,
+  at: Installation,
+  expected: Expected,
+  isRestored = false,
+): Promise<void> {
   const hasUsers = expected.rootPassword !== undefined;
-  t.deepEqual(await storeData(at, expected.revisions), expected.store);
+  const found = (await storeData(at, expected.revisions)) as { hash: number };
+  const stored = expected.store as { now: { key: string }[] };
+  // A restore ends all sign-ins. The hash covers them, so it is known only if there were none.
+  const now = stored.now.filter(({ key }) => !isRestored || !atob(key).startsWith(signInsPrefix));
+  t.deepEqual<object, object>(found, now.length === stored.now.length ? stored : { ...stored, now, hash: found.hash });
   const anonymous = await at.request('server', 'POST /v3/kv/range', { key: base64('/data/last') });
   t.is(anonymous.status === 200, !hasUsers);
   const member = join(at.directory, 'server/member');
@@ -93,7 +102,7 @@ for (const name of named('format-')) {
       t.regex(readFileSync(join(data, 'member/state/current'), 'utf8'), /authentication/, 'before the first start');
     }
     await at.start('server');
-    await holdsStore(t, at, expected);
+    await holdsStore(t, at, expected, true);
   });
 }
 

@@ -121,6 +121,7 @@ async function usage(at: Installation): Promise<string[]> {
 
 async function aclsAndQueries(at: Installation): Promise<string[]> {
   const headers = await at.logAcls();
+  await eventually('the use of the token', async () => (await at.rows('/rollcall/acl-use/tokens/')).length > 0);
   const lines: string[] = [];
   for (const [line, body] of requestsWithToken) {
     lines.push(...routeLines(`agent ${line}`, await at.request('agent', line, body, headers)));
