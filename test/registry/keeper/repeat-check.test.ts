@@ -11,6 +11,7 @@ import type { HoldCheck } from '../../../registry/model/hold-terms.ts';
 import type { Instance } from '../../../registry/model/instance.ts';
 import { parseInstance } from '../../../registry/model/key-layout.ts';
 import { freePort } from '../../harness/free-ports.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 /** The instance that readers get for a definition file. */
 function stored(text: string, address = '127.0.0.1'): Instance {
@@ -71,7 +72,7 @@ test('an error status fails the check, unless it may be meant for the keeper alo
   const failing = async (origin: string): Promise<number[]> => {
     const codes = [200, 302, 401, 403, 404, 429, 503];
     const checks = codes.map((code) => published(`http: "${origin}/${code}", headers: { Host: web.example }`, port)!);
-    const fails = await Promise.all(checks.map((check) => failsCheck('127.0.0.1', check, realClock)));
+    const fails = await Promise.all(checks.map((check) => failsCheck('127.0.0.1', check, new SimulatedClock())));
     return codes.filter((_, index) => fails[index]);
   };
   t.deepEqual(await failing(''), [404, 503]);
