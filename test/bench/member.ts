@@ -18,6 +18,8 @@ export interface MemberOptions {
   readonly endpoint: string;
   /** `https://127.0.0.1:PORT`, if the member has a certificate. */
   readonly secureEndpoint?: string;
+  /** A core node that founds or joins a cluster is healthy before others can join through it. */
+  readonly awaitsReadyLine?: boolean;
 }
 
 export class Member {
@@ -45,17 +47,24 @@ export class Member {
    * response.
    */
   async start(): Promise<number> {
-    const { product, args } = this.#options;
+    const { args, awaitsReadyLine = false, product } = this.#options;
     if (this.#closed) throw new Error(`${product.name} ${this.name} is not started any more: the run has ended`);
     const begun = performance.now();
-    const child = spawn(product.command, [...product.prefix, ...args], { stdio: 'ignore', env: cleanEnvironment() });
+    const child = spawn(product.command, [...product.prefix, ...args], {
+      stdio: ['ignore', awaitsReadyLine ? 'pipe' : 'ignore', 'ignore'],
+      env: cleanEnvironment(),
+    });
+    let isReady = !awaitsReadyLine;
+    child.stdout?.on('data', (chunk: Buffer) => {
+      isReady ||= chunk.includes('ready');
+    });
     // A command that cannot be run has no process id; the loop below reports that.
     child.once('error', () => {});
     this.#child = child;
     while (performance.now() < begun + healthyWithinMs) {
       if (child.pid === undefined || !this.running)
         throw new Error(`${product.name} ${this.name} ended at its start with ${child.exitCode ?? child.signalCode}`);
-      if (await this.#healthy()) return performance.now() - begun;
+      if (isReady && (await this.#healthy())) return performance.now() - begun;
       await new Promise((resolve) => setTimeout(resolve, pollMs));
     }
     throw new Error(`${product.name} ${this.name} is not healthy within ${healthyWithinMs} ms`);

@@ -28,7 +28,14 @@ test('without arguments, all suites run except those that must be named', (t) =>
     publish: false,
     on: undefined,
     profileDir: undefined,
-    fleet: { isSecure: false, spreadSeconds: 0, until: 'kill', jsonFile: undefined },
+    fleet: {
+      isSecure: false,
+      isJoined: false,
+      changesPerSecond: [100],
+      spreadSeconds: 0,
+      until: 'kill',
+      jsonFile: undefined,
+    },
   });
 });
 
@@ -44,13 +51,28 @@ test('suites, rounds, minutes and hosts are chosen', (t) => {
     publish: false,
     on: undefined,
     profileDir: undefined,
-    fleet: { isSecure: false, spreadSeconds: 0, until: 'kill', jsonFile: undefined },
+    fleet: {
+      isSecure: false,
+      isJoined: false,
+      changesPerSecond: [100],
+      spreadSeconds: 0,
+      until: 'kill',
+      jsonFile: undefined,
+    },
+  });
+});
+
+test('a joined fleet has a phase for each rate, and ends with the rotation', (t) => {
+  t.like(planOf(['--joined', '--changes=100,2000'], suites), {
+    fleet: { isJoined: true, changesPerSecond: [100, 2000], until: 'rotate' },
   });
 });
 
 test('a wrong command line is refused with the reason', (t) => {
   for (const [args, wrong] of [
     [['--only', 'first,third'], '--only: no suite is called third'],
+    [['--changes', '100,'], '--changes:  is not a whole number from 1 to 20000'],
+    [['--until', 'rotate'], '--until rotate needs --joined'],
     [['--rounds', '0'], '--rounds: 0 is not a whole number from 1 to 100'],
     [['--minutes', '1.5'], '--minutes: 1.5 is not a whole number from 1 to 120'],
   ] as const)

@@ -4,8 +4,8 @@ import { parseArgs } from 'node:util';
 import { headlines } from './headlines.ts';
 import { type FleetPlan, fleetPhases, type Suite } from './suite.ts';
 
-const defaults = { rounds: 3, minutes: 10, hosts: 1_000 };
-const most = { rounds: 100, minutes: 120, hosts: 10_000, spread: 600 };
+const defaults = { rounds: 3, minutes: 10, hosts: 1_000, changes: 100 };
+const most = { rounds: 100, minutes: 120, hosts: 10_000, spread: 600, changes: 20_000 };
 const quickHosts = 20;
 
 export interface Plan {
@@ -35,6 +35,8 @@ export function usage(suites: readonly Suite[]): string {
   --minutes N     how long ${names(suites.filter(({ lastsMinutes }) => lastsMinutes))} lasts for each product (default ${defaults.minutes})
   --hosts N       how many hosts fleet has (default ${defaults.hosts}, with --quick ${quickHosts})
   --secure        fleet with TLS and users
+  --joined        fleet with --init and --join, and a rotation of the CA; etcd then runs as with --secure
+  --changes N,…   how many instances of fleet change in a second (default ${defaults.changes}); each rate has a phase
   --spread N      the hosts of fleet start within N seconds (default: at once)
   --until PHASE   the last phase of fleet: ${fleetPhases.join(', ')}
   --json FILE     fleet appends the figures of each run to FILE, as one line of JSON
@@ -52,7 +54,7 @@ export function planOf(args: string[], suites: readonly Suite[]): Plan | 'help' 
   const flag = { type: 'boolean', default: false } as const;
   try {
     const options = { only: text, rounds: text, minutes: text, hosts: text, quick: flag, profile: flag };
-    const ofFleet = { secure: flag, spread: text, until: text, json: text };
+    const ofFleet = { secure: flag, joined: flag, changes: text, spread: text, until: text, json: text };
     const more = { on: text, 'profile-dir': text, publish: flag, help: flag };
     const { values } = parseArgs({ args, options: { ...options, ...ofFleet, ...more } });
     if (values.help) return 'help';
@@ -65,11 +67,14 @@ export function planOf(args: string[], suites: readonly Suite[]): Plan | 'help' 
     if (on !== undefined && (publish || profile)) throw new Error('--on excludes --publish and --profile');
     const fleet = {
       isSecure: values.secure,
+      isJoined: values.joined,
+      changesPerSecond: values.changes?.split(',').map((rate) => wholeNumber('changes', rate, 0)) ?? [defaults.changes],
       spreadSeconds: values.spread === undefined ? 0 : wholeNumber('spread', values.spread, 0),
       // A member that is killed writes no profile.
-      until: oneOf('until', values.until, fleetPhases) ?? (profile ? 'changes' : 'kill'),
+      until: oneOf('until', values.until, fleetPhases) ?? (profile ? 'changes' : values.joined ? 'rotate' : 'kill'),
       jsonFile: values.json,
     };
+    if (fleet.until === 'rotate' && !fleet.isJoined) throw new Error('--until rotate needs --joined');
     if (publish && (profile || values.only !== undefined)) throw new Error('--publish excludes --only and --profile');
     const only = publish ? headlines.map(({ suite }) => suite).join() : values.only;
     return { chosen: choose(only, suites), rounds, minutes, hosts, quick, profile, publish, on, profileDir, fleet };

@@ -35,11 +35,15 @@ export const units = {
   generatorPercent: { name: '%', digits: 0, of: 'generator' },
 } as const satisfies Record<string, Unit>;
 
-export const fleetPhases = ['start', 'idle', 'changes', 'errors', 'kill'] as const;
+export const fleetPhases = ['start', 'idle', 'changes', 'errors', 'kill', 'rotate'] as const;
 
 export interface FleetPlan {
   /** With TLS and users. */
   readonly isSecure: boolean;
+  /** With `--init` and `--join`. */
+  readonly isJoined: boolean;
+  /** Each rate has a phase. The first also applies to the phases after them. */
+  readonly changesPerSecond: readonly number[];
   /** The hosts start evenly within this time. */
   readonly spreadSeconds: number;
   /** The last phase. */

@@ -1,5 +1,5 @@
-// How hosts and the benchmark itself reach a cluster: its endpoints, its CA and its user. All hosts
-// share one user, whose role may read and write every key, so members check each call's permission.
+// How hosts and the benchmark itself reach a cluster: its endpoints, its CA and its user. Unless they join,
+// all hosts share one user, whose role may read and write every key.
 
 import { type AddressInfo, createServer } from 'node:net';
 import type { ClusterClient } from '../../../common/client/cluster-client.ts';
@@ -9,6 +9,7 @@ import { defaultValues } from '../../../common/config/load-options.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
+import type { CertificateFiles } from '../../harness/certificates.ts';
 import { nextEvent } from '../../harness/next-event.ts';
 import type { Cleanup } from '../cleanup.ts';
 
@@ -22,6 +23,8 @@ export interface Access {
   /** The file with the CA of `https` endpoints. */
   readonly cacert?: string | undefined;
   readonly hasUsers: boolean;
+  /** For a founded cluster. `files` is the directory with the certificates of its founder. */
+  readonly joined?: { readonly token: string; readonly files: string; readonly root: CertificateFiles };
 }
 
 /** Creates the users and enables authentication through a member's JSON gateway. */
@@ -41,8 +44,14 @@ export async function enableUsers(endpoint: string): Promise<void> {
 }
 
 /** The product's client, which moves to another member by itself. */
-export function openCluster({ endpoints, cacert = '', hasUsers }: Access, cleanup: Cleanup): ClusterClient {
-  const values = { ...defaultValues(clientOptions), endpoints, cacert, ...(hasUsers ? { user, password } : {}) };
+export function openCluster({ endpoints, cacert = '', hasUsers, joined }: Access, cleanup: Cleanup): ClusterClient {
+  const values = {
+    ...defaultValues(clientOptions),
+    endpoints,
+    cacert,
+    ...joined?.root,
+    ...(hasUsers ? { user, password } : {}),
+  };
   const client = createRoleClient(values, environment, { follow: false });
   cleanup.teardown(() => client.close());
   return client;

@@ -9,6 +9,7 @@ export interface FleetResult {
   readonly product: string;
   readonly hosts: number;
   readonly isSecure: boolean;
+  readonly isJoined: boolean;
   readonly spreadSeconds: number;
   /** By title. */
   readonly figures: Record<string, { readonly value: number; readonly unit: string }>;
@@ -21,9 +22,9 @@ export class Figures {
   readonly #result: FleetResult;
 
   constructor(run: Run, hosts: number) {
-    const { isSecure, spreadSeconds, jsonFile } = run.fleet;
+    const { isJoined, isSecure, spreadSeconds, jsonFile } = run.fleet;
     this.#run = run;
-    this.#result = { product: run.product.name, hosts, isSecure, spreadSeconds, figures: {}, problems: [] };
+    this.#result = { product: run.product.name, hosts, isSecure, isJoined, spreadSeconds, figures: {}, problems: [] };
     if (jsonFile === undefined) return;
     // A file that cannot be written must fail before the run, not after it.
     appendFileSync(jsonFile, '');

@@ -9,10 +9,13 @@ import { commonService, type FleetLayout, nodeName } from './layout.ts';
 import type { LightFleet } from './light-fleet.ts';
 import type { Listed, RealHost } from './real-host.ts';
 
-export const changesPerSecond = 100;
+/** Waking up for each change would cost the driver more than a member needs for it. */
+const pauseMsMin = 5;
 const observedEvery = 5;
 /** A prime: its multiples visit all instances, and neighboring changes are on different hosts. */
 const stride = 100_003;
+
+export type Load = Readonly<Record<'changesPerSecond' | 'forSeconds', number>>;
 
 interface Change {
   readonly instance: number;
@@ -63,11 +66,11 @@ export class HealthChanges {
       for (const service of host.identity.used) void host.follow(service, (listed) => this.#see(host, service, listed));
   }
 
-  async run(forSeconds: number): Promise<void> {
+  async run({ changesPerSecond, forSeconds }: Load): Promise<void> {
     const begunMs = machineMs();
     for (let i = 0; i < forSeconds * changesPerSecond; i++) {
       const dueMs = begunMs + (i * 1000) / changesPerSecond;
-      while (machineMs() < dueMs) await pause(Math.max(0, dueMs - machineMs()));
+      while (machineMs() < dueMs) await pause(Math.max(pauseMsMin, dueMs - machineMs()));
       const pool = this.#pools[i % changesPerSecond === 0 ? 'common' : i % observedEvery === 0 ? 'observed' : 'other'];
       for (let tries = 0; tries < pool.instances.length; tries++) {
         const instance = pool.instances[pool.at++ % pool.instances.length]!;

@@ -11,6 +11,7 @@ import { spreadMs as complaintSpreadMs } from '../../../proxy/routes/complaints.
 import { jitterMsFor } from '../../../registry/model/report-jitter.ts';
 import { hostAddress, type Identity } from './layout.ts';
 import { type ChannelOwner, LightChannel, retryMs } from './light-channel.ts';
+import type { LightIdentity } from './light-identity.ts';
 import { RenewalStream, WatchesStream, type WatchListener } from './light-streams.ts';
 import type { Resumption, Script, Step } from './script.ts';
 import { patched, type Revisions, withRevisions, wordsOf } from './substitution.ts';
@@ -36,10 +37,10 @@ export interface LightOptions {
 export class LightClient implements ChannelOwner, WatchListener {
   readonly ports: readonly number[];
   readonly localAddress: string;
-  readonly secureContext: SecureContext | undefined;
   /** All requests of its start are answered, and its watches are created. */
   isReady = false;
   readonly #options: LightOptions;
+  readonly #joined: LightIdentity | undefined;
   readonly #words: readonly string[];
   readonly #revisions: Revisions = { newest: 0, written: new Map() };
   readonly #watchStreams = new Map<number, WatchesStream>();
@@ -52,12 +53,16 @@ export class LightClient implements ChannelOwner, WatchListener {
   #unanswered = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(identity: Identity, options: LightOptions) {
+  constructor(identity: Identity, options: LightOptions, joined?: LightIdentity) {
     this.#options = options;
     this.ports = options.ports;
-    this.secureContext = options.secureContext;
+    this.#joined = joined;
     this.localAddress = hostAddress(identity.host);
     this.#words = wordsOf(identity, options.script.leases);
+  }
+
+  get secureContext(): SecureContext | undefined {
+    return this.#joined?.secureContext ?? this.#options.secureContext;
   }
 
   start(): void {
@@ -157,6 +162,10 @@ export class LightClient implements ChannelOwner, WatchListener {
     this.#options.onCommon(events);
   }
 
+  onAuthority(value: Buffer): void {
+    void this.#joined?.authorityChanged(value.toString());
+  }
+
   onWatching(): void {
     if (this.isReady || this.#unanswered > 0 || this.#nextStep < this.#options.script.start.length) return;
     this.isReady = [...this.#watchStreams.values()].every(({ isWatching }) => isWatching);
@@ -173,9 +182,11 @@ export class LightClient implements ChannelOwner, WatchListener {
         continue;
       }
       this.#unanswered++;
+      const channel = this.#channels[step.channel]!;
       const answered = (revision: number): void => this.#answered(index, revision);
       if (step.kind === 'pace') void this.#waitForRoom(step).then(answered);
-      else this.#channels[step.channel]!.call(step, answered);
+      else if (step.kind === 'rights') void this.#joined!.askForRights().then(() => channel.isClosed || answered(0));
+      else channel.call(step, answered);
     }
     this.onWatching();
   }

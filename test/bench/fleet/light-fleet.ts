@@ -4,7 +4,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
 import type { Cleanup } from '../cleanup.ts';
-import type { Delivery, Order, Start, WorkerReport } from './light-worker.ts';
+import type { Delivery, HealthOrder, Order, Start, WorkerReport } from './light-worker.ts';
 
 /** A client has up to three sockets, and a process may have 20,000 open files. */
 const clientsPerWorkerMax = 5_000;
@@ -43,7 +43,7 @@ export class LightFleet {
   }
 
   setHealth(host: number, change: { readonly slot: number; readonly isPassing: boolean }): void {
-    this.#workers.find(({ end }) => host < end)!.send({ kind: 'change', host, ...change });
+    this.#workers.find(({ end }) => host < end)!.change([host, change.slot, change.isPassing]);
   }
 
   complain(): void {
@@ -70,6 +70,7 @@ class Worker {
   readonly end: number;
   readonly #child: ChildProcess = fork(join(import.meta.dirname, 'light-worker.js'), { serialization: 'advanced' });
   readonly #ended = new Promise<void>((resolve) => this.#child.once('exit', () => resolve()));
+  readonly #changes: HealthOrder[] = [];
 
   constructor({ first, end }: { readonly first: number; readonly end: number }) {
     this.first = first;
@@ -83,6 +84,12 @@ class Worker {
   send(order: Order): void {
     // If the process has ended, `report` says so.
     this.#child.send(order, () => {});
+  }
+
+  /** The changes of one turn share a message. */
+  change(change: HealthOrder): void {
+    if (this.#changes.push(change) > 1) return;
+    process.nextTick(() => this.send({ kind: 'change', changes: this.#changes.splice(0) }));
   }
 
   async report(): Promise<WorkerReport> {

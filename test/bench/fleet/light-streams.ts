@@ -101,6 +101,7 @@ export interface WatchListener {
   onWatching(): void;
   /** For the events of the service that all hosts use. */
   onCommon(events: readonly Event[]): void;
+  onAuthority(value: Buffer): void;
 }
 
 export class WatchesStream extends LightStream {
@@ -171,6 +172,7 @@ export class WatchesStream extends LightStream {
       if (this.isWatching) this.#allCreated();
     } else {
       if (watch.step.isCommon) this.#listener.onCommon(events.filter(({ kv }) => kv!.modRevision >= watch.next));
+      if (watch.step.isAuthority && events.length > 0) this.#listener.onAuthority(events.at(-1)!.kv!.value);
       if (!response.fragment) watch.next = Math.max(watch.next, (events.at(-1)?.kv?.modRevision ?? revision) + 1);
     }
   }

@@ -8,8 +8,9 @@ import { createSecureContext } from 'node:tls';
 import type { Event } from '../../../common/wire/api/generated/messages.ts';
 import { machineMs } from '../watch-orders.ts';
 import type { Access } from './access.ts';
-import { FleetLayout } from './layout.ts';
+import { FleetLayout, hostAddress } from './layout.ts';
 import { LightClient, type LightOptions } from './light-client.ts';
+import { LightIdentity } from './light-identity.ts';
 import type { Script } from './script.ts';
 
 export interface Start {
@@ -20,10 +21,12 @@ export interface Start {
   readonly spreadMs: number;
 }
 
+export type HealthOrder = readonly [host: number, slot: number, isPassing: boolean];
+
 export type Order =
   /** Starts the hosts from `first` to before `end`. */
   | ({ readonly kind: 'start'; readonly first: number; readonly end: number } & Start)
-  | { readonly kind: 'change'; readonly host: number; readonly slot: number; readonly isPassing: boolean }
+  | { readonly kind: 'change'; readonly changes: readonly HealthOrder[] }
   | { readonly kind: 'complain' }
   /** The only order with a response. */
   | { readonly kind: 'report' };
@@ -48,6 +51,8 @@ export interface WorkerReport {
 
 /** Further kinds of problems are not counted. */
 const problemKindsMax = 100;
+/** The handshakes of more would take this process so long that the leases of its other clients expired. */
+const joiningMax = 32;
 
 const clients = new Map<number, LightClient>();
 /** By revision. */
@@ -90,22 +95,33 @@ async function start({
   end,
 }: Extract<Order, { kind: 'start' }>): Promise<void> {
   const layout = new FleetLayout(hosts);
+  const joining = new Set<string>();
   const options: LightOptions = {
     script,
     hosts,
     ports: access.endpoints.map((endpoint) => Number(new URL(endpoint).port)),
     secureContext: access.cacert === undefined ? undefined : createSecureContext({ ca: readFileSync(access.cacert) }),
     // Real hosts draw their pauses at random, so their idle calls are spread evenly.
-    onReady: (client) => client.startIdle(Math.random() * script.idleMs),
+    onReady(client) {
+      joining.delete(client.localAddress);
+      client.startIdle(Math.random() * script.idleMs);
+    },
     onLeaseLost: () => leasesLost++,
     onProblem,
     onCommon,
   };
-  const begunMs = machineMs();
-  for (let host = first; host < end; host++) {
-    const client = new LightClient(layout.identity(host), options);
+  const startClient = async (host: number): Promise<void> => {
+    const identity = layout.identity(host);
+    const joined = access.joined && (await LightIdentity.join(identity, access.joined.token, onProblem));
+    const client = new LightClient(identity, options, joined);
     clients.set(host, client);
     client.start();
+  };
+  const begunMs = machineMs();
+  for (let host = first; host < end; host++) {
+    while (joining.size >= joiningMax) await pause(10);
+    if (access.joined !== undefined) joining.add(hostAddress(host));
+    void startClient(host);
     const leftMs = begunMs + (spreadMs * (host + 1 - first)) / (end - first) - machineMs();
     await (leftMs > 0 ? pause(leftMs) : nextTurn());
   }
@@ -123,7 +139,8 @@ function report(): void {
 
 process.on('message', (order: Order) => {
   if (order.kind === 'start') void start(order);
-  else if (order.kind === 'change') clients.get(order.host)!.setHealth(order.slot, order.isPassing);
+  else if (order.kind === 'change')
+    for (const [host, slot, isPassing] of order.changes) clients.get(host)!.setHealth(slot, isPassing);
   else if (order.kind === 'complain') for (const client of clients.values()) client.complain();
   else report();
 });

@@ -37,11 +37,6 @@ export interface Listed {
   readonly isPassing: boolean;
 }
 
-interface HealthEntry {
-  readonly Node: { readonly Node: string };
-  readonly Checks: readonly { readonly Status: string }[];
-}
-
 export class RealHost {
   readonly identity: Identity;
   readonly process: ChildProcess;
@@ -64,8 +59,13 @@ export class RealHost {
   }
 
   /** Resolves when the process listens. `port` is that of all its instances. */
-  static async start(identity: Identity, access: Access, port: number, cleanup: Cleanup): Promise<RealHost> {
-    const directory = temporaryDirectory(cleanup);
+  static async start(
+    identity: Identity,
+    access: Access,
+    port: number,
+    cleanup: Cleanup,
+    directory = temporaryDirectory(cleanup),
+  ): Promise<RealHost> {
     const services = identity.own.map((service, slot) => ({
       id: slotName(slot),
       name: serviceName(service),
@@ -83,15 +83,13 @@ export class RealHost {
       '--log-level=error',
       `--node=${nodeName(identity.host)}`,
       `--advertise=${hostAddress(identity.host)}`,
-      `--endpoints=${access.endpoints.join()}`,
       `--data-dir=${join(directory, 'data')}`,
       `--config-dir=${join(directory, 'config')}`,
       `--http-addr=127.0.0.1:${api}`,
       `--dns-listen=127.0.0.1:${dns}`,
       `--proxy-listen-addr=127.0.0.1:${proxy}`,
       `--proxy-http-listen=127.0.0.1:${http}`,
-      ...(access.cacert === undefined ? [] : [`--cacert=${access.cacert}`]),
-      ...(access.hasUsers ? [`--user=${user}:${password}`] : []),
+      ...accessFlags(access),
     ];
     const child = spawn(rollcall.command, args, { stdio: ['ignore', 'pipe', 'inherit'], env: cleanEnvironment() });
     const ended = new Promise((resolve) => child.once('exit', resolve));
@@ -153,10 +151,14 @@ export class RealHost {
     const place = { host: '127.0.0.1', port: this.#apiPort, path: `/v1/${path}` };
     return new Promise((resolve, reject) => {
       const call = request({ ...place, method, agent: this.#agent, timeout: apiTimeoutMs }, (response) => {
-        text(response).then((body) => {
+        let body = '';
+        response.on('data', (chunk: Buffer) => {
+          body += chunk.toString('latin1');
+        });
+        response.on('error', reject).on('end', () => {
           if (response.statusCode === 200) resolve({ body, index: String(response.headers['x-consul-index']) });
           else reject(new Error(`${path}: ${response.statusCode} ${body}`));
-        }, reject);
+        });
       });
       call.on('timeout', () => call.destroy(new Error(`${path}: no answer`)));
       call.on('error', reject).end();
@@ -171,9 +173,22 @@ export class RealHost {
   }
 }
 
+function accessFlags({ cacert, endpoints, hasUsers, joined }: Access): string[] {
+  if (joined !== undefined) return [`--join=${joined.token}`];
+  return [
+    `--endpoints=${endpoints.join()}`,
+    ...(cacert === undefined ? [] : [`--cacert=${cacert}`]),
+    ...(hasUsers ? [`--user=${user}:${password}`] : []),
+  ];
+}
+
+/** Searches the text, because parsing each answer would cost more than the host needs to make it. */
 function listed(body: string): Listed[] {
-  return (JSON.parse(body) as HealthEntry[]).map(({ Node, Checks }) => ({
-    node: Node.Node,
-    isPassing: Checks.every(({ Status }) => Status === 'passing'),
-  }));
+  return body
+    .split('{"Node":{')
+    .slice(1)
+    .map((entry) => ({
+      node: /"Node":"([^"]+)"/.exec(entry)![1]!,
+      isPassing: !entry.includes('critical"'),
+    }));
 }

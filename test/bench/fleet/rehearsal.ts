@@ -1,7 +1,8 @@
 // Leads one host through the phases of a run, behind a relay and on a member of its own, and
 // returns its traffic. A real host gives the recording; the test then leads a light client through
-// the same phases. Another real host is the keeper, and the services in use have 20 instances each.
+// the same phases. Another real host or the founder is the keeper, and the services in use have 20 instances each.
 
+import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { instanceRecord, type KeyedRecord, nodeRecord } from '../../../agent/state/desired-records.ts';
 import type { ClusterClient } from '../../../common/client/cluster-client.ts';
@@ -11,11 +12,13 @@ import { methods } from '../../../common/wire/api/generated/service.ts';
 import { keeperKey } from '../../../registry/model/key-kinds.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
+import { temporaryDirectory } from '../../harness/rollcall.ts';
 import type { Cleanup } from '../cleanup.ts';
 import { callTimeoutMs } from '../filling.ts';
 import type { Product } from '../products.ts';
 import { Target } from '../targets.ts';
 import { type Access, enableUsers, openCluster } from './access.ts';
+import { foundCore } from './core.ts';
 import {
   hostAddress,
   type Identity,
@@ -52,6 +55,7 @@ export interface Actor {
 export interface RehearsalOptions {
   readonly product: Product;
   readonly hasUsers: boolean;
+  readonly isJoined?: boolean;
   /** The port of all instances. */
   readonly port: number;
   readonly idleMs: number;
@@ -63,6 +67,8 @@ export class Rehearsal {
   readonly #options: RehearsalOptions;
   readonly #relay: Relay;
   readonly #client: ClusterClient;
+  /** Where a joined host has its data, so that the relay finds its key. */
+  #hostDirectory: string | undefined;
 
   private constructor(options: RehearsalOptions, access: Access, relay: Relay, client: ClusterClient) {
     this.#options = options;
@@ -74,6 +80,7 @@ export class Rehearsal {
   static async start(options: RehearsalOptions, cleanup: Cleanup): Promise<Rehearsal> {
     const { product, hasUsers, port } = options;
     const own = await freePort();
+    if (options.isJoined) return Rehearsal.#startJoined(options, own, cleanup);
     const relayed = `http://127.0.0.1:${own}`;
     // Hosts do not dial this URL from the member list, so each stays on the way that it was given.
     const { first } = await Target.start(product, 1, cleanup, { advertised: 'http://0.0.0.0:1' });
@@ -82,9 +89,23 @@ export class Rehearsal {
     const direct = { endpoints: [first.endpoint], hasUsers };
     const client = openCluster(direct, cleanup);
     await RealHost.start(keeperIdentity, direct, port, cleanup);
-    const keeper = RangeRequest.create({ key: Buffer.from(keeperKey()) });
-    await eventually('a keeper', async () => (await client.range(keeper, call())).count === 1);
     return new Rehearsal(options, { endpoints: [relayed], hasUsers }, relay, client);
+  }
+
+  static async #startJoined(options: RehearsalOptions, own: number, cleanup: Cleanup): Promise<Rehearsal> {
+    const advertised = `https://127.0.0.1:${own}`;
+    const { access } = await foundCore({ product: options.product, size: 1, advertised }, cleanup);
+    const directory = temporaryDirectory(cleanup);
+    const files = { member: access.joined!.files, host: join(directory, 'data', 'tls') };
+    const relay = await Relay.start({ own, member: Number(new URL(access.endpoints[0]!).port) }, cleanup, files);
+    const rehearsal = new Rehearsal(
+      options,
+      { ...access, endpoints: [advertised] },
+      relay,
+      openCluster(access, cleanup),
+    );
+    rehearsal.#hostDirectory = directory;
+    return rehearsal;
   }
 
   /** The host runs until `cleanup`. */
@@ -92,8 +113,10 @@ export class Rehearsal {
     let host: RealHost;
     const recording = await this.lead(recordedIdentity, {
       start: async () => {
-        host = await RealHost.start(recordedIdentity, this.access, this.#options.port, cleanup);
+        host = await RealHost.start(recordedIdentity, this.access, this.#options.port, cleanup, this.#hostDirectory);
         await eventually('complete answers of the recorded host', async () => (await host.use()) === undefined);
+        // A host watches the nodes of an answer only for a program that asks again.
+        await host.use();
       },
       idle: (forMs) => pause(forMs),
       setHealth: (slot, isPassing) => host.setHealth(slot, isPassing),
@@ -110,6 +133,8 @@ export class Rehearsal {
 
   async lead(identity: Identity, actor: Actor): Promise<Recording> {
     const relay = this.#relay;
+    const keeper = RangeRequest.create({ key: Buffer.from(keeperKey()) });
+    await eventually('a keeper', async () => (await this.#client.range(keeper, call())).count === 1);
     await this.#provide(identity);
     const start = await relay.during(async () => {
       await actor.start();

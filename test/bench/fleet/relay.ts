@@ -1,8 +1,13 @@
 // A TCP relay in front of one member. It changes no byte, counts them all, and notes each request
 // with its headers, its time and its answer. script.ts decides what the notes mean.
+// For a joined host, it ends TLS on both sides, with the keys of the member and of the host.
 
+import { readFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { connect as connectTls, createServer as createTlsServer, type TLSSocket } from 'node:tls';
+import { alpnProtocols } from '../../../common/tls/protocol.ts';
 import { clientPreface, Flag, FrameType } from '../../../common/wire/http2/frame.ts';
 import { FrameSplitter } from '../../../common/wire/http2/frame-splitter.ts';
 import type { HeaderField } from '../../../common/wire/http2/header-field.ts';
@@ -51,6 +56,9 @@ interface Stream {
   first?: Request;
 }
 
+/** The directories with `key.pem` and `cert.pem`. */
+type TlsFiles = Readonly<Record<'member' | 'host', string>>;
+
 export class Relay {
   readonly #sockets = new Set<Socket>();
   readonly #requests: Request[] = [];
@@ -61,9 +69,19 @@ export class Relay {
   #streams = 0;
 
   /** Both ports are on 127.0.0.1. */
-  static async start(ports: { readonly own: number; readonly member: number }, cleanup: Cleanup): Promise<Relay> {
+  static async start(
+    ports: { readonly own: number; readonly member: number },
+    cleanup: Cleanup,
+    files?: TlsFiles,
+  ): Promise<Relay> {
     const relay = new Relay();
-    const server = createServer({ noDelay: true }, (client) => relay.#accept(client, ports.member));
+    const place = { host: '127.0.0.1', port: ports.member };
+    const server =
+      files === undefined
+        ? createServer((client) => relay.#accept(client, connect(place)))
+        : createTlsServer(asMember(files), (client) =>
+            relay.#accept(client, connectTls({ ...place, ...asHost(client, files) })),
+          );
     cleanup.teardown(() => {
       server.close();
       relay.cut();
@@ -101,32 +119,33 @@ export class Relay {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  #accept(client: Socket, port: number): void {
-    const member = connect({ host: '127.0.0.1', port, noDelay: true });
+  #accept(client: Socket, member: Socket): void {
     const streams = new Map<number, Stream>();
     const connection = this.#connections++;
     const requests = this.#requestReader(connection, streams);
     const responses = responseReader(streams);
     let isHttp2: boolean | undefined;
+    let plain: Request | undefined;
     client.on('data', (chunk: Buffer) => {
       const isFirst = isHttp2 === undefined;
       isHttp2 ??= chunk.indexOf(clientPreface) === 0;
       this.#sentBytes += chunk.length;
       this.#lastByteMs = machineMs();
       if (isHttp2) requests.push(chunk, isFirst ? clientPreface.length : 0);
-      else this.#note({ connection, stream: -1, path: plainPath, fields: [], body: chunk });
+      else plain ??= this.#note({ connection, stream: -1, path: plainPath, fields: [], body: chunk });
     });
     member.on('data', (chunk: Buffer) => {
       this.#receivedBytes += chunk.length;
       this.#lastByteMs = machineMs();
-      if (isHttp2) responses.push(chunk, 0);
+      if (plain === undefined) responses.push(chunk, 0);
+      else plain.answer ??= { atMs: machineMs(), revision: 0 };
     });
     for (const [from, to] of [
       [client, member],
       [member, client],
     ] as const) {
       this.#sockets.add(from);
-      from.pipe(to);
+      from.setNoDelay().pipe(to);
       from.on('error', () => {});
       from.on('close', () => {
         this.#sockets.delete(from);
@@ -175,6 +194,18 @@ export class Relay {
       },
     });
   }
+}
+
+function asMember({ member }: TlsFiles): object {
+  const [cert, key] = ['cert.pem', 'key.pem'].map((name) => readFileSync(join(member, name)));
+  return { cert, key, ALPNProtocols: alpnProtocols, requestCert: true, rejectUnauthorized: false };
+}
+
+/** Shows the member the certificate that the host has shown. */
+function asHost(client: TLSSocket, { host, member }: TlsFiles): object {
+  const cert = client.getPeerX509Certificate()?.toString();
+  const own = cert && { cert, key: readFileSync(join(host, 'key.pem')) };
+  return { ...own, ca: readFileSync(join(member, 'ca.pem')), ALPNProtocols: [client.alpnProtocol] };
 }
 
 function responseReader(streams: ReadonlyMap<number, Stream>): FrameSplitter {

@@ -3,9 +3,11 @@
 // A script is plain data, so that it can be sent to other processes.
 
 import { isRead } from '../../../common/client/retry-policy.ts';
+import { joinPaths } from '../../../common/join/join-routes.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import type { HeaderField } from '../../../common/wire/http2/header-field.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
+import { authorityKey } from '../../../registry/model/key-kinds.ts';
 import { median } from '../statistics.ts';
 import { instancesPerHost, serviceName, slotName } from './layout.ts';
 import { type Recording, recordedIdentity } from './rehearsal.ts';
@@ -23,7 +25,7 @@ export interface Head {
 
 export interface Step {
   /** `pace` is the read with which a host finds out whether the cluster has room (pace.ts). */
-  readonly kind: 'call' | 'pace' | 'grant' | 'authenticate' | 'watch' | 'renew' | 'ping' | 'plain';
+  readonly kind: 'call' | 'pace' | 'grant' | 'authenticate' | 'watch' | 'renew' | 'ping' | 'plain' | 'rights';
   /** The index of its connection. */
   readonly channel: number;
   /** Steps of kind `watch` or `renew` with the same number share a stream. */
@@ -43,6 +45,8 @@ export interface Step {
   readonly readBy?: number | undefined;
   /** It watches the instances of the service that all hosts use. */
   readonly isCommon?: boolean;
+  /** It watches the CAs of the cluster. */
+  readonly isAuthority?: boolean;
   /** For a grant: how its lease is renewed. */
   readonly renewal?: { readonly step: Step; readonly periodMs: number } | undefined;
 }
@@ -141,9 +145,10 @@ function resumptionsOf(start: readonly Request[], reconnect: readonly Request[])
   return resumptions;
 }
 
-/** Renewals follow their own timers. */
+/** Renewals follow their own timers, and a light client joins before its script begins. */
 function isReplayed(request: Request): boolean {
-  return kindOf(request) !== 'renew';
+  const joins = [joinPaths.authorities, joinPaths.host].some((path) => request.body.includes(path));
+  return kindOf(request) !== 'renew' && !joins;
 }
 
 function opensWatch(request: Request): boolean {
@@ -152,7 +157,7 @@ function opensWatch(request: Request): boolean {
 
 function kindOf({ path, body }: Request): Step['kind'] {
   if (path === pingPath) return 'ping';
-  if (path === plainPath) return 'plain';
+  if (path === plainPath) return body.includes(joinPaths.rights) ? 'rights' : 'plain';
   if (path === methods.watch.path) return 'watch';
   if (path === methods.leaseKeepAlive.path) return 'renew';
   if (path === methods.leaseGrant.path) return 'grant';
@@ -175,18 +180,25 @@ function needsOf(requests: readonly Request[], index: number): number[] {
   const [fromMs, toMs] = [requests[index - 1]?.atMs ?? 0, requests[index]!.atMs];
   return requests.flatMap((request, earlier) => {
     const atMs = request.answer?.atMs ?? -1;
-    return kindOf(request) !== 'watch' && atMs > fromMs && atMs <= toMs ? [earlier] : [];
+    return !['watch', 'plain'].includes(kindOf(request)) && atMs > fromMs && atMs <= toMs ? [earlier] : [];
   });
 }
 
-function watchDetails(request: Request, earlier: readonly Request[]): Pick<Step, 'readBy' | 'isCommon'> {
+function watchDetails(
+  request: Request,
+  earlier: readonly Request[],
+): Pick<Step, 'readBy' | 'isCommon' | 'isAuthority'> {
   if (!opensWatch(request)) return {};
   const { key, startRevision } = decode(methods.watch.request, request.body).createRequest!;
   const readBy = earlier.findLastIndex(
     ({ body, answer }) => body.includes(key) && answer?.revision === startRevision - 1,
   );
   const common = serviceName(recordedIdentity.used[0]!);
-  return { readBy: readBy === -1 ? undefined : readBy, isCommon: key.includes(`services/${common}/`) };
+  return {
+    readBy: readBy === -1 ? undefined : readBy,
+    isCommon: key.includes(`services/${common}/`),
+    isAuthority: key.includes(authorityKey),
+  };
 }
 
 /** The numbers of the connections. A host's own client comes first, and that of its proxy second. */

@@ -1,16 +1,16 @@
 // Three members serve a fleet of hosts with `--follow used` (fleet/layout.ts). Five are real; the
 // others replay a real host that is recorded first (fleet/rehearsal.ts). All start on an empty
 // cluster; then they are idle; then instances change their health; then all hosts report errors of one
-// service, and then the leader is killed, both while the changes go on. No instance may be lost, and the real hosts' answers must agree with the store.
+// service, and then the leader is killed, both while the changes go on. A joined fleet then gets that member
+// back, and a new CA. No instance may be lost, and the real hosts' answers must agree with the store.
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { jitterMsFor } from '../../../registry/model/report-jitter.ts';
-import { CertificateAuthority } from '../../harness/certificates.ts';
-import { temporaryDirectory } from '../../harness/rollcall.ts';
 import { Cleanup } from '../cleanup.ts';
-import { type Access, enableUsers, reservePort } from '../fleet/access.ts';
+import { reservePort } from '../fleet/access.ts';
+import { type Core, leaderOf, runAsRoot, securityOf, startCore } from '../fleet/core.ts';
 import { Figures } from '../fleet/figures.ts';
-import { changesPerSecond, HealthChanges } from '../fleet/health-changes.ts';
+import { HealthChanges, type Load } from '../fleet/health-changes.ts';
 import { FleetLayout, hostsMin } from '../fleet/layout.ts';
 import { LightFleet } from '../fleet/light-fleet.ts';
 import { RealHost } from '../fleet/real-host.ts';
@@ -21,7 +21,6 @@ import { processSeconds, residentBytes } from '../processor-time.ts';
 import { rollcall } from '../products.ts';
 import { median, percentile } from '../statistics.ts';
 import { fleetPhases, type Run, type Suite, units } from '../suite.ts';
-import { Target } from '../targets.ts';
 import { machineMs } from '../watch-orders.ts';
 
 const realHosts = 5;
@@ -31,7 +30,7 @@ const realHosts = 5;
  */
 const seconds = { recording: 60, settling: 60, idle: 20, changes: 20, afterKill: 20 };
 const quickSeconds: typeof seconds = { recording: 5, settling: 0, idle: 2, changes: 3, afterKill: 3 };
-const startMsMax = { least: 300_000, perHost: 90 };
+const startMsMax = { least: 300_000, perHost: 180 };
 const settlesWithinMs = 30_000;
 const pollMs = 250;
 const progressEveryMs = 10_000;
@@ -42,7 +41,7 @@ export const fleet: Suite = {
   title: 'three members, hosts with 20 instances that use ten services',
   ceiling: false,
   onlyWhenNamed: true,
-  limitMs: 1_500_000,
+  limitMs: 3_600_000,
   async run(run: Run): Promise<void> {
     const layout = new FleetLayout(Math.max(run.hosts, hostsMin));
     const figures = new Figures(run, layout.hosts);
@@ -55,7 +54,7 @@ export const fleet: Suite = {
 interface Scene {
   readonly figures: Figures;
   readonly layout: FleetLayout;
-  readonly target: Target;
+  readonly core: Core;
   readonly store: StoreObserver;
   readonly light: LightFleet;
   /** The last hosts of the layout. */
@@ -68,9 +67,10 @@ async function runPhases(run: Run, layout: FleetLayout, figures: Figures): Promi
   const includes = (name: Run['fleet']['until']) => fleetPhases.indexOf(name) <= fleetPhases.indexOf(run.fleet.until);
   const port = await reservePort(cleanup);
   const script = await record(run, figures, { port, idleMs: durations.recording * 1000 });
-  const { target, access } = await startMembers(run);
+  const core = await startCore(run);
+  const { access } = core;
   const light = new LightFleet(layout.hosts - realHosts, cleanup);
-  const scene: Scene = { figures, layout, target, store: new StoreObserver(access, cleanup), light, real: [] };
+  const scene: Scene = { figures, layout, core, store: new StoreObserver(access, cleanup), light, real: [] };
   // Starting the workers is not part of the measurement.
   await light.refresh();
   await scene.store.term();
@@ -93,21 +93,43 @@ async function runPhases(run: Run, layout: FleetLayout, figures: Figures): Promi
   await pause(durations.settling * 1000);
   await phase(scene, 'idle', () => pause(durations.idle * 1000, undefined));
   if (!includes('changes')) return;
-  await phase(scene, `${changesPerSecond} changes/s`, (title) => change(scene, changes, title, durations.changes));
-  await verify(scene, `${changesPerSecond} changes/s`);
+  const loads = run.fleet.changesPerSecond.map((rate) => ({ changesPerSecond: rate, forSeconds: durations.changes }));
+  for (const load of loads) {
+    const title = `${load.changesPerSecond} changes/s`;
+    await phase(scene, title, () => change(scene, changes, title, load));
+    await verify(scene, title);
+  }
   if (!includes('errors')) return;
   await phase(scene, 'errors for all hosts', async (title) => {
     light.complain();
-    const problem = await change(scene, changes, title, durations.changes);
+    const problem = await change(scene, changes, title, loads[0]!);
     return (
       problem ??
       until(settlesWithinMs + jitterMsFor(layout.hosts, undefined), () => scene.store.lackOfComplaints(light.size))
     );
   });
   if (!includes('kill')) return;
-  await (await target.leader()).end('SIGKILL');
-  await phase(scene, 'leader killed', (title) => change(scene, changes, title, durations.afterKill));
+  const leader = await leaderOf(core);
+  await leader.end('SIGKILL');
+  const afterKill = { ...loads[0]!, forSeconds: durations.afterKill };
+  await phase(scene, 'leader killed', (title) => change(scene, changes, title, afterKill));
   await verify(scene, 'leader killed');
+  if (!includes('rotate') || access.joined === undefined) return;
+  await leader.start();
+  await phase(
+    scene,
+    'cert rotate',
+    async (title) => (await rotate(scene, title)) ?? change(scene, changes, title, afterKill),
+  );
+  await verify(scene, 'cert rotate');
+}
+
+/** Says which hosts have no certificate of the new CA when the old one is retired. */
+async function rotate({ core, figures }: Scene, title: string): Promise<string | undefined> {
+  const begunMs = machineMs();
+  const output = await runAsRoot(core.access, 'cert', 'rotate');
+  figures.record(`${title}: time`, units.seconds, (machineMs() - begunMs) / 1000);
+  return /^The others get one.*/m.exec(output)?.[0];
 }
 
 async function record(run: Run, figures: Figures, options: { port: number; idleMs: number }): Promise<Script> {
@@ -116,7 +138,8 @@ async function record(run: Run, figures: Figures, options: { port: number; idleM
   console.error(`  recording a real host, with ${options.idleMs / 1000} s of idle time`);
   // This member must not be among the profiled ones.
   const product = run.product.name === 'rollcall' ? rollcall : run.product;
-  const rehearsal = await Rehearsal.start({ ...options, product, hasUsers: run.fleet.isSecure }, scope);
+  const [hasUsers, isJoined] = [securityOf(run) === 'users', securityOf(run) === 'joined'];
+  const rehearsal = await Rehearsal.start({ ...options, product, hasUsers, isJoined }, scope);
   const recording = await rehearsal.record(scope, { withErrors: true });
   await scope.run();
   for (const name of ['start', 'idle'] as const) {
@@ -129,26 +152,19 @@ async function record(run: Run, figures: Figures, options: { port: number; idleM
   return script;
 }
 
-async function startMembers({ product, cleanup, fleet }: Run): Promise<{ target: Target; access: Access }> {
-  const authority = fleet.isSecure ? await CertificateAuthority.create(temporaryDirectory(cleanup), 'ca') : undefined;
-  const target = await Target.start(product, 3, cleanup, { certificate: await authority?.issue('server') });
-  if (fleet.isSecure) await enableUsers((await target.leader()).endpoint);
-  const endpoints = target.members.map((member) => (fleet.isSecure ? member.secureEndpoint : member.endpoint));
-  return { target, access: { endpoints, cacert: authority?.cert, hasUsers: fleet.isSecure } };
-}
-
 /** Records what the work costs, also if it returns a problem. Resolves with whether it had none. */
 async function phase(
   scene: Scene,
   title: string,
   work: (title: string) => Promise<string | undefined>,
 ): Promise<boolean> {
-  const { figures, target, store, light, real } = scene;
-  const members = target.members.filter(({ running }) => running);
+  const { figures, core, store, light, real } = scene;
+  const members = core.members.filter(({ running }) => running);
   const meter = () => ({
     members: sum(members.map((member) => member.cpuSeconds())),
     light: sum(light.pids.map(processSeconds)),
-    rest: sum([process.pid, ...real.map((host) => host.process.pid!)].map(processSeconds)),
+    real: sum(real.map((host) => processSeconds(host.process.pid!))),
+    driver: processSeconds(process.pid),
     seconds: machineMs() / 1000,
   });
   const before = meter();
@@ -169,7 +185,8 @@ async function phase(
   figures.record(`${title}: largest member, peak so far`, units.megabytes, largest('VmHWM'));
   figures.record(`${title}: light clients, busy`, units.generatorCores, cores('light'));
   figures.record(`${title}: light clients, longest stall`, units.generatorMs, light.stallMs);
-  figures.record(`${title}: real hosts and driver, busy`, units.generatorCores, cores('rest'));
+  figures.record(`${title}: real hosts, busy`, units.generatorCores, cores('real'));
+  figures.record(`${title}: driver, busy`, units.generatorCores, cores('driver'));
   for (const line of commonestProblems(light)) console.error(`  ${title}: light clients saw ${line}`);
   if (store.instancesLost > 0) figures.fail(`${title}: ${store.instancesLost} instances were lost`);
   if (problem !== undefined) figures.fail(`${title}: ${problem}`);
@@ -193,8 +210,8 @@ async function unstarted({ light, real, store }: Scene): Promise<string | undefi
   return (await Promise.all(real.map((host) => host.use()))).find((problem) => problem !== undefined);
 }
 
-async function change({ figures }: Scene, changes: HealthChanges, title: string, forSeconds: number) {
-  await changes.run(forSeconds);
+async function change({ figures }: Scene, changes: HealthChanges, title: string, load: Load) {
+  await changes.run(load);
   const problem = await until(settlesWithinMs, async () => {
     const unfinished = await changes.unfinished();
     return unfinished === 0 ? undefined : `${unfinished} changes have not reached all their readers`;

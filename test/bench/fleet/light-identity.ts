@@ -1,0 +1,88 @@
+// What a light client does because it has joined. These requests cannot be replayed, so the product's
+// own `HostIdentity` makes them, with a key of its own and without a disk.
+
+import { setTimeout as pause } from 'node:timers/promises';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import { clientOptions } from '../../../common/config/client-options.ts';
+import { defaultValues } from '../../../common/config/load-options.ts';
+import { type Authority, digestOf } from '../../../common/join/authority.ts';
+import type { MachineDisk } from '../../../common/join/machine-disk.ts';
+import { messageOf } from '../../../common/runtime/error-text.ts';
+import { protocolOptions } from '../../../common/tls/protocol.ts';
+import { isDue } from '../../../registry/identity/host-machine.ts';
+import { HostIdentity } from '../../../registry/join/host-identity.ts';
+import { environment } from './access.ts';
+import { type Identity, nodeName, serviceName } from './layout.ts';
+
+/** A host waits this long before it looks at a new CA, and after a failure. */
+const restMs = 1_000;
+const attemptsMax = 100;
+const defaults = { ...defaultValues(clientOptions), joinFile: '', dataDir: 'none' };
+const disk: MachineDisk = {
+  read: async () => undefined,
+  async write() {},
+  async remove() {},
+  use() {},
+  home: async () => 'none',
+};
+
+/** All clients of a process get the same record, so it is parsed once. */
+let lastAuthority: { readonly text: string; readonly parsed: Authority } | undefined;
+
+export class LightIdentity {
+  readonly #host: HostIdentity;
+  readonly #services: readonly string[];
+  readonly #onProblem: (text: string) => void;
+  #context: SecureContext | undefined;
+  #authority: Authority | undefined;
+
+  static async join(identity: Identity, token: string, onProblem: (text: string) => void): Promise<LightIdentity> {
+    const values = { ...defaults, join: token };
+    const host = await HostIdentity.open({ ...environment, disk, values, node: nodeName(identity.host) });
+    return new LightIdentity(host!, identity.own.map(serviceName), onProblem);
+  }
+
+  private constructor(host: HostIdentity, services: readonly string[], onProblem: (text: string) => void) {
+    this.#host = host;
+    this.#services = services;
+    this.#onProblem = onProblem;
+  }
+
+  get secureContext(): SecureContext {
+    const { certificate: cert, key, trusted: ca } = this.#host.state;
+    this.#context ??= createSecureContext({ ...protocolOptions, ca, cert, key });
+    return this.#context;
+  }
+
+  askForRights(): Promise<void> {
+    return this.#repeat('rights', () => this.#host.askForRights(this.#services));
+  }
+
+  /** Renews at a random moment of the time that the changed authority names. */
+  async authorityChanged(text: string): Promise<void> {
+    if (text !== lastAuthority?.text) lastAuthority = { text, parsed: JSON.parse(text) };
+    const { parsed } = lastAuthority;
+    this.#authority = parsed;
+    await pause(restMs + Math.random() * parsed.spreadMs);
+    const host = this.#host;
+    const authority = { serial: parsed.serial, signer: digestOf(parsed.lineage[0]!), isNews: false };
+    const sight = () => ({ authority, isShutOut: false, nowMs: Date.now() });
+    for (let count = 0; count < attemptsMax; count++) {
+      if (this.#authority !== parsed || !isDue(host.state, host.self, sight())) return;
+      await this.#repeat('renewal', () => host.renew());
+      this.#context = undefined;
+      await pause(count * restMs);
+    }
+  }
+
+  async #repeat(what: string, ask: () => Promise<unknown>): Promise<void> {
+    for (let failures = 1; failures <= attemptsMax; failures++) {
+      try {
+        return void (await ask());
+      } catch (error) {
+        this.#onProblem(`${what}: ${messageOf(error)}`);
+        await pause(restMs * (1 + Math.random() * failures));
+      }
+    }
+  }
+}
