@@ -149,7 +149,7 @@ export class Applier {
         this.#parts.onEvents(this.#parts.store.commit());
       }
     });
-    this.#parts.store.persistRevision();
+    this.#endEntry();
     return results;
   }
 
@@ -169,8 +169,13 @@ export class Applier {
       onEvents(store.commit());
       yield;
     }
-    store.persistRevision();
+    this.#endEntry();
     return results;
+  }
+
+  #endEntry(): void {
+    this.#parts.auth.persistRoles();
+    this.#parts.store.persistRevision();
   }
 
   /** The leases that the commands of an entry revoke. */

@@ -2,6 +2,7 @@
 // snapshots can carry them in both directions unchanged. Only apply changes them. What a user may
 // do is decided in permissions.ts.
 
+import { ownBytes } from '../../common/runtime/own-bytes.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import {
   type AuthRoleGrantPermissionRequest,
@@ -15,8 +16,9 @@ import {
   Role,
   User,
 } from '../../common/wire/api/generated/messages.ts';
-import { type Codec, decode, encode } from '../../common/wire/protobuf/codec.ts';
+import { decode, encode } from '../../common/wire/protobuf/codec.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
+import { keyRange } from '../mvcc/key-range.ts';
 import {
   type AuthState,
   encodeAuthState,
@@ -26,6 +28,7 @@ import {
   encodeUserKey,
 } from '../storage/keys.ts';
 import type { RowStore } from '../storage/row-store.ts';
+import { permissionOf, type StoredRole, storedRole, withoutRange, withPermission } from './stored-role.ts';
 import { rootName, type UserRanges, userRanges } from './user-ranges.ts';
 
 /**
@@ -44,16 +47,25 @@ const everything = Permission.create({
 /** An addition takes no right away from anybody. Each host that joins causes about ten. */
 export type ChangeKind = 'addition' | 'other';
 
+interface KnownRanges {
+  readonly ranges: UserRanges;
+  /** What they were computed from, and the value of `changes` when that was last found unchanged. */
+  readonly records: readonly unknown[];
+  changes: number;
+}
+
 export class AuthStore {
   readonly #rows: RowStore;
   #users = new Map<string, User>();
-  #roles = new Map<string, Role>();
+  #roles = new Map<string, StoredRole>();
+  /** The roles that the current entry has changed or deleted. */
+  readonly #unwrittenRoles = new Set<string>();
   /** A store that was never changed has revision 1. */
   #state: AuthState = { enabled: false, revision: 1n };
   /** That of the state; every call asks for it. */
   #revision = 1;
-  /** By user, computed when first needed, and dropped with every change. */
-  readonly #ranges = new Map<string, UserRanges>();
+  /** By user, computed when first needed. */
+  readonly #ranges = new Map<string, KnownRanges>();
   #tokens = new Map<string, string>();
   readonly #listeners: ((kind: ChangeKind) => void)[] = [];
   /**
@@ -70,13 +82,13 @@ export class AuthStore {
 
   /** Restores a stored user, encoded as authpb.User. */
   restoreUser(value: Buffer): void {
-    const user = decode(User, Buffer.from(value));
+    const user = owned(decode(User, value));
     this.#users.set(user.name.toString(), user);
   }
 
   restoreRole(value: Buffer): void {
-    const role = decode(Role, Buffer.from(value));
-    this.#roles.set(role.name.toString(), role);
+    const role = decode(Role, value);
+    this.#roles.set(role.name.toString(), storedRole(role));
   }
 
   restoreToken(digest: Buffer, user: Buffer): void {
@@ -92,6 +104,7 @@ export class AuthStore {
     this.#users = other.#users;
     this.#roles = other.#roles;
     this.#tokens = other.#tokens;
+    this.#ranges.clear();
     this.#setState(other.#state);
     this.#notify();
   }
@@ -130,19 +143,25 @@ export class AuthStore {
   }
 
   /** The records that decide what the user may do. Each change replaces one of them. */
-  recordsOf(name: string): readonly (User | Role | undefined)[] {
+  recordsOf(name: string): readonly (User | StoredRole | undefined)[] {
     const user = this.#users.get(name);
     return [user, ...(user?.roles ?? []).map((role) => this.#roles.get(role))];
   }
 
   /** What the user may read and write; undefined if there is no such user. */
   rangesOf(name: string): UserRanges | undefined {
-    let ranges = this.#ranges.get(name);
-    if (ranges !== undefined) return ranges;
+    const { changes } = this;
+    const known = this.#ranges.get(name);
+    if (known?.changes === changes) return known.ranges;
     const user = this.#users.get(name);
     if (user === undefined) return undefined;
-    ranges = userRanges(user, (role) => this.#roles.get(role));
-    this.#ranges.set(name, ranges);
+    const records = this.recordsOf(name);
+    if (known?.records.every((record, at) => record === records[at])) {
+      known.changes = changes;
+      return known.ranges;
+    }
+    const ranges = userRanges(user, (role) => this.#roles.get(role));
+    this.#ranges.set(name, { ranges, records, changes });
     return ranges;
   }
 
@@ -152,7 +171,7 @@ export class AuthStore {
     return user;
   }
 
-  role(name: string): Role {
+  role(name: string): StoredRole {
     const role = this.#roles.get(name);
     if (role === undefined) throw apiError('roleNotFound');
     return role;
@@ -160,8 +179,8 @@ export class AuthStore {
 
   /** As in etcd 3.6, root's is everything, whatever else has been granted to it. */
   permissionsOf(name: string): Permission[] {
-    const { keyPermission } = this.role(name);
-    return name === rootName ? [everything] : keyPermission;
+    const { grants } = this.role(name);
+    return name === rootName ? [everything] : grants.map(permissionOf);
   }
 
   // ---- changes, made by apply: each one takes effect, or is refused as by etcd's auth store
@@ -204,6 +223,7 @@ export class AuthStore {
     this.#keepRoot(name === rootName);
     this.user(name);
     this.#users.delete(name);
+    this.#ranges.delete(name);
     this.#rows.delete(encodeUserKey(name));
     this.#endTokens((owner) => owner === name);
     this.#changed();
@@ -220,7 +240,7 @@ export class AuthStore {
     if (role !== rootName) this.role(role);
     if (user.roles.includes(role)) return;
     const granted = { ...user, roles: [...user.roles, role].sort(compareNames) };
-    checkSize(User, granted);
+    checkSize(User.size(granted));
     this.#putUser(granted);
     this.#changed('addition');
   }
@@ -236,7 +256,7 @@ export class AuthStore {
   addRole(name: string): void {
     if (name === '') throw apiError('roleEmpty');
     if (this.#roles.has(name)) throw apiError('roleAlreadyExists');
-    this.#putRole(Role.create({ name: Buffer.from(name) }));
+    this.#putRole(name, storedRole(Role.create({ name: Buffer.from(name) })));
     this.#changed('addition');
   }
 
@@ -245,7 +265,7 @@ export class AuthStore {
     this.#keepRoot(name === rootName);
     this.role(name);
     this.#roles.delete(name);
-    this.#rows.delete(encodeRoleKey(name));
+    this.#unwrittenRoles.add(name);
     for (const user of [...this.#users.values()]) {
       if (user.roles.includes(name)) this.#putUser(withoutRole(user, name));
     }
@@ -257,20 +277,28 @@ export class AuthStore {
     if (perm === undefined) throw apiError('permissionNotGiven');
     if (!isPermissionRange(perm)) throw apiError('invalidAuthManagement');
     const role = this.role(name);
-    const others = role.keyPermission.filter((other) => !isSameRange(other, perm));
-    const keyPermission = [...others, owned(perm)].sort((a, b) => Buffer.compare(a.key, b.key));
-    const granted = { ...role, keyPermission };
-    checkSize(Role, granted);
-    this.#putRole(granted);
-    this.#changed(others.length === role.keyPermission.length ? 'addition' : 'other');
+    const granted = withPermission(role, perm);
+    checkSize(granted.bytes);
+    this.#putRole(name, granted);
+    this.#changed(granted.grants.length > role.grants.length ? 'addition' : 'other');
   }
 
   revokePermission({ role: name, key, rangeEnd }: AuthRoleRevokePermissionRequest): void {
     const role = this.role(name);
-    const keyPermission = role.keyPermission.filter((perm) => !isSameRange(perm, { key, rangeEnd }));
-    if (keyPermission.length === role.keyPermission.length) throw apiError('permissionNotGranted');
-    this.#putRole({ ...role, keyPermission });
+    const rest = withoutRange(role, keyRange(key, rangeEnd));
+    if (rest === role) throw apiError('permissionNotGranted');
+    this.#putRole(name, rest);
     this.#changed();
+  }
+
+  /** Call this at the end of each log entry, which may have changed one role many times. */
+  persistRoles(): void {
+    for (const name of this.#unwrittenRoles) {
+      this.#unwrittenRoles.delete(name);
+      const keyPermission = this.#roles.get(name)?.grants.map(permissionOf);
+      if (keyPermission === undefined) this.#rows.delete(encodeRoleKey(name));
+      else this.#rows.put(encodeRoleKey(name), encode(Role, { name: Buffer.from(name), keyPermission }));
+    }
   }
 
   addToken(digest: string, user: string): void {
@@ -291,14 +319,13 @@ export class AuthStore {
 
   #putUser(user: User): void {
     const name = user.name.toString();
-    this.#users.set(name, user);
+    this.#users.set(name, owned(user));
     this.#rows.put(encodeUserKey(name), encode(User, user));
   }
 
-  #putRole(role: Role): void {
-    const name = role.name.toString();
+  #putRole(name: string, role: StoredRole): void {
     this.#roles.set(name, role);
-    this.#rows.put(encodeRoleKey(name), encode(Role, role));
+    this.#unwrittenRoles.add(name);
   }
 
   #changed(kind: ChangeKind = 'other'): void {
@@ -318,37 +345,26 @@ export class AuthStore {
 
   #notify(kind: ChangeKind = 'other'): void {
     this.changes++;
-    this.#ranges.clear();
     for (const listener of this.#listeners) listener(kind);
   }
 }
 
-function checkSize<T>(codec: Codec<T>, record: T): void {
-  if (codec.size(record) > recordBytesMax) throw apiError('requestTooLarge');
-}
-
-type PermissionRange = Pick<Permission, 'key' | 'rangeEnd'>;
-
-function isSameRange(a: PermissionRange, b: PermissionRange): boolean {
-  return a.key.equals(b.key) && a.rangeEnd.equals(b.rangeEnd);
+function checkSize(bytes: number): void {
+  if (bytes > recordBytesMax) throw apiError('requestTooLarge');
 }
 
 /**
  * Whether the range is valid: a key, and an end that is empty, "\0" (every key from there on), or
  * after the key (etcd auth/range_perm_cache.go).
  */
-function isPermissionRange({ key, rangeEnd }: PermissionRange): boolean {
+function isPermissionRange({ key, rangeEnd }: Permission): boolean {
   if (key.length === 0) return false;
   if (rangeEnd.length === 0 || (rangeEnd.length === 1 && rangeEnd[0] === 0)) return true;
   return Buffer.compare(key, rangeEnd) < 0;
 }
 
-/**
- * Copies the decoded byte fields: they are views of the log entry, which would otherwise be kept in
- * memory.
- */
-function owned({ permType, key, rangeEnd }: Permission): Permission {
-  return { permType, key: Buffer.from(key), rangeEnd: rangeEnd.length === 0 ? emptyBytes : Buffer.from(rangeEnd) };
+function owned(user: User): User {
+  return { ...user, name: ownBytes(user.name), password: ownBytes(user.password) };
 }
 
 function withoutRole(user: User, role: string): User {

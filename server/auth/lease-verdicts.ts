@@ -2,11 +2,13 @@
 // so for a lease with many keys, the answer is kept, and only keys attached since are looked at.
 // The answer never depends on what is kept: all members must decide alike.
 
-import { type LeaseKeys, manyKeys } from '../lease/lease-keys.ts';
+import type { LeaseKeys } from '../lease/lease-keys.ts';
 import type { CoveredKeys } from '../mvcc/covered-keys.ts';
 
 /** Limit for the answers kept, of some 100 bytes each; then all are forgotten. */
 const verdictsMax = 100_000;
+/** Fewer keys are looked at again each time. */
+const keysMin = 4;
 
 interface Verdict {
   /** `LeaseKeys.attached` at that time. */
@@ -16,12 +18,12 @@ interface Verdict {
 }
 
 export class LeaseVerdicts {
-  /** Every change of users or roles makes new `CoveredKeys`, so no answer is older than those. */
+  /** Every change of a user or of its roles makes new `CoveredKeys`, so no answer is older than those. */
   #verdicts = new WeakMap<CoveredKeys, WeakMap<LeaseKeys, Verdict>>();
   #count = 0;
 
   covers(covered: CoveredKeys, keys: LeaseKeys): boolean {
-    if (keys.size < manyKeys) return firstRefused(covered, keys, keys) === undefined;
+    if (keys.size < keysMin) return firstRefused(covered, keys, keys) === undefined;
     const last = this.#verdicts.get(covered)?.get(keys);
     if (last?.refused !== undefined && keys.has(last.refused)) return false;
     const isKnown = last !== undefined && last.refused === undefined;

@@ -1,9 +1,9 @@
 // The keys that a user may read and write: the union of the permissions of all its roles, in a form
 // that answers with a binary search.
 
-import { type Permission, PermissionType, type Role, type User } from '../../common/wire/api/generated/messages.ts';
+import { type Permission, PermissionType, type User } from '../../common/wire/api/generated/messages.ts';
 import { CoveredKeys } from '../mvcc/covered-keys.ts';
-import { keyRange } from '../mvcc/key-range.ts';
+import { byStart, type Grant, grantOf, type StoredRole } from './stored-role.ts';
 
 /** This user must exist, with the role of the same name, before authentication can be enabled. */
 export const rootName = 'root';
@@ -15,17 +15,21 @@ export interface UserRanges {
   readonly write: CoveredKeys;
 }
 
-export function userRanges(user: User, roleOf: (name: string) => Role | undefined): UserRanges {
-  const permissions = user.roles.flatMap((name) => roleOf(name)?.keyPermission ?? []);
-  return { isRoot: user.roles.includes(rootName), ...coveredBy(permissions) };
+export function userRanges(user: User, roleOf: (name: string) => StoredRole | undefined): UserRanges {
+  const grants = user.roles.flatMap((name) => roleOf(name)?.grants ?? []);
+  return { isRoot: user.roles.includes(rootName), ...unionOf(grants) };
 }
 
 export function coveredBy(permissions: readonly Permission[]): Omit<UserRanges, 'isRoot'> {
+  return unionOf(permissions.map(grantOf));
+}
+
+function unionOf(grants: readonly Grant[]): Omit<UserRanges, 'isRoot'> {
   const read = new CoveredKeys();
   const write = new CoveredKeys();
   // In order, each range is added at the end: otherwise many roles would take quadratic time.
-  for (const { permType, key, rangeEnd } of permissions.toSorted((a, b) => Buffer.compare(a.key, b.key))) {
-    const range = keyRange(key, rangeEnd);
+  for (const range of grants.toSorted(byStart)) {
+    const { permType } = range;
     // A type that this version does not know grants nothing.
     if (permType === PermissionType.READ || permType === PermissionType.READWRITE) read.add(range);
     if (permType === PermissionType.WRITE || permType === PermissionType.READWRITE) write.add(range);

@@ -1,8 +1,8 @@
 // The keys of a lease. If there are many, it also knows which ones were attached last, so that
 // something that was found out about all of them can be kept up to date at little cost.
 
-/** Fewer keys are looked at again each time. */
-export const manyKeys = 64;
+/** Fewer keys are looked at again whenever one is attached. */
+const manyKeys = 64;
 
 export class LeaseKeys extends Set<string> {
   /** How many keys were ever attached; a key that returns counts again. */

@@ -59,7 +59,8 @@ export class CoveredKeys {
       if (end !== null && next.start > end) break;
       end = later(end, next.end);
     }
-    this.#intervals.splice(from, to - from, { start, end });
+    const isUnchanged = !range.single && start === range.start && end === range.end;
+    this.#intervals.splice(from, to - from, isUnchanged ? range : { start, end });
   }
 
   /** Position of the first interval that starts after `key`. */

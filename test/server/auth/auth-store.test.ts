@@ -13,7 +13,7 @@ import {
   Permission,
   UserAddOptions,
 } from '../../../common/wire/api/generated/messages.ts';
-import { recordBytesMax } from '../../../server/auth/auth-store.ts';
+import { AuthStore, recordBytesMax } from '../../../server/auth/auth-store.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 
 const options = UserAddOptions.create({ noPassword: true });
@@ -87,4 +87,26 @@ test('a role takes permissions up to a size that every member can write and send
   // Existing permissions can still be granted again.
   await grant('b');
   t.is(node.failure, undefined);
+});
+
+test('a host that joins writes its role once, and leaves the ranges of other users as they are', (t) => {
+  const rows: Buffer[] = [];
+  const store = new AuthStore({ put: (_: Buffer, value: Buffer) => rows.push(value), delete() {} } as never);
+  const grant = (name: string, key: string) =>
+    store.grantPermission({ name, perm: Permission.create({ key: Buffer.from(key) }) });
+  for (const name of ['old', 'new']) {
+    store.addRole(name);
+    store.addUser(AuthUserAddRequest.create({ name }));
+    store.grantRole({ user: name, role: name });
+  }
+  const before = store.rangesOf('old');
+  t.false(store.rangesOf('new')!.read.has('service-7'));
+  for (let service = 0; service < 40; service++) grant('new', `service-${service}`);
+  store.persistRoles();
+  t.is(rows.filter((row) => row.includes('service-0')).length, 1);
+  t.is(store.rangesOf('old'), before);
+  t.true(store.rangesOf('new')!.read.has('service-7'));
+  t.is(store.user('new').name.buffer.byteLength, 3, 'it keeps no pool alive');
+  store.deleteRole('new');
+  t.false(store.rangesOf('new')!.read.has('service-7'));
 });
