@@ -62,6 +62,10 @@ export class WatchResponseCodec implements Codec<WatchResponse> {
     return this.#headerField.length + (watchId === 0 ? 0 : 1 + varintSize(watchId)) + this.#current.bytes;
   }
 
+  mayWait({ events }: WatchResponse): boolean {
+    return events.length > 0;
+  }
+
   #encodedOf(events: readonly Event[]): Encoded {
     for (const known of this.#kept) if (known.events === events) return known;
     const encoded = unwritten(events);

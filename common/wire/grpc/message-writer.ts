@@ -17,7 +17,7 @@ export function sendMessage<T>(
   codec: Codec<T>,
   { message, size, endStream }: { message: T; size: number; endStream: boolean },
 ): void {
-  const offset = stream.reserveData(prefixBytes + size, endStream);
+  const offset = stream.reserveData(prefixBytes + size, endStream, codec.mayWait?.(message));
   if (offset >= 0) {
     writeMessage(codec, message, size, stream.host.sender.output.chunk, offset);
     return;

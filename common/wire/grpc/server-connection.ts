@@ -169,8 +169,9 @@ export class GrpcServerConnection implements ConnectionEvents, Occupant {
 
   exhausted(): void {}
 
-  flushWanted(): void {
-    this.#transport.flushLater();
+  flushWanted(mayWait = false): void {
+    if (mayWait) this.#transport.flushGathered();
+    else this.#transport.flushLater();
   }
 
   closed(): void {

@@ -5,6 +5,7 @@
 import { Backlog } from '../../runtime/backlog.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { SharedTurns } from '../../runtime/shared-turns.ts';
+import { GatheredWrites } from './gathered-writes.ts';
 
 /** Room for the renewal of a lease and a few control frames. */
 const tinyBytesMax = 64;
@@ -17,6 +18,7 @@ export class ConnectionTurns {
   /** Each end of a connection ends all its calls and watches. */
   readonly ends: SharedTurns;
   readonly writes: Backlog;
+  readonly gathered: GatheredWrites;
   readonly #tiny: SharedTurns;
   readonly #small: SharedTurns;
   readonly #large: SharedTurns;
@@ -24,6 +26,7 @@ export class ConnectionTurns {
   constructor(clock: Clock) {
     this.ends = new SharedTurns(clock);
     this.writes = new Backlog(clock);
+    this.gathered = new GatheredWrites(clock, this.writes);
     this.#tiny = new SharedTurns(clock, chunksPerTurnMin);
     this.#small = new SharedTurns(clock, chunksPerTurnMin);
     this.#large = new SharedTurns(clock);

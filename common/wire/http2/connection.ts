@@ -53,7 +53,7 @@ export interface ConnectionEvents {
   /**
    * There are bytes to write, and no `receive` is running that would be followed by a flush anyway.
    */
-  flushWanted(): void;
+  flushWanted(mayWait?: boolean): void;
   /**
    * No more events will follow. Write the rest of `takeOutput` (a GOAWAY) before closing the
    * socket.
@@ -121,7 +121,7 @@ export class Http2Connection implements StreamHost {
     this.#limits = limits;
     this.#nextId = firstStreamId;
     this.#pings = new PingPolicy(limits);
-    const wake = () => events.flushWanted();
+    const wake = (mayWait?: boolean) => events.flushWanted(mayWait);
     const budget = new ByteBudget(limits.unsentBytesMax, unsent);
     this.sender = new Sender({ peer: this.#peer, pings: this.#pings, limits, budget, unsent, wake });
     this.#receiver = new FrameReceiver(this, limits, nowMs());

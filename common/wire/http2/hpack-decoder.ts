@@ -25,13 +25,15 @@ export interface DecoderLimits {
   readonly headerListBytesMax: number;
 }
 
+/** A small buffer for each connection would keep one of Node's whole buffer pools in memory. */
+const sharedScratch = Buffer.allocUnsafeSlow(4_096);
+
 export class HpackDecoder {
   /** True if the last list exceeded its limit; then only its first fields were returned. */
   oversized = false;
   readonly #table = new DynamicTable(tableBytesDefault);
   readonly #listBytesMax: number;
   readonly #cursor: Cursor = { source: new Uint8Array(0), at: 0, end: 0 };
-  #scratch = Buffer.allocUnsafe(256);
   readonly #remembered = new Uint8Array(rememberedBytesMax);
   #rememberedLength = -1;
   #rememberedGeneration = -1;
@@ -113,10 +115,10 @@ export class HpackDecoder {
     cursor.at += length;
     if (!huffman) return latin1(cursor.source, start, cursor.at);
     const expanded = Math.ceil(length * huffmanExpansion);
-    if (expanded > this.#scratch.length) this.#scratch = Buffer.allocUnsafe(expanded * 2);
-    const written = decodeHuffman(cursor.source, start, cursor.at, this.#scratch);
+    const scratch = expanded > sharedScratch.length ? Buffer.allocUnsafe(expanded) : sharedScratch;
+    const written = decodeHuffman(cursor.source, start, cursor.at, scratch);
     if (written < 0) throw compressionError('malformed Huffman string');
-    return this.#scratch.toString('latin1', 0, written);
+    return scratch.toString('latin1', 0, written);
   }
 
   #isRemembered(source: Uint8Array, start: number, end: number): boolean {

@@ -15,6 +15,9 @@ import { type Http2Stream, SendQueue, streamLowWaterBytes } from './stream.ts';
 /** Frames up to this size are written in place; it must fit into a chunk of the output buffer. */
 const frameInPlaceBytesMax = 32 * 1024;
 
+/** One TLS record. More output gains nothing by waiting. */
+const gatheredBytesMax = 16 * 1024;
+
 /**
  * Queued data is moved to the output in portions of this size, so that small responses do not wait
  * for large ones.
@@ -41,8 +44,8 @@ export interface SenderParts {
   /** This connection's budget; part of `unsent`, the budget of all connections, if there is one. */
   readonly budget: ByteBudget;
   readonly unsent: ByteBudget | undefined;
-  /** Called once when there is something to flush and no flush is expected. */
-  readonly wake: () => void;
+  /** Called once when there is something to flush and no flush is expected; for output that `mayWait`, each time. */
+  readonly wake: (mayWait?: boolean) => void;
 }
 
 export class Sender {
@@ -59,7 +62,7 @@ export class Sender {
    */
   readonly #budget: ByteBudget;
   readonly #unsent: ByteBudget | undefined;
-  readonly #wake: () => void;
+  readonly #wake: SenderParts['wake'];
   #awake = false;
   #firstReady: Http2Stream | undefined = undefined;
   #lastReady: Http2Stream | undefined = undefined;
@@ -177,14 +180,15 @@ export class Sender {
   }
 
   /** See Http2Stream.reserveData. */
-  reserveData(stream: Http2Stream, length: number, endStream: boolean): number {
+  reserveData(stream: Http2Stream, length: number, endStream: boolean, mayWait = false): number {
     if (length > this.window || length > stream.sendWindow || length > this.#peer.frameBytesMax) return -1;
     if (this.socketBlocked || this.output.bytes > outputHighWaterBytes || length > frameInPlaceBytesMax) return -1;
     this.#pings.sentSincePing = true;
     this.window -= length;
     stream.sendWindow -= length;
     const offset = this.output.reserve(frameHeaderBytes + length);
-    this.touch();
+    if (!mayWait || this.output.bytes > gatheredBytesMax) this.touch();
+    else if (!this.#awake) this.#wake(true);
     const flags = endStream ? Flag.END_STREAM : 0;
     return writeFrameHead(this.output.chunk, offset, length, FrameType.DATA, flags, stream.id);
   }

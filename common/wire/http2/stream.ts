@@ -144,11 +144,11 @@ export class Http2Stream {
   /**
    * Reserves room in `sender.output.chunk` for a DATA frame with `length` payload bytes. Returns
    * the offset where the caller must write exactly that many bytes at once, or -1 if the data has
-   * to wait and `sendData` must be used.
+   * to wait and `sendData` must be used. With `mayWait`, the write may be shared with later ones.
    */
-  reserveData(length: number, endStream: boolean): number {
+  reserveData(length: number, endStream: boolean, mayWait = false): number {
     if (this.closed || this.localEnded || this.queue !== undefined) return -1;
-    const offset = this.host.sender.reserveData(this, length, endStream);
+    const offset = this.host.sender.reserveData(this, length, endStream, mayWait);
     if (offset >= 0 && endStream) this.endLocal();
     return offset;
   }

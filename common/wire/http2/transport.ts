@@ -8,6 +8,7 @@ import { UnreadOutput, unreadSweeps } from '../unread-output.ts';
 import type { Http2Connection } from './connection.ts';
 import type { ConnectionTurns } from './connection-turns.ts';
 import { ErrorCode } from './error-code.ts';
+import { gatherMsMax } from './gathered-writes.ts';
 
 export interface TransportTimes {
   /** Time limit from the start until the peer's SETTINGS arrive. */
@@ -40,6 +41,7 @@ export class Http2Transport {
   #keepAlive: Timer | undefined = undefined;
   #linger: Timer | undefined = undefined;
   #receivedAtMs: number;
+  #eventAtMs = Number.NEGATIVE_INFINITY;
   #pinged = false;
   #flushScheduled = false;
   /** The socket is not read while a chunk waits for its turn, or while the receiver has too much. */
@@ -115,6 +117,15 @@ export class Http2Transport {
     this.#flushScheduled = true;
     if (this.#turns === undefined) this.#clock.atTurnEnd(this.#flushTask);
     else this.#turns.writes.push(this.#flushTask);
+  }
+
+  /** The same for output that nobody has asked for. If such output keeps coming, it may wait for more. */
+  flushGathered(): void {
+    if (this.#flushScheduled) return;
+    const lastMs = this.#eventAtMs;
+    this.#eventAtMs = this.#clock.monotonicMs();
+    if (this.#turns === undefined || this.#eventAtMs - lastMs > gatherMsMax) this.flushLater();
+    else this.#turns.gathered.add(this.#flushTask);
   }
 
   /**

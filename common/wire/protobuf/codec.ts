@@ -18,6 +18,8 @@ export interface Codec<T> {
   write(message: T, target: Buffer, offset: number): number;
   /** In the place of `write`: the bytes in pieces, if a long one exists already. Nobody may modify them. */
   pieces?(message: T): readonly Buffer[] | undefined;
+  /** Whether the message answers no request, so that a busy server may send it together with the next ones. */
+  mayWait?(message: T): boolean;
   /**
    * Reads the message in `source[start, end)`. Byte fields are views of `source`, not copies, so a
    * caller that keeps one must copy it. Unknown fields are skipped. Throws `WireError` on malformed

@@ -1,6 +1,7 @@
 import { Duplex } from 'node:stream';
 import test from 'ava';
 import { type ConnectionEvents, Http2Connection } from '../../../../common/wire/http2/connection.ts';
+import { ConnectionTurns } from '../../../../common/wire/http2/connection-turns.ts';
 import { ErrorCode } from '../../../../common/wire/http2/error-code.ts';
 import { clientPreface, encodeFrame, Flag, FrameType } from '../../../../common/wire/http2/frame.ts';
 import { type Http2Limits, serverLimits } from '../../../../common/wire/http2/limits.ts';
@@ -59,17 +60,24 @@ const times: TransportTimes = {
 
 class Fixture implements ConnectionEvents {
   readonly clock = new SimulatedClock();
+  readonly turns = new ConnectionTurns(this.clock);
   readonly socket = new FakeSocket();
   readonly streams: Http2Stream[] = [];
   readonly connection: Http2Connection;
   readonly transport: Http2Transport;
   cause: AbortCause | undefined = undefined;
 
-  constructor(options: Partial<TransportTimes> & { limits?: Partial<Http2Limits> } = {}) {
+  constructor(options: Partial<TransportTimes> & { limits?: Partial<Http2Limits>; hasTurns?: true } = {}) {
     const limits = { ...serverLimits, ...options.limits };
     const nowMs = () => this.clock.monotonicMs();
     this.connection = new Http2Connection({ role: 'server', limits, events: this, nowMs });
-    this.transport = new Http2Transport(this.connection, this.socket, this.clock, { ...times, ...options });
+    this.transport = new Http2Transport(
+      this.connection,
+      this.socket,
+      this.clock,
+      { ...times, ...options },
+      options.hasTurns && this.turns,
+    );
   }
 
   request(stream: Http2Stream): RecordedStream {
@@ -85,8 +93,9 @@ class Fixture implements ConnectionEvents {
 
   exhausted(): void {}
 
-  flushWanted(): void {
-    this.transport.flushLater();
+  flushWanted(mayWait = false): void {
+    if (mayWait) this.transport.flushGathered();
+    else this.transport.flushLater();
   }
 
   closed(cause: AbortCause): void {
@@ -257,4 +266,25 @@ test('a disconnecting peer ends the streams, with or without a message, and leav
     t.true(fixture.socket.destroyed);
     t.is(fixture.clock.pendingTimers, 0);
   }
+});
+
+test('in a burst, events wait for the next round, unless they are the first, are many, or precede an answer', async (t) => {
+  const fixture = await connected({ hasTurns: true });
+  const { clock, socket, streams, turns } = fixture;
+  await fixture.arrive(headers(1));
+  for (let other = 0; other < 10; other++) turns.gathered.add(() => clock.pause(10));
+  await clock.settle();
+  const writesAfter = async (bytes: number, mayWait: boolean) => {
+    streams[0]!.reserveData(bytes, false, mayWait);
+    await clock.settle();
+    return socket.writes.splice(0).length;
+  };
+  t.deepEqual([await writesAfter(100, true), await writesAfter(100, true), await writesAfter(100, true)], [1, 0, 0]);
+  t.is(await writesAfter(10, false), 1);
+  t.deepEqual(
+    [await writesAfter(9_000, true), await writesAfter(9_000, true), await writesAfter(100, true)],
+    [0, 1, 0],
+  );
+  await clock.runFor(200);
+  t.is(socket.writes.length, 1);
 });
