@@ -70,6 +70,9 @@ export class KeyRecord {
     if (this.modRevision === 0) return;
     const packed = this.modSub * 2 + (this.version > 0 ? 0 : 1);
     if (this.#history === null) this.#history = [this.modRevision, packed];
+    // `push` would make room for ten changes, and most keys have one or two.
+    else if (this.#history.length === 2)
+      this.#history = [this.#history[0]!, this.#history[1]!, this.modRevision, packed];
     else this.#history.push(this.modRevision, packed);
   }
 

@@ -164,7 +164,7 @@ export class MvccStore {
     record.version++;
     record.modRevision = main;
     record.modSub = sub;
-    record.lease = lease;
+    if (record.lease !== lease) record.lease = lease;
     const row = encodePutRow({
       key: Buffer.from(key, 'latin1'),
       createRevision: record.createRevision,
@@ -180,8 +180,8 @@ export class MvccStore {
     this.pages.add(record);
     this.rows.putRevision(main, sub, row);
     const oldLease = previous?.lease ?? 0n;
-    if (oldLease !== lease) this.#onLeaseChange(key, oldLease, lease);
-    this.#events.push({ type: 'put', key, revision: main, sub, row, previous });
+    if (oldLease !== lease) this.#onLeaseChange(record.key, oldLease, lease);
+    this.#events.push({ type: 'put', key: record.key, revision: main, sub, row, previous });
     return previous;
   }
 

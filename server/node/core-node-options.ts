@@ -53,7 +53,7 @@ export const defaultBudgets: NodeBudgets = {
   segmentBytes: 64 * mebibyte,
   /** etcd: 5,000. */
   retainedEntries: 5_000,
-  recentEventsMax: 4_096,
+  recentEventsMax: 16_384,
   manyKeys: 2_000,
   sliceMs: 10,
   reserveBytesMin: 16 * mebibyte,

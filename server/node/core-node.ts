@@ -40,7 +40,7 @@ import { State } from './state.ts';
 /** How often the node checks leases and publishes its own attributes. */
 const houseworkEveryMs = 200;
 /** Size limit for the changes kept for watchers that are slightly behind. */
-const recentBytesMax = 4 * 1024 * 1024;
+const recentBytesMax = 12 * 1024 * 1024;
 /** Each takes about two KiB. */
 const watchersMax = memberWatches.max + memberWatches.reserve;
 const removedMessage =

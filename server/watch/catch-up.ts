@@ -35,6 +35,7 @@ const turnsPerLook = 16;
 const recentStepsMax = 4;
 /** A search of the key index that is cheap enough to make for each watcher. */
 const ownSearch = { keysMax: 256, rowsMax: 64 };
+const firstSearch = { ...ownSearch, rowsMax: 1 };
 /** A search for all watchers of a range. A range with more keys is wide. */
 const sharedSearch = { keysMax: 32_768, rowsMax: historyStep.rowsMax };
 const looksPerWork = 16;
@@ -105,13 +106,13 @@ export class CatchUp {
 
   /**
    * Returns true if a new watcher has missed nothing, as far as a short search shows. It then
-   * continues after the current revision.
+   * continues after the current revision, and otherwise at the first change that it has missed.
    */
   skipsToPresent(watcher: Watcher): boolean {
     if (watcher.nextRevision < this.#store.compactRevision) return false;
     if (this.#skip(watcher)) return true;
-    // Without a revision to look for, the search only corrects `changedAt`.
-    findChanges(this.#store, watcher.group!, Number.POSITIVE_INFINITY, ownSearch);
+    const first = findChanges(this.#store, watcher.group!, watcher.nextRevision, firstSearch)?.changes[0];
+    if (first !== undefined) watcher.nextRevision = first.main;
     return this.#skip(watcher);
   }
 

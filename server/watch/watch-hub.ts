@@ -23,6 +23,11 @@ import { WatcherIndex } from './watcher-index.ts';
 
 /** After so many, a flush looks at the clock. When its turn is used up, the other watchers catch up. */
 const watchersPerLook = 64;
+/**
+ * Catching up searches the index for each range, which costs more than feeding its few watchers. So a flush sends
+ * this many events of such ranges in any case, which is enough for an entry full of changes.
+ */
+const scatteredMax = 8_192;
 
 export interface WatchHubOptions {
   readonly store: MvccStore;
@@ -207,11 +212,17 @@ export class WatchHub {
     this.#dirty = [];
     const { clock } = this.#options;
     const untilMs = clock.monotonicMs() + turnMsMax;
-    let [fed, isLate] = [0, false];
+    let [fed, scattered, isLate] = [0, 0, false];
     let streams: Set<WatchStream> | undefined;
     for (const group of dirty) {
-      if (group.pending === 0) continue;
+      const count = group.pending;
+      if (count === 0) continue;
       const events = new RangeEvents(group.take(), this.#previous);
+      if (group.watchers.size <= streamsPerTurn && scattered < scatteredMax) {
+        scattered += group.watchers.size * count;
+        for (const watcher of group.watchers) if (watcher.synced) this.#feed(watcher, events);
+        continue;
+      }
       for (const watcher of group.watchers) {
         if (!watcher.synced) continue;
         if (isLate) this.fallBehind(watcher, events.firstRevision);

@@ -66,17 +66,8 @@ export class Watcher {
   }
 }
 
-/**
- * The API's event. Decoded once per change and shared by all watchers; `prevKv` only for those that
- * requested it.
- */
+/** The API's event. `prevKv` is only for watchers that requested it. */
 export function eventMessage(event: StoreEvent, prevKv: KeyValue | undefined): Event {
-  let kv = decoded.get(event);
-  if (kv === undefined) {
-    kv = decodeRow(event.row);
-    decoded.set(event, kv);
-  }
+  const kv = decodeRow(event.row);
   return { type: event.type === 'put' ? EventEventType.PUT : EventEventType.DELETE, kv, prevKv };
 }
-
-const decoded = new WeakMap<StoreEvent, KeyValue>();

@@ -41,3 +41,14 @@ test('a compaction in between ends the watches that are still behind it', async 
   );
   t.deepEqual(new Set(outcomes), new Set([2, 'compacted']));
 });
+
+test('many changes with a few readers each reach them all in the turn of their entry', async (t) => {
+  const node = await TestNode.open();
+  const keys = Array.from({ length: 100 }, (_, i) => `service-${i}`);
+  const readers = keys.flatMap((key) => Array.from({ length: 9 }, () => node.watch(key)));
+  await node.clock.settle();
+  const served = () => readers.filter(({ received }) => received.some(({ events }) => events.length > 0)).length;
+  for (const key of keys) node.service.put(PutRequest.create({ key: Buffer.from(key) }), testCall);
+  while (served() === 0) await node.clock.turn();
+  t.is(served(), readers.length);
+});

@@ -8,10 +8,12 @@ import fc from '../../harness/fast-check.ts';
 /** The index uses only a watcher's range and group. */
 const watcherOf = (range: KeyRange): Watcher => ({ range }) as Watcher;
 
-const text = fc.string({ unit: fc.constantFrom('a', 'b', ':', '1'), minLength: 1, maxLength: 3 });
+const text = fc.string({ unit: fc.constantFrom('a', '/', '0', ':', '\0'), minLength: 1, maxLength: 3 });
 const range: fc.Arbitrary<KeyRange> = fc.oneof(
   text.map((start) => ({ start, end: null, single: true })),
   text.map((start) => ({ start, end: null, single: false })),
+  text.map((start) => ({ start, end: `${start}\0`, single: false })),
+  text.map((name) => ({ start: `${name.slice(1)}/`, end: `${name.slice(1)}0`, single: false })),
   fc.record({ start: text, end: text, single: fc.constant(false) }),
 );
 
@@ -48,4 +50,13 @@ test('ranges whose concatenated bounds are equal are distinguished', (t) => {
   index.visit('b', ({ watchers }) => found.push(...watchers));
   t.is(found.length, 2);
   t.true(found.includes(abc) && found.includes(open));
+});
+
+test('a directory of any length is found', (t) => {
+  const index = new WatcherIndex();
+  for (let length = 0; length < 300; length++)
+    index.add(watcherOf({ start: `${'/'.repeat(length)}/`, end: `${'/'.repeat(length)}0`, single: false }));
+  let found = 0;
+  index.visit('/'.repeat(280), () => found++);
+  t.is(found, 280);
 });
