@@ -47,6 +47,9 @@ export function isIssuedTo(certificate: X509Certificate, name: string): boolean 
 
 /** As in Go, the last one counts if there are several. */
 export function commonNameOf(certificate: X509Certificate): string | undefined {
+  // The legacy object takes long to make. `subject` escapes some characters, so it serves only names without any.
+  const plain = /(?:^|\n)CN=([\w.-]+)$/.exec(certificate.subject)?.[1];
+  if (plain !== undefined) return plain;
   const names = certificate.toLegacyObject().subject.CN as string | readonly string[] | undefined;
   const last = typeof names === 'object' ? names.at(-1) : names;
   return last === '' ? undefined : last;

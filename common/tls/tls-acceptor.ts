@@ -4,9 +4,10 @@
 // as soon as their files have changed; open ones continue.
 
 import type { Socket } from 'node:net';
-import { createServer, type Server, type TLSSocket } from 'node:tls';
+import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls';
 import type { Logger } from '../log.ts';
 import type { Clock } from '../runtime/clock.ts';
+import { SharedTurns } from '../runtime/shared-turns.ts';
 import type { Rate } from '../runtime/token-bucket.ts';
 import { ThrottledLog } from '../throttled-log.ts';
 import { isRevoked, nameProblem } from './certificate-rules.ts';
@@ -35,6 +36,7 @@ export interface TlsAcceptorOptions {
 
 const handshakesMaxDefault = 1_000;
 const handshakeTimeoutDefaultMs = 10_000;
+const timedOut = Object.assign(new Error('TLS handshake timeout'), { code: 'ERR_TLS_HANDSHAKE_TIMEOUT' });
 /** Limits log lines about failed handshakes, because any client can cause them. */
 const lineRate: Rate = { burst: 20, perSecond: 0.2 };
 
@@ -47,6 +49,10 @@ export class TlsAcceptor {
   readonly #unfinished = new Set<Socket>();
   /** A socket that Node has closed no longer knows its address. */
   readonly #addresses = new WeakMap<Socket, string | undefined>();
+  /** A handshake takes milliseconds, and thousands of clients may come at once. */
+  readonly #turns: SharedTurns;
+  /** Connections that wait for their turn. The port limits their number. */
+  readonly #waiting = new Set<Socket>();
   readonly #unfollow: () => void;
 
   constructor(options: TlsAcceptorOptions) {
@@ -56,7 +62,12 @@ export class TlsAcceptor {
     this.#handshakesMax = options.handshakesMax ?? handshakesMaxDefault;
     const handshakeTimeout = options.handshakeTimeoutMs ?? handshakeTimeoutDefaultMs;
     const lenient = options.unverified === undefined ? {} : { rejectUnauthorized: false };
-    this.#server = createServer({ ...tls.options, ...tls.credentials.pems, ...lenient, handshakeTimeout });
+    this.#turns = new SharedTurns(clock);
+    // Node would copy the list for each connection, and each copy would keep one of its buffer pools in memory.
+    const { ALPNProtocols: offered, ...others } = tls.options;
+    const ALPNCallback: TlsOptions['ALPNCallback'] = ({ protocols }) =>
+      (offered as string[]).find((name) => protocols.includes(name));
+    this.#server = createServer({ ...others, ALPNCallback, ...tls.credentials.pems, ...lenient, handshakeTimeout });
     // Also replaces the keys of session tickets, so that nobody resumes a session whose certificate
     // would not be accepted any more.
     this.#unfollow = tls.credentials.follow(options, () =>
@@ -66,15 +77,45 @@ export class TlsAcceptor {
     this.#server.on('tlsClientError', (error, socket) => this.#failed(error, socket));
   }
 
+  /**
+   * TLS begins when the first bytes are there. The work then falls into the connection's turn, and Node sizes its
+   * input buffer by those bytes instead of reserving 64 KiB.
+   */
   accept(socket: Socket): void {
-    if (this.#unfinished.size >= this.#handshakesMax) this.#dropOldest();
+    const { clock, handshakeTimeoutMs = handshakeTimeoutDefaultMs } = this.#options;
     // A client that disconnects during its handshake is gone, so there is no need to keep the other
     // half open.
     socket.allowHalfOpen = false;
-    this.#unfinished.add(socket);
+    this.#count(socket);
     this.#addresses.set(socket, socket.remoteAddress);
-    socket.once('close', () => this.#unfinished.delete(socket));
+    const silence = clock.after(handshakeTimeoutMs, () => {
+      this.#log.warn(clientProblem(timedOut, null), { peer: this.#addresses.get(socket) });
+      socket.destroy();
+    });
+    socket.once('close', () => {
+      silence.cancel();
+      this.#unfinished.delete(socket);
+    });
+    socket.once('readable', () => {
+      silence.cancel();
+      this.#unfinished.delete(socket);
+      this.#waiting.add(socket);
+      this.#turns.run(() => this.#begin(socket));
+    });
+  }
+
+  #begin(socket: Socket): void {
+    this.#waiting.delete(socket);
+    // A load balancer, or our own keeper, only finds out whether the port is open.
+    if (socket.readableLength === 0) socket.destroy();
+    if (socket.destroyed) return;
+    this.#count(socket);
     this.#server.emit('connection', socket);
+  }
+
+  #count(socket: Socket): void {
+    if (this.#unfinished.size >= this.#handshakesMax) this.#dropOldest();
+    this.#unfinished.add(socket);
   }
 
   /**
@@ -82,7 +123,7 @@ export class TlsAcceptor {
    */
   close(): void {
     this.#unfollow();
-    for (const socket of this.#unfinished) socket.destroy();
+    for (const socket of [...this.#unfinished, ...this.#waiting]) socket.destroy();
   }
 
   #handshakeDone(socket: TLSSocket): void {
@@ -141,11 +182,8 @@ export class TlsAcceptor {
 
   #failed(error: NodeJS.ErrnoException, socket: TLSSocket): void {
     const accepted = acceptedSocket(socket);
-    // A load balancer, or our own keeper, only finds out whether the port is open.
-    const isProbe = error.code === 'ECONNRESET' && accepted.bytesRead === 0;
     // After a timeout, Node leaves the socket open.
     socket.destroy();
-    if (isProbe) return;
     this.#log.warn(clientProblem(error, socket.authorizationError), { peer: this.#addresses.get(accepted) });
   }
 }

@@ -264,6 +264,31 @@ withOpenssl('unfinished handshakes are limited in number and time, and end with 
   await eventually('its end', () => unfinished.closed());
 });
 
+withOpenssl(
+  'handshakes that come when a turn is used up wait for the next, and none is dropped for that',
+  async (t) => {
+    const ca = await certificates(t);
+    const tls = readServerTls(listenerTls(await ca.issue('server')));
+    const clock = new SimulatedClock();
+    let done = 0;
+    const acceptor = new TlsAcceptor({ tls, clock, log: warnings().log, secured: () => done++ });
+    const accepted: Socket[] = [];
+    const port = await acceptWith(t, {
+      accept: (socket: Socket) => accepted.push(socket) && acceptor.accept(socket),
+      close: () => acceptor.close(),
+    } as never);
+    const connect = () => secured(t, port, { ca: read(ca.cert) });
+    await connect();
+    await eventually('the first handshake', () => done === 1);
+    clock.pause(20);
+    const later = Promise.all(Array.from({ length: 5 }, connect));
+    await eventually('five that wait', () => accepted.filter(({ readableLength }) => readableLength > 0).length === 5);
+    t.is(done, 1);
+    await clock.settle();
+    await later;
+  },
+);
+
 async function acceptWith(t: ExecutionContext, acceptor: TlsAcceptor): Promise<number> {
   const server = createServer((socket) => {
     socket.on('error', () => {});
