@@ -97,7 +97,7 @@ export class PeerLinks {
         },
         unreachable: (member) => node.replica.unreachable(member),
         reached: (member) => node.raft.connected(member),
-        disconnected: (member) => node.raft.disconnected(member),
+        disconnected: (member) => node.replica.disconnected(member),
         removedFromCluster: () => node.removed(),
         objection: ({ from, logIndex }) => lostData.objection(from, logIndex),
         snapshot: (_from, header) => node.openSnapshot(header),

@@ -11,6 +11,7 @@
 // Worked example: a heartbeat of term 5 with commit 300 and round 2 is crc 08 00000004 05 ac02 02.
 
 import { assert, unreachable } from '../../common/runtime/assert.ts';
+import { ownBytes } from '../../common/runtime/own-bytes.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
 import { Question } from '../commands/generated/commands.ts';
 import type { Envelope } from '../raft/message.ts';
@@ -213,7 +214,7 @@ function writeEntries(out: FieldWriter, entries: readonly Entry[], previousIndex
 }
 
 /**
- * Passes each message of a frame to `take`. Entry data and payloads are views into the frame.
+ * Passes each message of a frame to `take`. Payloads are views into the frame; so is an entry that fills most of it.
  * Throws `WireError` on malformed bytes; the messages before the malformed one have been passed on
  * by then.
  */
@@ -313,7 +314,7 @@ function readEntries(input: FieldReader, previousIndex: number): Entry[] {
     const term = input.number();
     const kind = entryKinds[input.byte()];
     if (kind === undefined) throw input.malformed('unknown entry kind');
-    entries.push({ index: previousIndex + i, term, kind, data: input.bytes() });
+    entries.push({ index: previousIndex + i, term, kind, data: ownBytes(input.bytes()) });
   }
   return entries;
 }

@@ -208,12 +208,16 @@ export class Forwarder {
     this.#applying.reached(index);
   }
 
-  /** Call this when the known leader has changed. */
-  leaderIs(leader: bigint): void {
+  /**
+   * Call this when the known leader has changed. `lost` is a former leader whose connection has broken. Once it has
+   * a successor, its answers are not awaited any longer, so callers can act seconds before their timeout.
+   */
+  leaderIs(leader: bigint, lost?: bigint): void {
     for (const [id, waiting] of this.#waiting.entries()) {
-      if (!waiting.isRenewal || waiting.to === leader) continue;
+      const isInVain = waiting.isRenewal || (waiting.to === lost && leader !== 0n);
+      if (!isInVain || waiting.to === leader) continue;
       this.#forget(id, waiting);
-      waiting.fail(apiError('notLeader'));
+      waiting.fail(apiError(waiting.isRenewal ? 'notLeader' : 'timeoutDueToLeaderFail'));
     }
   }
 

@@ -3,6 +3,7 @@
 // When the core is run and when entries are applied is decided by the driver (replica.ts).
 
 import type { Clock } from '../../common/runtime/clock.ts';
+import { ownBytes } from '../../common/runtime/own-bytes.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
@@ -147,7 +148,7 @@ export class Proposer {
     while (this.#proposals.hasQueued && this.#raft.refusal(0) === undefined && !this.#stopped) {
       const batch = this.#proposals.takeBatch();
       const data = encode(CommandBatch, { commands: batch.map((proposal) => proposal.command) });
-      const position = this.#raft.propose(data);
+      const position = this.#raft.propose(ownBytes(data));
       if (position === null) {
         // The uncommitted part of the log has reached its limit: these commands stay first in the
         // queue.

@@ -51,6 +51,8 @@ export class Replica {
   readonly #applyLoop: ApplyLoop;
   readonly #commitNews: CommitNews;
   readonly #timers: Timer[] = [];
+  /** The leader whose connection has broken, until it is heard again. */
+  #lostLeader: bigint | undefined;
   #stopped = false;
 
   constructor(options: ReplicaOptions) {
@@ -164,6 +166,7 @@ export class Replica {
   /** Handles a message from another member. */
   receive(from: bigint, message: PeerMessage): void {
     if (this.#stopped) return;
+    if (from === this.#lostLeader) this.#lostLeader = undefined;
     if (!('term' in message)) {
       this.#forwarder.receive(from, message satisfies DriverMessage);
       return;
@@ -195,6 +198,12 @@ export class Replica {
   snapshotFailed(member: bigint): void {
     this.#raft.snapshotFailed(member);
     this.#pump();
+  }
+
+  /** A member's connection to this one has broken. */
+  disconnected(member: bigint): void {
+    if (member === this.#raft.leader) this.#lostLeader = member;
+    this.#raft.disconnected(member);
   }
 
   unreachable(member: bigint): void {
@@ -286,7 +295,7 @@ export class Replica {
   /** Carries out what the core asks for until it asks for nothing more. */
   #runReady(): void {
     while (this.#raft.hasReady && !this.#stopped) this.#handle(this.#raft.ready());
-    if (this.knownLeader.note()) this.#forwarder.leaderIs(this.#raft.leader);
+    if (this.knownLeader.note()) this.#forwarder.leaderIs(this.#raft.leader, this.#lostLeader);
     if (this.#stopped) return;
     const leads = this.#raft.role === 'leader';
     if (!leads && this.leading) {

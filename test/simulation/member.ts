@@ -271,7 +271,7 @@ export class SimMember implements Station {
   }
 
   disconnected(member: bigint): void {
-    this.process?.run(() => this.node?.raft.disconnected(member));
+    this.process?.run(() => this.node?.replica.disconnected(member));
   }
 
   unreachable(member: bigint): void {

@@ -308,3 +308,22 @@ test('a renewal does not wait for a leader that has been replaced', async (t) =>
   node.node.receive(third, { kind: 'keepAliveDone', id, ttlSeconds: 15 });
   t.is(await renewal, 15);
 });
+
+for (const isHeardAgain of [false, true]) {
+  test(`a write to a disconnected leader ${isHeardAgain ? 'waits if that is heard again' : 'fails once that has a successor'}`, async (t) => {
+    const member = await AmongOthers.start();
+    const { node, leader, third } = member;
+    const heartbeat = { kind: 'heartbeat', commit: 0, round: 0 } as const;
+    await member.hear(2, heartbeat);
+    let outcome = 'waits';
+    Promise.resolve(node.service.put(put, testCall)).catch((error) => (outcome = error.message));
+    await member.saidTo(leader, 'proposal');
+    node.node.replica.disconnected(leader);
+    await node.clock.runFor(700);
+    t.is(outcome, 'waits');
+    if (isHeardAgain) await member.hear(2, heartbeat);
+    node.node.receive(third, { ...heartbeat, from: third, to: node.node.identity.memberId, term: 3 });
+    await node.clock.settle();
+    t.regex(outcome, isHeardAgain ? /waits/ : /possibly due to previous leader failure/);
+  });
+}

@@ -97,7 +97,7 @@ export class SimPeers {
     this.#links = this.#links.filter((other) => other !== link);
     for (const [at, end] of link.ends.entries()) {
       const node = link.nodes[at]!;
-      if (end.node === node) end.process!.run(() => node.raft.disconnected(link.nodes[1 - at]!.identity.memberId));
+      if (end.node === node) end.process!.run(() => node.replica.disconnected(link.nodes[1 - at]!.identity.memberId));
     }
   }
 
