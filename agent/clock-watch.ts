@@ -21,14 +21,17 @@ export interface ClockWatchOptions extends TaskEnvironment {
 
 /** Looks at once, then every hour. Returns a function that ends it. */
 export function watchClock({ endpoints, ask, onResult, ...environment }: ClockWatchOptions): () => void {
+  const compare = async (endpoint: string): Promise<Difference[]> => {
+    const { clockMs } = await ask(endpoint);
+    return clockMs === undefined ? [] : [{ endpoint, aheadMs: environment.clock.wallMs() - clockMs }];
+  };
   const run = async (): Promise<number> => {
-    const answers = await Promise.all(
-      endpoints().map(async (endpoint) => {
-        const { clockMs } = await ask(endpoint);
-        return clockMs === undefined ? [] : [{ endpoint, aheadMs: environment.clock.wallMs() - clockMs }];
-      }),
-    );
-    const differences = answers.flat();
+    // Each question costs a core node a TLS handshake, and one that agrees is enough.
+    const others = [...endpoints()];
+    const first = others.splice(environment.random.below(Math.max(1, others.length)), 1);
+    const differences = (await Promise.all(first.map(compare))).flat();
+    if (differences.length === 0 || problemOf(differences) !== undefined)
+      differences.push(...(await Promise.all(others.map(compare))).flat());
     if (differences.length === 0) return retryMs;
     if (!task.isStopped) onResult(problemOf(differences));
     return periodMs;

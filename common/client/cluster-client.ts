@@ -88,6 +88,8 @@ export interface ClientOptions extends TaskEnvironment {
   readonly onCallEnd?: ((hasFailed: boolean) => void) | undefined;
   /** Tracks every socket that the default `dial` opens. */
   readonly sockets?: OpenSockets;
+  /** With `follow`: keeps an idle connection to a second member, so that the loss of the first costs no handshake. */
+  readonly keepsStandby?: boolean;
   /** While it returns a reason, the default `dial` fails with that, and opens no socket. */
   readonly whyNotConnect?: (() => string | undefined) | undefined;
 }
@@ -201,6 +203,7 @@ export function createClient(options: ClientOptions): ClusterClient {
       service,
       discovery,
       memory,
+      keepsStandby: options.keepsStandby === true,
       news: options.news,
       announcedPeriodMs: options.announcedPeriodMs,
     });

@@ -113,7 +113,8 @@ export class ClusterGuard {
    */
   inspectAll(waitMs: number): Promise<void> {
     const configured = this.#options.endpoints().filter(({ isLearned }) => !isLearned);
-    for (const endpoint of configured) endpoint.probe();
+    for (const endpoint of configured)
+      if (endpoint.memberId === undefined || !this.isOwn(endpoint.clusterId ?? 0n)) endpoint.probe();
     return this.#until(() => configured.every(({ state }) => state !== 'connecting'), waitMs);
   }
 

@@ -61,6 +61,7 @@ export interface ClusterTrackerOptions extends TaskEnvironment {
   readonly guard: ClusterGuard;
   readonly service: Pick<Service, 'memberList'>;
   readonly inOrder: boolean;
+  readonly keepsStandby: boolean;
   readonly discovery: EndpointDiscovery | undefined;
   readonly memory: ClusterMemory | undefined;
   readonly news: MemberNews | undefined;
@@ -147,6 +148,7 @@ export class ClusterTracker {
     // needed.
     if (!this.#areConfiguredChecked) {
       this.#areConfiguredChecked = true;
+      if (this.#options.keepsStandby) pool.connectStandby();
       void guard.inspectAll(0);
     }
   }

@@ -131,6 +131,14 @@ export class EndpointPool {
     return endpoint;
   }
 
+  /** Connects a random other endpoint of the settings, unless one is connected. */
+  connectStandby(): void {
+    const others = this.endpoints.filter((endpoint) => endpoint !== this.inUse && !endpoint.isLearned);
+    if (others.some(({ state }) => state === 'ready')) return;
+    const usable = others.filter(({ state }) => state !== 'failed');
+    usable[this.#first(usable.length)]?.connect();
+  }
+
   /** An idle connection proves nothing: its member may have lost power too. */
   #lookForOther(): void {
     for (const endpoint of this.endpoints) {

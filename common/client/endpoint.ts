@@ -197,6 +197,7 @@ export class Endpoint {
       this.#options.onChange(this);
       return;
     }
+    this.silence.connected();
     const wasFailed = this.error !== undefined;
     this.state = 'ready';
     this.error = undefined;

@@ -43,7 +43,7 @@ export class SilenceCheck {
   readonly #awaited = new Set<AwaitedAnswer>();
   /** The first request after the last answer. It counts even if its caller has given up. */
   #unansweredSinceMs = Number.POSITIVE_INFINITY;
-  /** Infinity until the first answer: a new connection has just been inspected. */
+  /** Infinity until the first connection. */
   #answeredAtMs = Number.POSITIVE_INFINITY;
   #lacksLeader = false;
   #overdueMs = overdueMinMs;
@@ -63,6 +63,11 @@ export class SilenceCheck {
   /** The member has answered nothing for a while. */
   get isUnproven(): boolean {
     return this.#options.clock.monotonicMs() > this.#answeredAtMs + provenMs;
+  }
+
+  /** A new connection has been inspected. It may then be idle for long. */
+  connected(): void {
+    this.#answeredAtMs = this.#options.clock.monotonicMs();
   }
 
   sent(move: AwaitedAnswer['move']): AwaitedAnswer {

@@ -76,9 +76,13 @@ export class JoinedHost implements JoinedAccess {
   }
 
   /** A renewal that ends after the start may be the only news of the core nodes that exist. */
-  get clientOptions(): Required<Pick<ClientOptions, 'discovery' | 'whyNotConnect'>> {
+  get clientOptions(): Required<Pick<ClientOptions, 'discovery' | 'keepsStandby' | 'whyNotConnect'>> {
     const find = async (): Promise<readonly string[]> => this.settings.endpoints!;
-    return { discovery: { name: 'the core nodes of this host', find }, whyNotConnect: this.#whyNotConnect };
+    return {
+      discovery: { name: 'the core nodes of this host', find },
+      keepsStandby: true,
+      whyNotConnect: this.#whyNotConnect,
+    };
   }
 
   /** A host neither knocks with a certificate that is of no use, nor acts under the name of its original. */

@@ -33,3 +33,19 @@ test('a clock is wrong if no core node agrees with it', async (t) => {
   stop();
   t.is(clock.pendingTimers, 0);
 });
+
+test('a right clock costs the cluster one question', async (t) => {
+  const clock = new SimulatedClock();
+  let questions = 0;
+  const ask = async () => ({ clockMs: clock.wallMs() + questions++ });
+  watchClock({
+    clock,
+    random: seededRandom(1),
+    log: silentLogger,
+    endpoints: () => ['a', 'b', 'c'],
+    ask,
+    onResult() {},
+  });
+  await clock.runFor(60_000);
+  t.is(questions, 1);
+});

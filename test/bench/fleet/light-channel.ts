@@ -21,6 +21,8 @@ export interface ChannelOwner {
   readonly ports: readonly number[];
   readonly localAddress: string;
   readonly secureContext: SecureContext | undefined;
+  /** It has joined, so it inspects all members and keeps a second connection. */
+  readonly keepsStandby: boolean;
   /** The step's request, as this host would send it now. */
   bodyOf(step: Step): Buffer;
   sawRevision(revision: number): void;
@@ -45,6 +47,7 @@ export class LightChannel {
   isClosed = false;
   readonly #greeting: readonly Step[];
   #connection: LightConnection | undefined;
+  #standby: { readonly connection: LightConnection; readonly member: number } | undefined;
   #member: number;
   #failures = 0;
   #hasConnected = false;
@@ -109,29 +112,63 @@ export class LightChannel {
 
   #connected(): LightConnection {
     if (this.#connection !== undefined) return this.#connection;
-    const connection: LightConnection = new LightConnection(this.#way(), (reason) => this.#lost(connection, reason));
+    const connection = this.#dial(this.#member);
     this.#connection = connection;
     if (this.#hasConnected) for (const step of this.#greeting) this.send(step, 1);
+    else if (this.owner.keepsStandby) this.#inspectOthers();
     this.#hasConnected = true;
     return connection;
+  }
+
+  #dial(member: number): LightConnection {
+    const connection: LightConnection = new LightConnection(this.#way(member), (reason) =>
+      this.#lost(connection, reason),
+    );
+    return connection;
+  }
+
+  /** The recording has only one member, so it lacks this. */
+  #inspectOthers(): void {
+    const kept = this.#otherMember();
+    const { body, head } = this.#greeting.find((step) => step.head.path === methods.status.path)!;
+    for (const member of this.owner.ports.keys()) {
+      if (member === this.#member) continue;
+      const connection = this.#dial(member);
+      if (member === kept) this.#standby = { connection, member };
+      const ended = () => member === kept || connection.close('inspected');
+      connection.send(connection.open(head, '', { message() {}, ended }), body, true);
+    }
+  }
+
+  #otherMember(): number {
+    const { length } = this.owner.ports;
+    return (this.#member + 1 + Math.floor(Math.random() * (length - 1))) % length;
   }
 
   close(): void {
     this.isClosed = true;
     this.#connection?.close('closed');
+    this.#standby?.connection.close('closed');
   }
 
-  #way(): Way {
+  #way(member = this.#member): Way {
     const { ports, localAddress, secureContext } = this.owner;
-    return { port: ports[this.#member]!, localAddress, secureContext };
+    return { port: ports[member]!, localAddress, secureContext };
   }
 
   #lost(connection: LightConnection, reason: string): void {
-    if (this.isClosed) return;
-    const { ports } = this.owner;
+    if (connection === this.#standby?.connection) this.#standby = undefined;
+    if (this.isClosed || connection !== this.#connection) return;
     this.owner.problem(`connection lost: ${reason}`);
-    this.#connection = undefined;
-    this.#member = (this.#member + 1 + Math.floor(Math.random() * (ports.length - 1))) % ports.length;
+    this.#connection = this.#standby?.connection;
+    this.#member = this.#standby?.member ?? this.#otherMember();
+    this.#standby = undefined;
+    if (this.#connection !== undefined) {
+      // The others belong to a new connection, and these to the resumed watches.
+      const reads = this.#greeting.filter(({ head }) => head.path === methods.range.path);
+      for (const step of reads) setTimeout(() => this.send(step, 1), step.atMs);
+      return;
+    }
     this.#failures = connection.isEstablished ? 0 : this.#failures + 1;
     // Without a recorded greeting, the real host waited for its next call.
     if (this.#greeting.length > 0) setTimeout(() => this.isClosed || this.#connected(), retryMs(this.#failures));

@@ -65,6 +65,10 @@ export class LightClient implements ChannelOwner, WatchListener {
     return this.#joined?.secureContext ?? this.#options.secureContext;
   }
 
+  get keepsStandby(): boolean {
+    return this.#joined !== undefined;
+  }
+
   start(): void {
     this.#channels = this.#options.script.greetings.map((greeting) => new LightChannel(this, greeting));
     this.#answers = [];

@@ -236,3 +236,26 @@ test('a client reads an announced list once a minute, follows each change, and p
   news.set(undefined);
   t.true((await readsIn(60_000)) >= 12);
 });
+
+test('a client with a standby loses its member without a new connection, and a fleet spreads over the others', async (t) => {
+  const members = ['a:1', 'b:1', 'c:1'];
+  const moves = new Set<string>();
+  for (let seed = 1; seed <= 30; seed++) {
+    const { clock, network, whoAnswers, stop } = following(members.join(), members, {
+      keepsStandby: true,
+      random: seededRandom(seed),
+    });
+    const first = await whoAnswers();
+    await clock.runFor(10_000);
+    t.is(network.connections.filter(({ state }) => state === 'ready').length, 2);
+    t.true(network.attempts.splice(0).length <= 4);
+    t.is(await whoAnswers(), first);
+    stop(first);
+    moves.add(`${first} ${await whoAnswers()}`);
+    t.deepEqual(
+      network.attempts.filter((endpoint) => endpoint !== first),
+      [],
+    );
+  }
+  t.is(moves.size, 6);
+});
