@@ -40,9 +40,14 @@ export class ChangeTimes {
 
   /** For a change at this revision. */
   of(revision: number): ChangeTime {
-    const atMs = this.#clock.wallMs();
-    const isMissed = (this.#isLost || revision <= this.#missedUntil) && atMs - this.#lostMs > gapMinMs;
-    return { atMs, firstMs: isMissed ? this.#lostMs : atMs };
+    return this.asOfNow()(revision);
+  }
+
+  /** The same for changes that arrive now, and are read later. */
+  asOfNow(): (revision: number) => ChangeTime {
+    const [atMs, lostMs] = [this.#clock.wallMs(), this.#lostMs];
+    const missedUntil = this.#isLost ? Number.POSITIVE_INFINITY : this.#missedUntil;
+    return (revision) => ({ atMs, firstMs: revision <= missedUntil && atMs - lostMs > gapMinMs ? lostMs : atMs });
   }
 }
 

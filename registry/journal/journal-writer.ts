@@ -21,6 +21,7 @@ import { MemberWatch, type MemberWatchOptions } from './member-watch.ts';
 import { missedChanges } from './missed-changes.ts';
 import { decisionMs, isUndecided, PendingEntries } from './pending-entries.ts';
 import { StoredBatches } from './stored-batches.ts';
+import { type Delivery, UnreadChanges } from './unread-changes.ts';
 
 /** Between two batches: this much for each entry of the last one, within limits. */
 const pausePerEntryMs = 20;
@@ -48,6 +49,7 @@ export class JournalWriter implements Duty {
   readonly #following: Task;
   readonly #writing: Task;
   readonly #pending = new PendingEntries();
+  readonly #unread: UnreadChanges;
   readonly #members: MemberWatch;
   readonly #batches: StoredBatches;
   /** The step that must come before the next watch. */
@@ -57,7 +59,7 @@ export class JournalWriter implements Duty {
   #taken: { rest: readonly JournalEntry[]; readonly count: number; readonly through: number } | undefined;
   /** The time of the batch that is being written, which is its key: a repeated write replaces it. */
   #batchMs: number | undefined;
-  /** The last revision that was received, and the last one that a batch covers. */
+  /** The last revision that was read, and the last one that a batch covers. */
   #received = 0;
   #covered = 0;
   /** The members that the last batch has, as JSON. */
@@ -79,6 +81,7 @@ export class JournalWriter implements Duty {
     this.#times = new ChangeTimes(clock, clock.wallMs());
     this.#following = new Task(options, { name: 'follow the registry for its journal', run: () => this.#follow() });
     this.#writing = new Task(options, { name: this.name, isPatient: true, run: () => this.#write() });
+    this.#unread = new UnreadChanges(clock, (delivery) => this.#read(delivery));
     this.#members = new MemberWatch({ ...options, onEntries: (entries) => this.#add(entries) });
     void this.#following.runNow();
   }
@@ -86,6 +89,7 @@ export class JournalWriter implements Duty {
   close(): void {
     void this.#following.stop();
     void this.#writing.stop();
+    this.#unread.close();
     this.#members.close();
     this.#errors?.close();
   }
@@ -123,10 +127,13 @@ export class JournalWriter implements Duty {
 
   /** From the last revision that was received, so that nothing is counted twice. */
   async #follow(): Promise<number> {
+    await this.#unread.emptied();
     await this.#before?.();
     this.#before = undefined;
     const { prefix } = this.#options;
-    await watchUntilEnd(this.#following, {
+    const take = (events: Delivery['events'], revision: number): void =>
+      this.#unread.add({ events, revision, timeOf: this.#times.asOfNow() });
+    const end = await watchUntilEnd(this.#following, {
       ...this.#options,
       ...registryRange(prefix),
       startRevision: this.#received + 1,
@@ -134,23 +141,25 @@ export class JournalWriter implements Duty {
       // What was missed follows in a moment.
       onOpen: ({ revision }) => this.#times.regained(revision) && this.#wait(pauseMinMs),
       onLost: () => this.#times.lost(this.#received),
-      onEvents: (events, revision) => {
-        this.#received = revision;
-        for (const entry of this.#reader.read(events, (at) => this.#times.of(at))) {
-          if (isUndecided(entry)) this.#wait(decisionMs);
-          this.#pending.add(entry);
-        }
-        if (this.#pending.size > 0) this.#schedule();
-      },
-      onProgress: (revision) => {
-        this.#received = revision;
-      },
+      onEvents: take,
+      onProgress: (revision) => take([], revision),
+      isEnough: () => this.#unread.isFull,
     }).catch((error: unknown) => {
       this.#times.lost(this.#received);
       throw error;
     });
-    this.#before = () => this.#recover();
+    if (end === undefined) this.#times.lost(this.#received);
+    else this.#before = () => this.#recover();
     return 0;
+  }
+
+  #read({ events, revision, timeOf }: Delivery): void {
+    this.#received = revision;
+    for (const entry of this.#reader.read(events, timeOf)) {
+      if (isUndecided(entry)) this.#wait(decisionMs);
+      this.#pending.add(entry);
+    }
+    if (this.#pending.size > 0) this.#schedule();
   }
 
   /** Delays the next batch. What follows meanwhile does not delay it any further. */
@@ -199,6 +208,7 @@ export class JournalWriter implements Duty {
     if (this.#dueInMs() > 0) return this.#dueInMs();
     this.#isUrgent = false;
     if (this.#taken === undefined && (this.#pending.size > 0 || !this.#isUpToDate())) {
+      this.#batches.beginRound();
       const rest = this.#pending.take();
       this.#taken = { rest, count: rest.length, through: this.#received };
     }

@@ -14,6 +14,7 @@ export class StoredBatches {
   /** Oldest first. */
   #batches: BatchSize[] = [];
   #thinnedMs = 0;
+  #hasDropped = false;
 
   constructor(store: JournalStore, log: Logger) {
     this.#store = store;
@@ -52,16 +53,22 @@ export class StoredBatches {
 
   /** Forgets until `entries` more fit. Each step thins a later window, or drops one. */
   async makeRoom(entries: number): Promise<void> {
-    let wasDropped = false;
     for (;;) {
       const window = nextWindow(this.#batches, this.#thinnedMs, journalEntriesMax - entries);
       if (window === undefined) break;
       if (window.action === 'thin') await this.#thin(window.batches);
       else await this.#drop(window.batches);
-      wasDropped ||= window.action === 'drop';
+      this.#hasDropped ||= window.action === 'drop';
     }
-    // What is left of several windows may fit into one by now, and merge further.
-    if (wasDropped) this.#thinnedMs = 0;
+  }
+
+  /**
+   * After a drop, what is left of several windows may fit into one, and merge further. Finding that out reads the
+   * whole journal, so it is done once for all batches that are written together.
+   */
+  beginRound(): void {
+    if (this.#hasDropped) this.#thinnedMs = 0;
+    this.#hasDropped = false;
   }
 
   async #thin(window: readonly BatchSize[]): Promise<void> {

@@ -15,6 +15,8 @@ import { duringTerm, eachBelow, type TermContext } from './keeper-calls.ts';
 
 /** Nodes that have left stay in memory up to this number. */
 const nodesMax = 200_000;
+/** How an agent ends the value of most instances. These need no hint, and so no parsing. */
+const onHostEnd = Buffer.from(',"onHostAddress":true}');
 
 export class ListAddresses implements Duty {
   readonly name = 'list the addresses of nodes and instances';
@@ -74,6 +76,7 @@ export class ListAddresses implements Duty {
   /** Also notes the address of a node. Undefined for an instance that takes the address of its host. */
   #hintOf(kv: KeyValue | undefined): { readonly key: string; readonly isNeeded: boolean } | undefined {
     if (kv === undefined) return undefined;
+    if (kv.value.subarray(-onHostEnd.length).equals(onHostEnd)) return undefined;
     const { prefix } = this.#context;
     const key = kv.key.toString();
     const reading = this.#layout.read(key, kv.value);

@@ -27,8 +27,7 @@ function record(status: string, output = '', localId = 'web-1', since?: number):
   return JSON.stringify({ localId, address: '10.0.0.1', port: 80, node: 'host-a', status, checks, since });
 }
 
-function cluster(log: Logger = silentLogger) {
-  const clock = new SimulatedClock();
+function cluster(log: Logger = silentLogger, clock = new SimulatedClock()) {
   const etcd = new ModelEtcd(clock);
   let candidates = 0;
   const keeper = () => {
@@ -528,3 +527,39 @@ test('a token in the output of a check does not reach the journal, whichever age
   t.regex(stored.join(), /health\?token=\*\*\*: refused/);
   await clock.outcome(writer.close());
 });
+
+/** While it is slow, a millisecond passes between any two looks at it. */
+class SlowClock extends SimulatedClock {
+  isSlow = false;
+
+  override monotonicMs(): number {
+    if (this.isSlow) this.pause(1);
+    return super.monotonicMs();
+  }
+}
+
+for (const [what, padding] of [
+  ['keeps in memory', 0],
+  ['must read again from the store', 50_000],
+] as const) {
+  test(`a journal that falls behind records each change that it ${what} once`, async (t) => {
+    const clock = new SlowClock();
+    const { etcd, keeper, journal, agent } = cluster(silentLogger, clock);
+    agent(5n, 3_600);
+    const first = keeper();
+    await clock.runFor(2_000);
+    clock.isSlow = true;
+    for (let change = 0; change < 800; change++) {
+      etcd.put(key('web-1'), record(change % 2 ? 'passing' : 'critical', 'x') + ' '.repeat(padding), 5n);
+      await clock.settle();
+    }
+    clock.isSlow = false;
+    const recorded = () => journal().reduce((sum, { count }) => sum + count, 0);
+    await clock.runFor(1_000);
+    t.true(recorded() < 800);
+    await clock.runFor(30_000);
+    t.is(recorded(), 800);
+    await clock.outcome(first.close());
+    t.is(clock.pendingTimers, 0);
+  });
+}
