@@ -18,7 +18,9 @@ import { defineVerb, flag } from '../verb.ts';
 import { readJoinRecords, readMembers } from './cluster-records.ts';
 
 const lookEveryMs = 1_000;
-/** The leader waits a minute for machines that do not answer, and longer in a large fleet. */
+/** Each look reads the records of all hosts. */
+const lookPerHostMs = 2;
+/** The leader waits a minute for machines that do not answer, and twice the time over which hosts spread. */
 const patienceMs = 10 * 60_000;
 const namedMax = 10;
 /** A core node that runs has heard of the retirement after so many looks. */
@@ -47,10 +49,11 @@ export const certRotate = defineVerb({
     }
     await orExit(session.client.put(PutRequest.create({ key: Buffer.from(rotationKey) }), session.call()));
     const endMs = clock.monotonicMs() + patienceMs;
-    for (let shown = '', lastLooks = 0; clock.monotonicMs() < endMs; ) {
-      await sleep(clock, lookEveryMs);
+    for (let shown = '', lastLooks = 0, spreadMs = 0; clock.monotonicMs() < endMs + 2 * spreadMs; ) {
+      await sleep(clock, Math.max(lookEveryMs, before.hosts.size * lookPerHostMs));
       const records = await readJoinRecords(session);
       const { lineage, trusted } = records.authority;
+      spreadMs = records.authority.spreadMs;
       if (digestOf(lineage[0]!) === digestOf(before.authority.lineage[0]!)) continue;
       const { behind, lenient, machines } = rotationReport(records, await readMembers(session));
       const line = `${machines - behind.length} of ${machines} machines have a certificate of the new CA\n`;

@@ -23,6 +23,8 @@ import type { UpkeepParts } from './upkeep.ts';
 import { questionPauses, Upkeep } from './upkeep.ts';
 
 const upkeepEveryMs = 250;
+/** The leader looks at every host in each pass. */
+const upkeepPerHostMs = 0.1;
 /** The view has usually seen the last steps by then. */
 const hurriedMs = 20;
 const usualRetry = { minMs: upkeepEveryMs, maxMs: 1_000 } as const;
@@ -74,7 +76,7 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
     }
     const hasMore = await upkeep.pass();
     if (upkeep.isSettled && !links.isStopped) options.onSettled();
-    return hasMore ? hurriedMs : undefined;
+    return hasMore ? hurriedMs : Math.max(upkeepEveryMs, view.records.hosts.size * upkeepPerHostMs);
   };
   const renewLinks = linkRounds(parts);
   const tendLinks = async (): Promise<number> => {
