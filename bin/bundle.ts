@@ -1,7 +1,7 @@
 // The last step of `npm run build`: bundles several hundred compiled modules, and the libraries
 // that they use, into the few files that bin/rollcall runs. Node finds, reads and links each module
-// separately, which used to take half of the time until a node answered. Names and lines stay
-// readable; NODE_OPTIONS=--enable-source-maps shows those of the sources.
+// separately, which used to take half of the time until a node answered. Stack traces have the names
+// of the sources, and with NODE_OPTIONS=--enable-source-maps their lines too.
 
 import { copyFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -36,7 +36,7 @@ export const unbundled = ['koffi', 'supports-color'];
 const lazyExports: Plugin = {
   name: 'lazy-exports',
   setup(bundler) {
-    bundler.onResolve({ filter: /^node:(http|tls)$/ }, ({ kind, path }) =>
+    bundler.onResolve({ filter: /^(node:)?(http|tls)$/ }, ({ kind, path }) =>
       kind === 'import-statement' ? { path, namespace: 'required' } : undefined,
     );
     bundler.onLoad({ filter: /./, namespace: 'required' }, ({ path }) => ({
@@ -54,6 +54,12 @@ const programOptions = {
   format: 'esm',
   platform: 'node',
   target: 'node20',
+  // V8 keeps the text of every module, and comments and indentation are a quarter of it.
+  minifyWhitespace: true,
+  lineLimit: 120,
+  // Two of koa's libraries bring a version of this table each.
+  alias: { 'mime-db': 'mime-db' },
+  absWorkingDir: join(compiled, '..'),
   sourcemap: true,
   sourcesContent: false,
   external: ['rocksdb', ...unbundled],
@@ -80,23 +86,18 @@ export interface ProgramFile {
 export async function programFiles(
   options: Pick<BuildOptions, 'external' | 'plugins' | 'sourcemap'> = {},
 ): Promise<readonly ProgramFile[]> {
-  const define = { bundledCommit: JSON.stringify(sourceCommit(join(compiled, '..'))) };
+  const define = {
+    bundledCommit: JSON.stringify(sourceCommit(join(compiled, '..'))),
+    // Otherwise winston loads a library of colors for its own debugging.
+    'process.env.NODE_ENV': JSON.stringify('production'),
+  };
   const plugins = [lazyExports, ...(options.plugins ?? [])];
   const results = await Promise.all(
     [programOptions, lateOptions].map((each) => build({ ...each, ...options, define, plugins, write: false })),
   );
   return results
     .flatMap(({ outputFiles }) => outputFiles)
-    .map(({ path, contents }) => ({ name: basename(path), contents: narrowed(Buffer.from(contents)) }));
-}
-
-/**
- * V8 keeps the text of each module, with two bytes for every character if any one needs that. The bundler
- * escapes such characters in strings, but not in comments.
- */
-function narrowed(module: Buffer): Buffer {
-  const plain = (comment: string): string => comment.replace(/[\u0100-\uffff]/g, '-');
-  return Buffer.from(module.toString().replace(/^ *(\/\/|\/\*\*| \*) .*$/gm, plain));
+    .map(({ path, contents }) => ({ name: basename(path), contents: Buffer.from(contents) }));
 }
 
 async function bundleProgram(): Promise<void> {

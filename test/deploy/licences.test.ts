@@ -21,9 +21,9 @@ test('the program is bundled from reviewed libraries only', async (t) => {
   const program = join(root, 'dist/program');
   const known = new Set((await productLibraries(root)).map(({ path }) => path));
   const bundled = readdirSync(program)
-    .filter((name) => /\.c?js$/.test(name))
-    .flatMap((name) => readFileSync(join(program, name), 'utf8').split('\n'))
-    .flatMap((line) => /^\/\/ (node_modules\/(?:.*\/node_modules\/)?(?:@[^/]+\/)?[^/]+)/.exec(line)?.[1] ?? []);
+    .filter((name) => /\.c?js\.map$/.test(name))
+    .flatMap((name): string[] => JSON.parse(readFileSync(join(program, name), 'utf8')).sources)
+    .flatMap((source) => /(node_modules\/(?:.*\/node_modules\/)?(?:@[^/]+\/)?[^/]+)/.exec(source)?.[1] ?? []);
   t.true(bundled.includes('node_modules/js-hcl-parser'));
   t.deepEqual(
     bundled.filter((path) => !known.has(path)),
