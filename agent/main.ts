@@ -128,7 +128,8 @@ async function serve(setup: Setup): Promise<RunningRole> {
     const api = serveApi({ ...setup, agent: opened.agent, listeners, deregister: () => stopServices(false) });
     closers.add(() => api.close({ hasSuccessor: expectsRestart() && listeners.every(({ isKept }) => isKept) }));
     await followFiles(setup, opened);
-    await collectGarbage();
+    // With other roles, startRoles does it when the last has started.
+    if (!setup.isStarting()) await collectGarbage();
     api.serve();
     await publish(setup, opened);
     startReports(setup, opened);

@@ -7,10 +7,11 @@ import { MemberNews } from '../common/client/member-news.ts';
 import { createRoleClient, type RoleClientValues } from '../common/client/role-client.ts';
 import { registerLimitMetric } from '../common/metrics/limit-metrics.ts';
 import { MetricsRegistry } from '../common/metrics/metrics.ts';
-import { registerProcessMetrics } from '../common/metrics/process-metrics.ts';
+import { memoryInUse, registerProcessMetrics } from '../common/metrics/process-metrics.ts';
 import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
 import { processDescriptors } from '../common/port/listener/descriptor-limit.ts';
 import { Closers } from '../common/runtime/closers.ts';
+import { collectGarbage } from '../common/runtime/collect-garbage.ts';
 import { claimHostDirectory } from '../common/runtime/data-format.ts';
 import { realDisk } from '../common/runtime/real-disk.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
@@ -103,6 +104,9 @@ interface JoinedProcess extends JoinedAccess {
   over(client: ClusterClient): ClusterClient;
   close(): Promise<void>;
 }
+
+/** Clients would wait too long for the collection of a larger heap. */
+const collectedHeapBytesMax = 64 * 1024 * 1024;
 
 /** If one role cannot start, the others are stopped. */
 export async function startRoles({
@@ -214,7 +218,11 @@ export async function startRoles({
     throw error;
   }
   let stopping: Promise<void> | undefined;
+  // After the last role, whose start would grow the young generation again. The start does not wait
+  // for it: the proxy has its connections already, and a signal must lead to `stop`.
+  const collects = running.length > 1 && memoryInUse().heapBytes <= collectedHeapBytesMax;
   return {
+    ...(collects ? { readiness: { reached: collectGarbage(), waitsFor: 'a garbage collection' } } : {}),
     addresses: running.flatMap(({ addresses }) => addresses),
     routes: Object.assign({}, ...running.map(({ routes }) => routes)),
     failed: Promise.race(running.map(({ failed }) => failed)),

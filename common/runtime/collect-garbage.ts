@@ -1,7 +1,7 @@
 // Frees the memory that is left over from starting: source text, files that were read, and the
 // young generation at its largest. V8 would free it only after minutes of inactivity, or when it
 // needs the space. Blocks the process (a tenth of a second for a heap of 50 MB), so call it before
-// serving requests.
+// the process reports that it is ready.
 
 import { Session } from 'node:inspector';
 
