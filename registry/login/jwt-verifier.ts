@@ -2,6 +2,8 @@
 // algorithm that the method allows. Keys in the JWT's own header are never used.
 
 import type { KeyObject } from 'node:crypto';
+import { decodeProtectedHeader } from 'jose/decode/protected_header';
+import { compactVerify } from 'jose/jws/compact/verify';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import { type Claims, checkClaims } from './check-claims.ts';
@@ -33,8 +35,6 @@ export class JwtVerifier {
   }
 
   async #signedPayload(jwt: string): Promise<Uint8Array> {
-    // Most hosts never see a login.
-    const { compactVerify, decodeProtectedHeader } = await import('jose');
     if (jwt.length > jwtCharsMax) throw new LoginRefusal('format', `the JWT has more than ${jwtCharsMax} characters`);
     const header = jwt.split('.').length === 3 ? attempt(() => decodeProtectedHeader(jwt)) : undefined;
     const { alg, kid = '' } = header ?? {};
