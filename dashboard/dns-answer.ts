@@ -2,6 +2,7 @@
 // responder decides everything about them. A process without one shows no records.
 
 import type { Resource } from 'dns2';
+import { lateLibraries } from '../common/runtime/late-libraries.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
 import { defaultDomain } from '../registry/model/default-domain.ts';
 import type { DnsAnswer, VirtualAnswer } from './messages.ts';
@@ -33,8 +34,7 @@ export async function virtualAnswer(label: string, dns: DnsNeighbor | undefined)
 }
 
 async function ask(dns: DnsNeighbor, name: string, type: RecordType): Promise<Omit<DnsAnswer, 'command'>> {
-  // Core nodes and lone agents never need the library.
-  const { Packet } = await import('dns2');
+  const { Packet } = lateLibraries.dns2();
   const query = new Packet();
   query.questions.push(new Packet.Question(name, Packet.TYPE[type], Packet.CLASS.IN));
   const response = await dns.respond(query.toBuffer());

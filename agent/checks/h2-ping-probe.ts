@@ -1,7 +1,7 @@
 // Adapter: an H2PING check, passing if an HTTP/2 server answers a PING.
 
-import { connect } from 'node:http2';
 import type { LookupFunction } from 'node:net';
+import { lateLibraries } from '../../common/runtime/late-libraries.ts';
 import { type Probe, type ProbeResult, probeFailure, probeResult } from './probe.ts';
 import { openProbeSocket, type SocketTarget, shownTarget } from './probe-socket.ts';
 
@@ -9,6 +9,7 @@ import { openProbeSocket, type SocketTarget, shownTarget } from './probe-socket.
 const sessionMemoryMax = 1;
 
 export function h2PingProbe(target: SocketTarget, lookup?: LookupFunction): Probe {
+  const { connect } = lateLibraries.http2();
   const name = shownTarget(target);
   return (signal) =>
     new Promise<ProbeResult>((resolve) => {

@@ -2,7 +2,8 @@
 // for minutes on a short text. RE2 has Go's syntax, as in Consul, and takes at most one step for
 // each character and instruction; this file limits the steps of one filter.
 
-import { RE2JS, RE2JSException } from 're2js';
+import type { RE2JS } from 're2js';
+import { lateLibraries } from '../runtime/late-libraries.ts';
 
 /** For all patterns of a filter together. `a{1000}` has a thousand instructions. */
 const charsMax = 1_024;
@@ -44,10 +45,11 @@ export class LinearPatterns {
 }
 
 function compiled(source: string): RE2JS {
+  const re2js = lateLibraries.re2js();
   try {
-    return RE2JS.compile(source);
+    return re2js.RE2JS.compile(source);
   } catch (error) {
-    if (error instanceof RE2JSException) throw invalid(`is not valid: ${error.message}`);
+    if (error instanceof re2js.RE2JSException) throw invalid(`is not valid: ${error.message}`);
     throw error;
   }
 }

@@ -2,21 +2,8 @@
 // is where a small file can become a huge value. Time and memory are linear in the size of the
 // text and of the result, which both have a limit.
 
-import {
-  Composer,
-  CST,
-  type ErrorCode,
-  isAlias,
-  isMap,
-  isPair,
-  isScalar,
-  isSeq,
-  Lexer,
-  LineCounter,
-  type ParsedNode,
-  Parser,
-  type YAMLMap,
-} from 'yaml';
+import type { CST, ErrorCode, LineCounter, ParsedNode, YAMLMap } from 'yaml';
+import { lateLibraries } from '../runtime/late-libraries.ts';
 import {
   type Document,
   documentLimits,
@@ -56,13 +43,14 @@ export function readYaml(text: string): readonly Document[] {
 }
 
 function documentsOf(text: string): readonly Document[] {
-  const lines = new LineCounter();
+  const yaml = lateLibraries.yaml();
+  const lines = new yaml.LineCounter();
   const lineAt = (offset: number): number => lines.linePos(offset).line;
   const budget = { parts: documentLimits.parts, characters: documentLimits.characters };
   const documents: Document[] = [];
   let count = 0;
   // The library's test for repeated keys is quadratic. A `%YAML 1.1` line must not change types.
-  const composer = new Composer({ uniqueKeys: false, schema: 'core', resolveKnownTags: false, merge: false });
+  const composer = new yaml.Composer({ uniqueKeys: false, schema: 'core', resolveKnownTags: false, merge: false });
   for (const { contents, errors, warnings } of composer.compose(tokensOf(text, lines))) {
     const [error] = errors;
     if (error !== undefined) {
@@ -83,10 +71,11 @@ function documentsOf(text: string): readonly Document[] {
 
 /** Stops at a limit before the parser has spent memory on the rest. */
 function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
-  const parser = new Parser(lines.addNewLine);
+  const yaml = lateLibraries.yaml();
+  const parser = new yaml.Parser(lines.addNewLine);
   lines.addNewLine(0);
   let [lexemes, scalars] = [0, 0];
-  for (const lexeme of new Lexer().lex(text)) {
+  for (const lexeme of new yaml.Lexer().lex(text)) {
     for (const token of parser.next(lexeme)) {
       if (token.type === 'error') throw new FileProblem('is not valid YAML: unexpected text', lines.lineStarts.length);
       yield token;
@@ -94,7 +83,7 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
     const line = lines.lineStarts.length;
     const open = parser.stack.at(-1);
     if (parser.stack.length > documentLimits.depth + 2) throw tooDeep(line);
-    if (lexeme === CST.SCALAR) scalars++;
+    if (lexeme === yaml.CST.SCALAR) scalars++;
     if (++lexemes > lexemesMax || scalars > documentLimits.parts) throw tooManyParts(line);
     const isMapping = open?.type === 'block-map' || (open?.type === 'flow-collection' && open.start.source === '{');
     if (isMapping && open.items.length > documentLimits.keysPerMapping + 1) throw tooManyKeys(line);
@@ -117,6 +106,7 @@ interface Anchored extends Readonly<Budget> {
 }
 
 class TreeBuilder {
+  readonly #yaml = lateLibraries.yaml();
   readonly repeated: RepeatedKey[] = [];
   readonly #lineAt: (offset: number) => number;
   readonly #budget: Budget;
@@ -134,7 +124,7 @@ class TreeBuilder {
   build(node: ParsedNode | null, parentLine: number, depth: number): Tree {
     if (node === null) return { line: parentLine, value: null, text: '' };
     const line = this.#lineAt(node.range[0]);
-    if (isAlias(node)) return this.#alias(node.source, line, depth);
+    if (this.#yaml.isAlias(node)) return this.#alias(node.source, line, depth);
     const { parts, characters } = this.#budget;
     const deepestBefore = this.#deepest;
     this.#deepest = depth;
@@ -151,11 +141,14 @@ class TreeBuilder {
 
   #content(node: ParsedNode, line: number, depth: number): Tree {
     if (depth > documentLimits.depth) throw tooDeep(line);
-    if (isMap(node)) return { line, fields: this.#fields(node as YAMLMap.Parsed, line, depth + 1) };
-    if (isSeq(node)) {
-      return { line, items: node.items.map((item) => this.build(isPair(item) ? null : item, line, depth + 1)) };
+    if (this.#yaml.isMap(node)) return { line, fields: this.#fields(node as YAMLMap.Parsed, line, depth + 1) };
+    if (this.#yaml.isSeq(node)) {
+      return {
+        line,
+        items: node.items.map((item) => this.build(this.#yaml.isPair(item) ? null : item, line, depth + 1)),
+      };
     }
-    const { value = null, source = '' } = isScalar(node) ? node : {};
+    const { value = null, source = '' } = this.#yaml.isScalar(node) ? node : {};
     if (typeof value === 'number' || typeof value === 'boolean') return { line, value, text: source };
     return value === null ? { line, value, text: '' } : { line, value: String(value), text: String(value) };
   }
@@ -182,7 +175,7 @@ class TreeBuilder {
       if (!('text' in key))
         throw new FileProblem('has a key that is not text; is a {{ template }} not filled in?', line);
       const value = this.build(pair.value, line, depth);
-      if (key.text === '<<' && isScalar(pair.key) && pair.key.type === 'PLAIN') {
+      if (key.text === '<<' && this.#yaml.isScalar(pair.key) && pair.key.type === 'PLAIN') {
         for (const merged of 'items' in value ? value.items : [value]) {
           if (!('fields' in merged)) throw new FileProblem('"<<" needs a mapping, or a list of mappings', line);
           for (const [name, field] of merged.fields) if (!fields.has(name)) fields.set(name, field);

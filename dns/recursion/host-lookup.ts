@@ -2,7 +2,7 @@
 // machine do, and at the recursors if that finds nothing.
 
 import { isIP } from 'node:net';
-import { Packet } from 'dns2';
+import { lateLibraries } from '../../common/runtime/late-libraries.ts';
 import type { HostLookup } from '../../registry/resolve/host-addresses.ts';
 import { RecordType } from '../protocol.ts';
 import { type ForeignQuestion, ownQuestion, type Reply } from './upstream-query.ts';
@@ -34,7 +34,7 @@ export function withRecursors(
 
 function addressesIn({ octets }: Reply, { type, family }: (typeof addressTypes)[number]): string[] {
   // The counts of AUTHORITY and ADDITIONAL become 0: only the answers matter.
-  const { answers } = Packet.parse(Buffer.from(octets).fill(0, 8, 12));
+  const { answers } = lateLibraries.dns2().Packet.parse(Buffer.from(octets).fill(0, 8, 12));
   return answers.flatMap(({ type: found, address = '' }) =>
     found === type && isIP(address) === family ? address : [],
   );

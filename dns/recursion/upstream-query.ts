@@ -2,7 +2,7 @@
 // kept in wire format, without their OPT record, which belongs to the connection between us and the
 // recursor.
 
-import { Packet } from 'dns2';
+import { lateLibraries } from '../../common/runtime/late-libraries.ts';
 import { optRecord } from '../edns.ts';
 import { nameOctetsMax } from '../name.ts';
 import { classIn, headerOctets, Rcode, RecordType } from '../protocol.ts';
@@ -49,6 +49,7 @@ const checkingDisabledBit = 0x10;
 
 /** A question that this process asks for itself. Throws if the name or one of its labels is too long. */
 export function ownQuestion(name: string, type: number): ForeignQuestion {
+  const { Packet } = lateLibraries.dns2();
   const octets = new Packet.Question(name, type, Packet.CLASS.IN).toBuffer();
   return { octets, type, dnssecOk: false, checkingDisabled: false };
 }

@@ -1,8 +1,9 @@
 // Fills in the variables of a query template for one name. Its regular expression has Go's syntax and runs
 // in linear time, because every DNS client chooses the text. Pure.
 
-import { RE2JS, RE2JSException } from 're2js';
+import type { RE2JS } from 're2js';
 import { FieldProblem } from '../../common/consul/json-fields.ts';
+import { lateLibraries } from '../../common/runtime/late-libraries.ts';
 import { quoted } from '../model/dns-label.ts';
 import { isTemplate, type PreparedQuery, type ServiceQuestion } from '../model/prepared-query.ts';
 
@@ -42,13 +43,14 @@ function valuesFor(query: PreparedQuery, name: string): (variable: string) => st
 }
 
 function patternOf(query: PreparedQuery): RE2JS {
+  const re2js = lateLibraries.re2js();
   try {
-    const pattern = patterns.get(query) ?? RE2JS.compile(query.Template.Regexp);
+    const pattern = patterns.get(query) ?? re2js.RE2JS.compile(query.Template.Regexp);
     if (pattern.programSize() > instructionsMax) throw new FieldProblem('Template: Regexp: it is too complex');
     patterns.set(query, pattern);
     return pattern;
   } catch (error) {
-    throw error instanceof RE2JSException ? new FieldProblem(`Template: Regexp: ${error.message}`) : error;
+    throw error instanceof re2js.RE2JSException ? new FieldProblem(`Template: Regexp: ${error.message}`) : error;
   }
 }
 

@@ -6,7 +6,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type Koa from 'koa';
-import { type Server, WebSocketServer } from 'ws';
+import type { WebSocketServer } from 'ws';
 import type { Logger } from '../../log.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { Declaration } from '../../runtime/route-declaration.ts';
@@ -25,7 +25,7 @@ import { serveHttpStream } from './http-stream.ts';
 import { BodyReader } from './request-body.ts';
 import { originForm, pathOf, type Route, routeTable, type StreamRoute } from './route-table.ts';
 import { sendError, UnaryEndpoint } from './unary-endpoint.ts';
-import { GatewayWebSocket, notAStream, serveWebSocket } from './web-socket-stream.ts';
+import { createWebSocketServer, notAStream, serveWebSocket } from './web-socket-stream.ts';
 
 /** etcd's default for --max-request-bytes. */
 export const maxRequestBytesDefault = 1.5 * 1024 * 1024;
@@ -95,7 +95,8 @@ class ServiceGateway implements Gateway {
   readonly #streams = new Set<GatewayStream>();
   readonly #browsers: BrowserPolicy;
   readonly #koa: (request: IncomingMessage, response: ServerResponse) => void;
-  readonly #webSockets: Server<typeof GatewayWebSocket>;
+  /** Created for the first handshake. */
+  #webSockets: Pick<WebSocketServer, 'handleUpgrade'> | undefined;
   readonly #pingMs: number;
 
   constructor(options: GatewayOptions) {
@@ -117,13 +118,6 @@ class ServiceGateway implements Gateway {
     options.routes?.(router);
     this.declarations = router.declarations;
     this.#koa = this.#createKoa([...(options.openRoutes ?? []), router]).callback();
-    this.#webSockets = new WebSocketServer({
-      noServer: true,
-      WebSocket: GatewayWebSocket,
-      maxPayload: this.#bytesMax,
-      perMessageDeflate: false,
-      handleProtocols: (offered) => (offered.has('Bearer') ? 'Bearer' : false),
-    });
   }
 
   handle(request: IncomingMessage, response: ServerResponse): void {
@@ -159,6 +153,7 @@ class ServiceGateway implements Gateway {
       refuseUpgrade(socket, notAStream);
       return;
     }
+    this.#webSockets ??= createWebSocketServer(this.#bytesMax);
     this.#webSockets.handleUpgrade(request, socket, head, (webSocket) => {
       serveWebSocket(route, request, webSocket, {
         bytesMax: this.#bytesMax,

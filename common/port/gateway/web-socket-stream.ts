@@ -5,9 +5,10 @@
 // back-pressure for slow ones.
 
 import type { IncomingMessage } from 'node:http';
-import { type RawData, WebSocket } from 'ws';
+import type { RawData, WebSocket, WebSocketServer } from 'ws';
 import type { Logger } from '../../log.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import { lateLibraries } from '../../runtime/late-libraries.ts';
 import { JsonError } from '../../wire/api/json.ts';
 import { Status } from '../../wire/api/status.ts';
 import { answer, type ErrorAnswer, errorAnswer } from '../routes/error-answer.ts';
@@ -48,11 +49,22 @@ const closeReasons: Readonly<Record<number, string>> = {
   [closeCode.tooLarge]: 'etcdserver: request is too large',
 };
 
-/** After a bad frame, ws closes with a code only; this class adds the reason. */
-export class GatewayWebSocket extends WebSocket {
-  override close(code?: number, reason?: string | Buffer): void {
-    super.close(code, reason ?? (code === undefined ? undefined : closeReasons[code]));
+/** Answers handshakes. `bytesMax` limits each message. */
+export function createWebSocketServer(bytesMax: number): Pick<WebSocketServer, 'handleUpgrade'> {
+  const ws = lateLibraries.ws();
+  /** After a bad frame, ws closes with a code only; this class adds the reason. */
+  class GatewayWebSocket extends ws.WebSocket {
+    override close(code?: number, reason?: string | Buffer): void {
+      super.close(code, reason ?? (code === undefined ? undefined : closeReasons[code]));
+    }
   }
+  return new ws.WebSocketServer({
+    noServer: true,
+    WebSocket: GatewayWebSocket,
+    maxPayload: bytesMax,
+    perMessageDeflate: false,
+    handleProtocols: (offered) => (offered.has('Bearer') ? 'Bearer' : false),
+  });
 }
 
 /** The token of `Bearer, <token>`; undefined if the client offers none. */
