@@ -10,6 +10,7 @@ import type { Logger } from '../common/log.ts';
 import type { Audience } from '../common/metrics/hidden-services.ts';
 import { createKoa } from '../common/port/gateway/create-koa.ts';
 import type { BrowserPolicy } from '../common/port/routes/browser-policy.ts';
+import { setJsonBody } from '../common/port/routes/json-answer.ts';
 import { Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Declaration } from '../common/runtime/route-declaration.ts';
@@ -178,11 +179,11 @@ function addProcessRoutes(router: Routes, { audience, control, isStarting }: Age
     '/v1/agent/self',
     reads(() => [toRead('agent', control.self().node)]),
     (context) => {
-      context.body = agentSelf(control.self(), control.services());
+      setJsonBody(context, agentSelf(control.self(), control.services()));
     },
   );
   router.get('/v1/agent/version', reads('nothing'), (context) => {
-    context.body = agentVersion;
+    setJsonBody(context, agentVersion);
   });
   router.put(
     '/v1/agent/reload',
@@ -203,7 +204,7 @@ function addProcessRoutes(router: Routes, { audience, control, isStarting }: Age
       // The details after the colon may name a service or a node.
       const reason = whole !== undefined && audience?.(context.req) !== undefined ? whole.split(':', 1)[0] : whole;
       context.status = reason === undefined ? 200 : 503;
-      context.body = reason === undefined ? { health: 'true', reason: '' } : { health: 'false', reason };
+      setJsonBody(context, reason === undefined ? { health: 'true', reason: '' } : { health: 'false', reason });
     });
   }
 }

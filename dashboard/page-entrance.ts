@@ -2,6 +2,7 @@
 // Only hosts are given that name, so a core node repeats what their records say.
 
 import { prefixRange } from '../common/client/prefix-range.ts';
+import { setJsonBody } from '../common/port/routes/json-answer.ts';
 import type { Handler, Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
@@ -19,7 +20,7 @@ const keptMs = 5_000;
 export function addHomeRoute(router: Routes, names: () => Home['names'] | Promise<Home['names']>): void {
   router.get('/ui/data/home', 'public', async (context) => {
     context.set('Cache-Control', 'no-store');
-    context.body = { names: await names() } satisfies Home;
+    setJsonBody(context, { names: await names() } satisfies Home);
   });
 }
 

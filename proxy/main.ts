@@ -7,6 +7,7 @@ import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { parseEndpoints } from '../common/client/endpoint-address.ts';
 import { formatHostPort, type HostPort } from '../common/config/host-port.ts';
 import { hasInherited, keepForNext } from '../common/port/listener/kept-sockets.ts';
+import { setJsonBody } from '../common/port/routes/json-answer.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
 import { warnOfExposure } from '../common/port/serve/exposure.ts';
 import type { ProxyMode } from '../common/port/serve/proxy-mode.ts';
@@ -185,17 +186,17 @@ async function serve(
           });
         }
         router.get('/proxy/health', 'public', (context) => {
-          context.body = upstreamReport(client);
+          setJsonBody(context, upstreamReport(client));
         });
         router.get('/proxy/status', 'public', (context) => {
           const { registry, ...services } = servicePorts?.status() ?? {};
           // It names services and nodes, so it is for clients that may read them all.
           const isShown = parts.metrics.audience(context.req) === undefined;
-          context.body = {
+          setJsonBody(context, {
             upstreams: client.endpointStatus(),
             registry,
             ...(isShown ? services : { hiddenByAcls: true }),
-          };
+          });
         });
       },
     });

@@ -9,6 +9,7 @@ import type { EndpointStatus } from '../common/client/cluster-client.ts';
 import { type EndpointAddress, parseEndpoint } from '../common/client/endpoint-address.ts';
 import { peerNetwork } from '../common/host/peer-network.ts';
 import { sendRequest } from '../common/http/send-request.ts';
+import { setJsonBody } from '../common/port/routes/json-answer.ts';
 import type { Routes } from '../common/port/routes/routes.ts';
 import { readBoundedBody } from '../common/port/v2-api/bounded-body.ts';
 import type { Clock } from '../common/runtime/clock.ts';
@@ -174,5 +175,5 @@ function withoutCors(headers: OutgoingHttpHeaders): OutgoingHttpHeaders {
 
 function refuse(context: Context, status: number, message: string): void {
   context.status = status;
-  context.body = { message };
+  setJsonBody(context, { message });
 }

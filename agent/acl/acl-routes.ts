@@ -4,6 +4,7 @@ import type { RouterContext } from '@koa/router';
 import { hiddenSecret, hiddenSecretText } from '../../common/consul/consul-api.ts';
 import { JsonFields } from '../../common/consul/json-fields.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
+import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Handler, Routes } from '../../common/port/routes/routes.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { readLastUses } from '../../registry/acl/acl-reads.ts';
@@ -46,6 +47,9 @@ export interface AclRoutesOptions extends Omit<LoginsOptions, 'store'>, KnownDat
 /** The name of a policy may have a slash, which Go's client encodes twice. */
 const byName = { policies: '/name/*id', roles: '/name/:id', methods: '/:id' } as const;
 
+/** Undefined for an empty answer. */
+type Answer = object | boolean | undefined;
+
 const toList = reads(() => [toRead('acl')]);
 const toChange = writes(() => [toWrite('acl')]);
 
@@ -55,12 +59,12 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
   const changes = new AclChanges(store, acls, options);
   const logins = new Logins({ ...options, store });
   const answer =
-    (handle: (context: RouterContext) => unknown): Handler =>
+    (handle: (context: RouterContext) => Answer | Promise<Answer>): Handler =>
     async (context) => {
       if (!acls.isOn) throw new Refusal(401, noAcls);
       const body = await handle(context);
       if (body === undefined) answerDone(context);
-      else context.body = body;
+      else setJsonBody(context, body);
     };
   const indexNow = (): number => acls.rules.table.revision || 1;
   const whileKnown = (context: RouterContext): Promise<void> => {

@@ -2,6 +2,7 @@
 // endpoints, with blocking queries.
 
 import type { Context } from 'koa';
+import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
@@ -179,7 +180,7 @@ export function addCatalogRoutes(
   }
   router.get('/v1/catalog/datacenters', reads('nothing'), async (context) => {
     context.set(cacheHeaders(context, 0, true));
-    context.body = [datacenter, ...(await registry.otherDatacenters())];
+    setJsonBody(context, [datacenter, ...(await registry.otherDatacenters())]);
   });
   router.get('/v1/agent/members', reads('per row'), async (context) => {
     const accepts = readFilter(context.query.filter) ?? (() => true);
@@ -191,7 +192,10 @@ export function addCatalogRoutes(
     const visible = callerOf(context).visible(context, all, ({ name }) => toRead('node', name));
     // As in Consul, only servers are in the WAN pool.
     const members = first(context.query.wan) ? [] : visible.map((node) => agentMember(node, datacenter));
-    context.body = members.filter((member) => accepts(member));
+    setJsonBody(
+      context,
+      members.filter((member) => accepts(member)),
+    );
   });
 }
 

@@ -1,6 +1,7 @@
 // Consul's endpoints for the checks of this agent: registration, and reports for TTL checks.
 
 import type { Context } from 'koa';
+import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { toRead } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
@@ -32,9 +33,12 @@ export function addCheckRoutes(router: Routes, { control, bodies }: ControlOptio
     const visible = callerOf(context).visible(context, checks, ({ ServiceName }) =>
       ServiceName ? toRead('service', String(ServiceName)) : toRead('node', node),
     );
-    context.body = chosen(
-      context.query,
-      visible.map((check) => [String(check.CheckID), check]),
+    setJsonBody(
+      context,
+      chosen(
+        context.query,
+        visible.map((check) => [String(check.CheckID), check]),
+      ),
     );
   });
   router.put('/v1/agent/check/register', writes('per change'), async (context) => {

@@ -1,6 +1,7 @@
 // The routes through which `rollcall run` registers a process with the rights of this agent.
 // sources/run-source.ts decides what a report does.
 
+import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
 import type { ControlOptions } from '../requests/agent-control.ts';
@@ -15,7 +16,7 @@ export function addRunRoutes(router: Routes, { bodies, control }: ControlOptions
     return { node, address, usesCredentials };
   };
   router.get(runPath, reads('nothing'), (context) => {
-    context.body = facts();
+    setJsonBody(context, facts());
   });
   router.put(`${runPath}/:wrapper`, writes('per change'), async (context) => {
     const standing = await control.runs.report(
@@ -23,7 +24,7 @@ export function addRunRoutes(router: Routes, { bodies, control }: ControlOptions
       await readJsonBody(bodies, context.req),
       callerOf(context).permit,
     );
-    context.body = { ...facts(), standing } satisfies RunAnswer;
+    setJsonBody(context, { ...facts(), standing } satisfies RunAnswer);
   });
   router.delete(`${runPath}/:wrapper`, writes('per change'), async (context) => {
     await control.runs.end(context.params.wrapper!, callerOf(context).permit);

@@ -1,6 +1,7 @@
 // Consul's endpoints for the services of this agent: registration, maintenance, and their health.
 
 import type { Context } from 'koa';
+import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { type Need, toRead } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
@@ -61,7 +62,7 @@ export function addServiceRoutes(router: Routes, { control, bodies }: ControlOpt
     const { datacenter } = control.self();
     const visible = callerOf(context).visible(context, control.services(), toSee);
     const entries = visible.map((it) => [it.definition.id, agentService(it, datacenter)] as const);
-    context.body = chosen(context.query, entries);
+    setJsonBody(context, chosen(context.query, entries));
   });
   router.get('/v1/agent/service/*id', shows, async (context, next) => {
     const id = idIn(context);
@@ -74,7 +75,7 @@ export function addServiceRoutes(router: Routes, { control, bodies }: ControlOpt
     // Another service may have taken the id during the wait.
     if (hash !== '') callerOf(context).permit(toSee(service));
     context.set('X-Consul-ContentHash', contentHash(service));
-    context.body = { ...agentService(service, control.self().datacenter), ContentHash: contentHash(service) };
+    setJsonBody(context, { ...agentService(service, control.self().datacenter), ContentHash: contentHash(service) });
   });
   router.get('/v1/agent/health/service/id/*id', shows, (context) => {
     const id = idIn(context);
@@ -139,10 +140,11 @@ function healthOf(control: AgentControl, service: LocalService): Record<string, 
   return serviceHealth(service, control.nodeHealth, control.self());
 }
 
-function answerHealth(context: Context, status: AggregatedStatus, detail: unknown): void {
+function answerHealth(context: Context, status: AggregatedStatus, detail: object): void {
   context.status = healthHttpStatus(status);
   context.set('X-Consul-Reason', status);
-  context.body = wantsText(context) ? status : detail;
+  if (wantsText(context)) context.body = status;
+  else setJsonBody(context, detail);
 }
 
 function wantsText(context: Context): boolean {
@@ -150,8 +152,8 @@ function wantsText(context: Context): boolean {
 }
 
 /** Clients that want JSON get it, as in Consul. */
-function answerUnknown(context: Context, message: string, detail: unknown): void {
+function answerUnknown(context: Context, message: string, detail: object): void {
   if (wantsText(context)) throw new Refusal(404, message);
   context.status = 404;
-  context.body = detail;
+  setJsonBody(context, detail);
 }

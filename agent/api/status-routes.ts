@@ -4,6 +4,7 @@
 import { isDenied } from '../../common/client/is-denied.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { rollcallHeader } from '../../common/consul/consul-api.ts';
+import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { productVersion } from '../../common/version.ts';
@@ -25,7 +26,7 @@ export function addStatusRoutes(router: Routes, cluster: ClusterStatus): void {
     context.body = JSON.stringify(await asked(() => leaderOf(cluster)));
   });
   router.get('/v1/status/peers', reads('nothing'), async (context) => {
-    context.body = [...(await asked(() => membersOf(cluster))).values()].sort();
+    setJsonBody(context, [...(await asked(() => membersOf(cluster))).values()].sort());
   });
 }
 

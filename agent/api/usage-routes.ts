@@ -1,5 +1,6 @@
 // The callers of a service, for clients that have a token instead of a user of the cluster.
 
+import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { toRead } from '../../registry/acl/rights.ts';
@@ -34,11 +35,14 @@ export function addUsageRoutes(router: Routes, { registry, usage }: UsageRoutesO
     const index = indexes.get(reports) ?? new UsageIndex({ usage: reports, instances: catalog.instances() });
     indexes.set(reports, index);
     const callers = (sees(service) ? index.callers(service) : []).filter(({ host }) => view.sees(toRead('node', host)));
-    context.body = callers.map(({ caller, hostServices, ...rest }) => ({
-      ...rest,
-      hostServices: hostServices.filter(sees),
-      caller: caller && sees(caller.service) ? caller : undefined,
-    }));
+    setJsonBody(
+      context,
+      callers.map(({ caller, hostServices, ...rest }) => ({
+        ...rest,
+        hostServices: hostServices.filter(sees),
+        caller: caller && sees(caller.service) ? caller : undefined,
+      })),
+    );
     if (view.hasHidden) client.markFiltered(context);
   });
 }
