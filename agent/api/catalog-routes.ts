@@ -28,6 +28,7 @@ import {
 import type { ReadUse, ReadUses } from '../requests/read-uses.ts';
 import { waiterOf } from '../requests/request-holder.ts';
 import { AnswerCache, type CachedAnswer, compressedOctetsMin } from './answer-cache.ts';
+import { AnswerRests } from './answer-rests.ts';
 import type { HotAnswers } from './hot-answers.ts';
 import { checkFilter } from './sample-rows.ts';
 
@@ -56,6 +57,7 @@ export function addCatalogRoutes(
   { clock, hasForeignIndexes, hot, ownNode, datacenter, registry, polls, uses }: CatalogRoutesOptions,
 ): void {
   const waiting = new WaitingReads(polls);
+  const rests = new AnswerRests(clock);
   const caches = new WeakMap<Catalog, AnswerCache>();
   const filtered = new WeakSet<CachedAnswer>();
   const cacheOf = (catalog: Catalog): AnswerCache => {
@@ -91,6 +93,7 @@ export function addCatalogRoutes(
         if (keepsIndex) indexNow(credible(source.state()));
         const waitMs = isUnsure ? Math.min(query.waitMs, unsureWaitMs) : query.waitMs;
         await waiting.whileKnown({ ...source, index: indexNow }, { ...query, waitMs }, context);
+        await rests.of(subject);
         // The answer may now need something else.
         await source.prepare();
       }
@@ -127,7 +130,7 @@ export function addCatalogRoutes(
         ...ageHeaders(context, query, { ageMs: age.ageMs, lostForMs }),
       };
       context.set(headers);
-      const answer = cacheOf(catalog).get(catalog.version, keyOf(state), () =>
+      const build = (): string =>
         JSON.stringify(
           answerTo(read, catalog, name, {
             ...query,
@@ -137,7 +140,9 @@ export function addCatalogRoutes(
           }),
           null,
           pretty ? 4 : 0,
-        ),
+        );
+      const answer = cacheOf(catalog).get(catalog.version, keyOf(state), () =>
+        query.index > 0 ? rests.build(subject, build) : build(),
       );
       if (view.hasHidden) filtered.add(answer);
       if (filtered.has(answer)) caller.markFiltered(context);
