@@ -11,7 +11,7 @@ export interface CopiedKeysOptions {
   readonly open: OpenMirror;
   readonly onChange: (events: readonly Event[], range: KeyRange) => void;
   /** Called after the changes of each snapshot. */
-  readonly onSnapshot: (revision: number) => void;
+  readonly onSnapshot: () => void;
 }
 
 interface Copied {
@@ -34,7 +34,7 @@ export class CopiedKeys {
 
   /** The keys of the topics whose ranges have all been read. */
   topicsRead(): readonly string[] {
-    return [...this.#topics].flatMap(([key, all]) => (all.every(({ mirror }) => mirror.revision > 0) ? key : []));
+    return [...this.#topics.keys()].filter((key) => this.#topics.get(key)!.every(isRead));
   }
 
   has(topicKey: string): boolean {
@@ -68,7 +68,7 @@ export class CopiedKeys {
         const present = new Set(now.map(({ key }) => key.toString('latin1')));
         const gone = [...kvs].filter(([key]) => !present.has(key));
         apply([...gone.map(([, { key }]) => deletion(key, revision)), ...now.map(putEvent)]);
-        onSnapshot(revision);
+        onSnapshot();
       },
     });
     this.#topics.set(topicKey, [...all, { range, mirror, isOnce, kvs }]);
@@ -87,9 +87,8 @@ export class CopiedKeys {
     const isWithin = ({ isOnce, range }: Copied): boolean =>
       range.key.compare(key) >= (isOnce ? 0 : 1) && range.key.compare(rangeEnd) < 0;
     for (const [topicKey, all] of this.#topics) {
-      const within = all.filter(isWithin);
-      if (within.length === 0) continue;
-      for (const copied of within) {
+      if (!all.some(isWithin)) continue;
+      for (const copied of all.filter(isWithin)) {
         copied.mirror.close();
         for (const [name, kv] of copied.kvs) kvs.set(name, kv);
       }
@@ -99,6 +98,10 @@ export class CopiedKeys {
       );
     }
   }
+}
+
+function isRead({ mirror }: Copied): boolean {
+  return mirror.revision > 0;
 }
 
 export function oneKey(key: string): KeyRange {

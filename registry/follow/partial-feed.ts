@@ -64,6 +64,7 @@ export class PartialFeed {
   #bytes: RegistryBytes | undefined;
   #phase: 'starting' | 'running' | 'closed' = 'starting';
   #isLost = false;
+  #isCoverDue = false;
   #timer: Timer | undefined;
 
   constructor(options: PartialFeedOptions) {
@@ -217,6 +218,16 @@ export class PartialFeed {
     });
   }
 
+  /** One read brings all nodes of an answer, and `#cover` looks at every topic. */
+  #coverSoon(): void {
+    if (this.#isCoverDue) return;
+    this.#isCoverDue = true;
+    queueMicrotask(() => {
+      this.#isCoverDue = false;
+      this.#cover();
+    });
+  }
+
   async #start(): Promise<void> {
     const { clock, mode, onConnection } = this.#options;
     const error = mode === 'auto' && this.#phase !== 'closed' ? await this.#count() : undefined;
@@ -346,6 +357,7 @@ export class PartialFeed {
         if (partial !== this.#partial) return;
         this.#cover(label === undefined ? undefined : () => catalog.wasRead(label, revision));
       },
+      onCopied: () => partial === this.#partial && this.#coverSoon(),
       onRestart: () => {
         if (partial === this.#partial) {
           this.#mirrors.close();

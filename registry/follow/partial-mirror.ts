@@ -52,6 +52,8 @@ export interface PartialMirrorOptions extends MirrorOptions, Pick<NameFinderOpti
   readonly onNames: (label: string) => void;
   /** After the snapshot: `keysRead` has changed. `label`: the service that was read, if it is one. */
   readonly onCoverage: (label: string | undefined, revision: number) => void;
+  /** After the snapshot: `keysRead` may have gained a topic that is no service. */
+  readonly onCopied: () => void;
   /** The store counts its revisions from a lower one. The receiver must replace this mirror. */
   readonly onRestart: () => void;
 }
@@ -70,13 +72,15 @@ export class PartialMirror implements Mirror {
   readonly #options: PartialMirrorOptions;
   readonly #stream: WatchStream;
   readonly #mirrors = new Set<Mirror>();
+  /** Those that are not live. Each change of a state looks only at them, because a lost member changes all. */
+  readonly #unsettled = new Set<Mirror>();
   /** By label, then by name. */
   readonly #services = new Map<string, Map<string, FollowedService>>();
   readonly #copies: CopiedKeys;
   readonly #reads: TokenBucket;
   readonly #firstReads: MirrorReads;
-  /** The earliest `currentAtMs` of the mirrors that have delivered something and are not live. */
-  #laggingAtMs = Number.POSITIVE_INFINITY;
+  /** The earliest `currentAtMs` of the mirrors that have delivered something and are not live, once it was asked for. */
+  #laggingAtMs: number | undefined;
   #isClosed = false;
 
   constructor(options: PartialMirrorOptions) {
@@ -112,13 +116,16 @@ export class PartialMirror implements Mirror {
         if (range === ofKeeper) this.directory.see(events);
         this.#pass(events);
       },
-      onSnapshot: (revision) => this.isLoaded && options.onCoverage(undefined, revision),
+      onSnapshot: () => this.isLoaded && options.onCopied(),
     });
     const others = [oneKey(formatKey(prefix)), ...[routingPrefix(prefix), drainedNodesPrefix(prefix)].map(prefixRange)];
     for (const range of [ofKeeper, ...others]) this.#copies.add(always, range);
   }
 
   get currentAtMs(): number {
+    this.#laggingAtMs ??= Math.min(
+      ...[...this.#unsettled].filter(({ revision }) => revision > 0).map(({ currentAtMs }) => currentAtMs),
+    );
     return this.isLoaded ? Math.min(this.#stream.currentAtMs, this.#laggingAtMs) : Number.NEGATIVE_INFINITY;
   }
 
@@ -267,11 +274,15 @@ export class PartialMirror implements Mirror {
         this.revision = Math.max(this.revision, revision);
         options.onChange(events, revision);
       },
-      onConnection: (_, error) => this.#review(error),
+      onConnection: (state, error) => {
+        if (state === 'live') this.#unsettled.delete(mirror);
+        else if (this.#mirrors.has(mirror)) this.#unsettled.add(mirror);
+        this.#review(error);
+      },
     });
     // A lookup may end after this mirror.
     if (this.#isClosed) mirror.close();
-    else this.#mirrors.add(mirror);
+    else for (const mirrors of [this.#mirrors, this.#unsettled]) mirrors.add(mirror);
     return {
       get state() {
         return mirror.state;
@@ -286,6 +297,7 @@ export class PartialMirror implements Mirror {
       close: () => {
         mirror.close();
         this.#mirrors.delete(mirror);
+        this.#unsettled.delete(mirror);
         // It may have been the last one that the others waited for. Its owner is not done yet.
         if (mirror.state !== 'live') queueMicrotask(() => this.#review());
       },
@@ -299,10 +311,9 @@ export class PartialMirror implements Mirror {
   /** Delivers the snapshot when everything has been read, and reports the worst state of a watch. */
   #review(error?: Error): void {
     if (this.#isClosed) return;
-    const mirrors = [...this.#mirrors];
+    this.#laggingAtMs = undefined;
+    const mirrors = [...this.#unsettled];
     if (!this.isLoaded && mirrors.every(({ revision }) => revision > 0)) this.#deliver();
-    const lagging = mirrors.filter(({ revision, state }) => revision > 0 && state !== 'live');
-    this.#laggingAtMs = Math.min(...lagging.map(({ currentAtMs }) => currentAtMs));
     const isLost = mirrors.some(({ state }) => state === 'lost');
     // A service that is only being added does not make the others less current.
     const isLive = this.isLoaded && (this.state === 'live' || mirrors.every(({ state }) => state === 'live'));
