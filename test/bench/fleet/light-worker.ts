@@ -52,7 +52,7 @@ export interface WorkerReport {
 /** Further kinds of problems are not counted. */
 const problemKindsMax = 100;
 /** The handshakes of more would take this process so long that the leases of its other clients expired. */
-const joiningMax = 32;
+const joiningMax = 64;
 
 const clients = new Map<number, LightClient>();
 /** By revision. */
