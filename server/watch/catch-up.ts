@@ -29,6 +29,8 @@ const sentPerWork = 8;
  * connection in a turn, so short turns let hosts return.
  */
 export const streamsPerTurn = 32;
+/** When other work makes turns long, catching up keeps about a sixth of the time. */
+const streamsPerMs = 4;
 /** While recent events keep it busy, it looks at all watchers once in so many turns. */
 const turnsPerLook = 16;
 /** Number of steps through recent events to keep. */
@@ -86,6 +88,8 @@ export class CatchUp {
    */
   readonly #recentSteps = new Map<number, HistoryStep>();
   #running = false;
+  #readsStore = false;
+  #servedAtMs = 0;
   #stopped = false;
   /** Incremented whenever the state is replaced. */
   #stateNumber = 0;
@@ -148,25 +152,17 @@ export class CatchUp {
   wake(): void {
     if (this.#running || this.#stopped || this.#behind.size === 0) return;
     this.#running = true;
-    const state = this.#stateNumber;
-    this.#options.clock.atTurnEnd(() => {
-      this.#run().catch((error: Error) => {
-        if (state === this.#stateNumber) return this.#options.onFailure(error);
-        // The store that was being read has been replaced: continue with the new one.
-        this.#running = false;
-        this.wake();
-      });
-    });
+    this.#options.clock.atTurnEnd(() => void this.#run().catch(this.#options.onFailure));
   }
 
   async #run(): Promise<void> {
+    this.#servedAtMs = this.#options.clock.monotonicMs();
     while (!this.#stopped) {
       this.#sortOut();
       const more = this.#serveRecent();
-      const far = [...this.#behind].filter((watcher) => this.#isFar(watcher) && watcher.stream.writable);
-      if (far.length > 0) await this.#serveFar(far);
-      else if (more) await this.#serveRecentOn();
-      else break;
+      if (!this.#readsStore) void this.#runFar();
+      if (!more) break;
+      await this.#serveRecentOn();
     }
     if (this.#behind.size === 0) this.#recentSteps.clear();
     // In the same turn: a watcher that falls behind from now on must start a new run.
@@ -197,6 +193,9 @@ export class CatchUp {
 
   /** Returns true if there is more to do than fits into one turn. */
   #serveRecent(): boolean {
+    const nowMs = this.#options.clock.monotonicMs();
+    const streamsMax = Math.max(streamsPerTurn, (nowMs - this.#servedAtMs) * streamsPerMs);
+    this.#servedAtMs = nowMs;
     const streams = new Set<Watcher['stream']>();
     let work = 0;
     // The watchers of a range fall behind together, so they follow each other.
@@ -204,7 +203,7 @@ export class CatchUp {
     for (const watcher of this.#behind) {
       if (watcher.nextRevision < this.#store.compactRevision) continue;
       while (this.#behind.has(watcher) && !this.#isFar(watcher) && watcher.stream.writable) {
-        if (work >= workPerTurn || streams.add(watcher.stream).size > streamsPerTurn) return true;
+        if (work >= workPerTurn || streams.add(watcher.stream).size > streamsMax) return true;
         const [group, from] = [watcher.group!, watcher.nextRevision];
         if (last?.group !== group || last.from !== from) {
           const own = this.#recentSteps.has(from) ? undefined : this.#ownStep(watcher);
@@ -238,6 +237,27 @@ export class CatchUp {
   }
 
   // ---- from the store
+
+  /** Runs beside `#run`, so that recent events never wait for the disk. */
+  async #runFar(): Promise<void> {
+    this.#readsStore = true;
+    while (!this.#stopped) {
+      const far = [...this.#behind].filter((watcher) => this.#isFar(watcher) && watcher.stream.writable);
+      if (far.length === 0) break;
+      const state = this.#stateNumber;
+      try {
+        await this.#serveFar(far);
+        if (!this.#stopped) this.#sortOut();
+      } catch (error) {
+        if (state === this.#stateNumber) return this.#options.onFailure(error as Error);
+        // The store that was being read has been replaced: the next run continues with the new one.
+        break;
+      } finally {
+        this.wake();
+      }
+    }
+    this.#readsStore = false;
+  }
 
   async #serveFar(far: readonly Watcher[]): Promise<void> {
     await this.#stepThroughRanges(far.filter((watcher) => !this.#wide.has(watcher)));
@@ -314,9 +334,9 @@ export class CatchUp {
         }
         if (this.#stopped) return;
         if (!this.#mayTake(watcher, from, step.chunk)) continue;
-        this.#wantStore.delete(watcher);
         work +=
           large === undefined ? this.#deliver(watcher, step) : await this.#deliverLarge(watcher, large, step.chunk);
+        this.#wantStore.delete(watcher);
         // If it is still behind, the others come first.
         if (this.#behind.delete(watcher)) this.#behind.add(watcher);
       }
@@ -368,8 +388,9 @@ export class CatchUp {
   }
 
   async #deliverLarge(watcher: Watcher, step: LargeStep, { next }: HistoryChunk): Promise<number> {
+    const from = watcher.nextRevision;
     const parts = await inSteps(step.responsesFor(watcher), this.#options.clock);
-    if (this.#stopped || !this.#behind.has(watcher)) return workPerTurn;
+    if (this.#stopped || !this.#behind.has(watcher) || watcher.nextRevision !== from) return workPerTurn;
     watcher.nextRevision = next;
     watcher.stream.deliverParts(watcher, parts, next - 1);
     if (this.#skip(watcher)) this.#done(watcher);

@@ -52,3 +52,20 @@ test('many changes with a few readers each reach them all in the turn of their e
   while (served() === 0) await node.clock.turn();
   t.is(served(), readers.length);
 });
+
+test('a change for all streams does not wait for a watcher that reads the disk', async (t) => {
+  const node = await TestNode.open({ budgets: { recentEventsMax: 4096 } });
+  await node.put('old', '1');
+  await node.clock.settle();
+  const crowd = Array.from({ length: 2_000 }, () => node.watch('common'));
+  node.gates.hold('getMany');
+  const far = node.watch('old', { startRevision: 2 });
+  await node.clock.settle();
+  const countOf = ({ received }: typeof far) => received.flatMap(({ events }) => events).length;
+  await node.put('common', '1');
+  await node.clock.settle();
+  t.deepEqual([new Set(crowd.map(countOf)), countOf(far)], [new Set([1]), 0]);
+  node.gates.open('getMany');
+  await node.clock.settle();
+  t.is(countOf(far), 1);
+});
