@@ -124,7 +124,7 @@ export class JoinStore {
   }
 }
 
-/** The changes of a slice share a log entry, and each makes every member write the whole role. */
+/** The changes of a slice share a log entry, and each costs more in a larger role. */
 async function inSlices<T>(
   changes: readonly T[],
   roleSize: number,

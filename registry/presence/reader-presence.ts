@@ -13,6 +13,7 @@ import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
 import { inBackground } from '../../common/wire/api/background-call.ts';
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import { DeleteRangeRequest, LeaseGrantRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { ReaderRecord, ReaderState } from '../model/reader-record.ts';
@@ -26,6 +27,8 @@ const retry = { minMs: 200, maxMs: 20_000 } as const;
 /** A program that starts asks for several services. A drain may take this much longer. */
 const addingMs = 2_000;
 const recountMs = 500;
+/** A report that a busy member has refused waits for this long, or up to twice as long. */
+export const refusedReportMs = 4_000;
 /** Half of the time for which `service drain` waits by default. */
 const spreadMaxMs = 15_000;
 
@@ -69,7 +72,7 @@ export class ReaderPresence {
       retry,
       fields: { consequence: 'a drain may end without waiting for this process' },
       isReady: () => this.#leaseId !== undefined && !this.#isHeld,
-      run: () => this.#write(),
+      run: () => this.#run(),
     });
   }
 
@@ -143,7 +146,8 @@ export class ReaderPresence {
 
   /** Nobody waits for this change. */
   report(): void {
-    this.#isReport ||= this.#task.isIdle;
+    // While traffic is counted, a drain waits for each write.
+    this.#isReport ||= this.#task.isIdle && this.#recount === undefined;
     this.#task.want();
   }
 
@@ -199,9 +203,21 @@ export class ReaderPresence {
     return this.#isStarted ? (this.#borrowed ?? this.#lease)?.leaseId : undefined;
   }
 
+  async #run(): Promise<void> {
+    const wasReport = this.#isReport;
+    try {
+      await this.#write();
+    } catch (error) {
+      if (!wasReport || !isApiError(error, 'tooManyRequests')) throw error;
+      if (this.#isReport) this.#task.rest(refusedReportMs * (1 + this.#options.random.next()));
+      this.#task.want();
+    }
+  }
+
   async #write(lease = this.#leaseId!): Promise<void> {
     const { clock, name, prefix, service, state } = this.#options;
     this.#recount?.cancel();
+    this.#recount = undefined;
     const record: ReaderRecord = { name, ...state(), ...(this.#adding && { isAdding: true }) };
     const open = openText(record);
     this.#key = Buffer.from(readerRecordsOf(name, prefix) + lease.toString(16));

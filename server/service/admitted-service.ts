@@ -1,7 +1,7 @@
 // Puts the writes of clients through admission (common/port/serve/admission.ts), and charges every call to
 // its client. What a member proposes itself, Raft's messages and keepalives do not come here, so they
 // never wait for more than the window. Long reads take turns in read-turns.ts. Background calls wait for
-// the next tick, and their writes are refused while others wait.
+// the next tick, and their writes are refused while others wait or the tick is behind.
 
 import type { Logger } from '../../common/log.ts';
 import type { Admission } from '../../common/port/serve/admission.ts';
@@ -53,9 +53,11 @@ export function admittedService(service: Service, options: AdmittedOptions): Ser
         const cost = costOf?.(request as never);
         shares.charge(call, cost ?? baseCost);
         if (cost === undefined) return handler(request, call);
-        if (admission.waiting > 0 && isBackground(call)) throw apiError('tooManyRequests');
         if (admission.waiting >= crowdedCalls) complain();
-        return admission.run(call, cost, () => handler(request, call));
+        const handle = (): MaybePromise<unknown> => handler(request, call);
+        if (!isBackground(call)) return admission.run(call, cost, handle);
+        if (admission.waiting > 0 || tick.isBehind) throw apiError('tooManyRequests');
+        return tick.write(() => admission.run(call, cost, handle));
       };
       if (!backgroundCalls.has(name)) return admit;
       return (request, call) => {

@@ -3,6 +3,7 @@
 // as much. Waiting promises nothing: a client counts a TTL from when it has sent its keepalive.
 
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
 
 const tickMs = 250;
 /** With fewer leases, hardly any two calls would share a tick, so none waits. */
@@ -14,6 +15,8 @@ export class BackgroundTick {
   readonly #clock: Clock;
   readonly #leaseCount: () => number;
   #next: Promise<void> | undefined;
+  #writing = 0;
+  #wasWriting = false;
 
   constructor(clock: Clock, leaseCount: () => number) {
     this.#clock = clock;
@@ -26,10 +29,25 @@ export class BackgroundTick {
     this.#next ??= new Promise((resolve) =>
       this.#clock.after(tickMs, () => {
         this.#next = undefined;
+        this.#wasWriting = this.#writing > 0;
         resolve();
       }),
     );
     return this.#next;
+  }
+
+  /** Whether background writes of an earlier tick are still unanswered. More of them would delay discovery. */
+  get isBehind(): boolean {
+    return this.#wasWriting;
+  }
+
+  async write<Answer>(run: () => MaybePromise<Answer>): Promise<Answer> {
+    this.#writing++;
+    try {
+      return await run();
+    } finally {
+      if (--this.#writing === 0) this.#wasWriting = false;
+    }
   }
 
   /** Returns the function that says for each keepalive of one stream what it must wait for. */

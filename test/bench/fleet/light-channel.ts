@@ -8,6 +8,7 @@ import { backoffMs } from '../../../common/runtime/backoff.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
+import { refusedReportMs } from '../../../registry/presence/reader-presence.ts';
 import { LightConnection, type StreamListener, sendPlain, type Way } from './light-connection.ts';
 import { revisionOf } from './messages.ts';
 import type { Step } from './script.ts';
@@ -81,6 +82,8 @@ export class LightChannel {
         if (code === status.ok || isGranted || step.wasRefused) return done(revision);
         this.failed(step, code, text);
         if (code === status.notFound) this.owner.leaseLost();
+        else if (code === status.resourceExhausted && step.isWrite)
+          setTimeout(() => this.call(step, done, attempts, failures), refusedReportMs * (1 + Math.random()));
         else if (failures + 1 >= attempts) done(0);
         else setTimeout(() => this.call(step, done, attempts, failures + 1), retryMs(failures));
       },

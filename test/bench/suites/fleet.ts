@@ -41,7 +41,7 @@ export const fleet: Suite = {
   title: 'three members, hosts with 20 instances that use ten services',
   ceiling: false,
   onlyWhenNamed: true,
-  limitMs: 3_600_000,
+  limitMs: 7_200_000,
   async run(run: Run): Promise<void> {
     const layout = new FleetLayout(Math.max(run.hosts, hostsMin));
     const figures = new Figures(run, layout.hosts);
@@ -105,7 +105,7 @@ async function runPhases(run: Run, layout: FleetLayout, figures: Figures): Promi
     const problem = await change(scene, changes, title, loads[0]!);
     return (
       problem ??
-      until(settlesWithinMs + jitterMsFor(layout.hosts, undefined), () => scene.store.lackOfComplaints(light.size))
+      until(settlesWithinMs + 2 * jitterMsFor(layout.hosts, undefined), () => scene.store.lackOfComplaints(light.size))
     );
   });
   if (!includes('kill')) return;

@@ -1,6 +1,8 @@
 import test from 'ava';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { isBackground } from '../../../common/wire/api/background-call.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import { isReaderRecord } from '../../../registry/model/reader-record.ts';
 import { ReaderPresence } from '../../../registry/presence/reader-presence.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
@@ -37,5 +39,26 @@ test('a lease that would keep a killed reader for long is not used', async (t) =
   presence.start();
   await clock.settle();
   t.like([...etcd.leases.values()], [{ ttl: 30 }]);
+  await clock.outcome(presence.close());
+});
+
+test('a refused report is repeated after seconds, and a drain does not wait for that', async (t) => {
+  const { clock, etcd, presence } = host();
+  presence.start();
+  await clock.settle();
+  const { put } = etcd.service;
+  const sent: string[] = [];
+  etcd.service.put = (request, call) => {
+    sent.push(isBackground(call) ? 'report' : 'change');
+    return isBackground(call) ? Promise.reject(apiError('tooManyRequests')) : put(request, call);
+  };
+  presence.report();
+  await clock.runFor(3_900);
+  t.deepEqual(sent, ['report']);
+  await clock.runFor(4_100);
+  t.deepEqual(sent, ['report', 'report']);
+  presence.changed();
+  await clock.settle();
+  t.deepEqual(sent, ['report', 'report', 'change']);
   await clock.outcome(presence.close());
 });
