@@ -28,6 +28,9 @@ const watchersPerLook = 64;
  * this many events of such ranges in any case, which is enough for an entry full of changes.
  */
 const scatteredMax = 8_192;
+/** Periodic progress goes out in parts of about this many streams, with this pause between them. */
+const progressStreamsMin = 32;
+const progressPauseMs = 500;
 
 export interface WatchHubOptions {
   readonly store: MvccStore;
@@ -63,6 +66,7 @@ export class WatchHub {
   /** The error that ended the streams, once the node is stopping. */
   #stopped: Error | undefined;
   readonly #progressTimer: Timer;
+  #nextProgress: Timer | undefined;
   readonly #previous: Previous = (event) => previousInMemory(this.#store, event);
   /** Current number of watchers, and number of events sent so far; for metrics. */
   watcherCount = 0;
@@ -144,6 +148,7 @@ export class WatchHub {
   stop(error: Error): void {
     this.#stopped = error;
     this.#progressTimer.cancel();
+    this.#nextProgress?.cancel();
     this.#behind.stop();
     for (const stream of [...this.#streams]) stream.fail(error);
   }
@@ -279,8 +284,23 @@ export class WatchHub {
     watcher.stream.sendOwedProgress();
   }
 
+  /** Spread over up to half of the interval. All at once, the notifications of a fleet would fill the member for seconds. */
   #sendPeriodicProgress(): void {
-    for (const stream of this.#streams) {
+    if (this.#nextProgress !== undefined) return;
+    const { clock, progressIntervalMs } = this.#options;
+    const streams = [...this.#streams];
+    const parts = Math.ceil(Math.min(streams.length / progressStreamsMin, progressIntervalMs / 2 / progressPauseMs));
+    const length = Math.ceil(streams.length / parts);
+    const sendPart = (): void => {
+      this.#sendProgress(streams.splice(0, length));
+      this.#nextProgress = streams.length > 0 ? clock.after(progressPauseMs, sendPart) : undefined;
+    };
+    if (parts > 0) sendPart();
+  }
+
+  #sendProgress(streams: readonly WatchStream[]): void {
+    for (const stream of streams) {
+      if (!this.#streams.has(stream)) continue;
       this.#chores.push(() => {
         for (const watcher of stream.watchers.values()) {
           if (!watcher.progressNotify || !watcher.synced || !stream.writable || this.startsLater(watcher)) continue;

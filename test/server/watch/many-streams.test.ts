@@ -69,3 +69,16 @@ test('a change for all streams does not wait for a watcher that reads the disk',
   await node.clock.settle();
   t.is(countOf(far), 1);
 });
+
+test('periodic progress reaches every stream once in each period, and few at a time', async (t) => {
+  const node = await TestNode.open();
+  const crowd = Array.from({ length: 1_000 }, () => node.watch('quiet', { progressNotify: true }));
+  const counts = () => crowd.map(({ received }) => received.filter(({ created }) => !created).length);
+  await node.clock.runFor(599_000);
+  while (!counts().includes(1)) await node.clock.runFor(1_000);
+  t.true(counts().filter((count) => count > 0).length < 100);
+  await node.clock.runFor(300_000);
+  t.deepEqual(new Set(counts()), new Set([1]));
+  await node.clock.runFor(600_000);
+  t.deepEqual(new Set(counts()), new Set([2]));
+});
