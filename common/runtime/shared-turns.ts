@@ -11,12 +11,15 @@ import { FairQueue } from './fair-queue.ts';
  * millisecond or two.
  */
 export const turnMsMax = 10;
-/** Most jobs that one turn takes from the queue. */
+/** Most jobs that one turn takes from the queue, unless its `shareMin` is more. */
 const jobsMax = 64;
+/** Time per turn for the `shareMin` of a long queue. */
+const crowdedTurnMsMax = 100;
 
 export class SharedTurns {
   readonly #clock: Clock;
   readonly #jobsMin: number;
+  readonly #shareMin: number;
   readonly #waiting = new FairQueue<() => void>();
   /** Number of callbacks at the end of this turn; each runs one job. */
   #scheduled = 0;
@@ -27,11 +30,13 @@ export class SharedTurns {
 
   /**
    * Each turn runs at least `jobsMin` jobs, no matter how long they take. For cheap jobs, which a
-   * busy machine would otherwise spread over many turns.
+   * busy machine would otherwise spread over many turns. It also runs `shareMin` of the waiting jobs,
+   * so that the wait does not grow with their number.
    */
-  constructor(clock: Clock, jobsMin = 1) {
+  constructor(clock: Clock, jobsMin = 1, shareMin = 0) {
     this.#clock = clock;
     this.#jobsMin = jobsMin;
+    this.#shareMin = shareMin;
   }
 
   /**
@@ -64,7 +69,7 @@ export class SharedTurns {
    * time is counted.
    */
   #schedule(): void {
-    this.#scheduled = Math.min(this.#waiting.length, jobsMax);
+    this.#scheduled = Math.min(this.#waiting.length, Math.max(jobsMax, this.#owed));
     for (let count = this.#scheduled; count > 0; count--) this.#clock.atTurnEnd(this.#runOne);
   }
 
@@ -76,13 +81,18 @@ export class SharedTurns {
     job?.();
   };
 
+  get #owed(): number {
+    return Math.floor(this.#waiting.length * this.#shareMin);
+  }
+
   #hasTime(): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (this.#beganMs === undefined) {
       this.#beganMs = nowMs;
       this.#clock.atTurnEnd(this.#endTurn);
     }
-    return this.#jobs++ < this.#jobsMin || nowMs - this.#beganMs < turnMsMax;
+    const limitMs = this.#jobs < this.#owed ? crowdedTurnMsMax : turnMsMax;
+    return this.#jobs++ < this.#jobsMin || nowMs - this.#beganMs < limitMs;
   }
 
   readonly #endTurn = (): void => {

@@ -13,6 +13,8 @@ const tinyBytesMax = 64;
 const smallBytesMax = 512;
 /** A starved process would otherwise take one small chunk in each turn. */
 const chunksPerTurnMin = 16;
+/** Behind any chunk may wait the renewal of a lease, so a long queue gets more time. */
+const sharePerTurnMin = 1 / 32;
 
 export class ConnectionTurns {
   /** Each end of a connection ends all its calls and watches. */
@@ -27,9 +29,9 @@ export class ConnectionTurns {
     this.ends = new SharedTurns(clock);
     this.writes = new Backlog(clock);
     this.gathered = new GatheredWrites(clock, this.writes);
-    this.#tiny = new SharedTurns(clock, chunksPerTurnMin);
-    this.#small = new SharedTurns(clock, chunksPerTurnMin);
-    this.#large = new SharedTurns(clock);
+    this.#tiny = new SharedTurns(clock, chunksPerTurnMin, sharePerTurnMin);
+    this.#small = new SharedTurns(clock, chunksPerTurnMin, sharePerTurnMin);
+    this.#large = new SharedTurns(clock, 1, sharePerTurnMin);
   }
 
   forChunk(bytes: number): SharedTurns {

@@ -63,3 +63,18 @@ test('a job that throws does not keep the others from running', async (t) => {
   await clock.settle();
   t.true(ran);
 });
+
+test('a long queue gets its share in each turn, as far as that takes no more than 100 ms', async (t) => {
+  const jobsOfOneTurn = async (waiting: number, jobMs: number) => {
+    const clock = new BusyClock();
+    const turns = new SharedTurns(clock, 1, 1 / 32);
+    for (let i = 0; i < waiting; i++) turns.runLater(() => (clock.busyMs += jobMs));
+    await clock.turn();
+    const beforeMs = clock.busyMs;
+    await clock.turn();
+    return (clock.busyMs - beforeMs) / jobMs;
+  };
+  t.is(await jobsOfOneTurn(100, 0.5), 20);
+  t.is(await jobsOfOneTurn(3_320, 0.5), 100);
+  t.is(await jobsOfOneTurn(3_320, 5), 20);
+});
