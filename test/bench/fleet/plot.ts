@@ -31,7 +31,7 @@ const area = { left: 75, right: 370, top: 55, bottom: 255 } as const;
 const gridLinesMax = 5;
 
 export function fleetPlot(results: readonly FleetResult[]): string {
-  const plain = results.filter(({ product, isSecure }) => product === 'rollcall' && !isSecure);
+  const plain = results.filter(({ product, isJoined, isSecure }) => product === 'rollcall' && !isSecure && !isJoined);
   const runs = [...new Map(plain.map((run) => [run.hosts, run])).values()].sort((a, b) => a.hosts - b.hosts);
   if (runs.length === 0) throw new Error('there is no run of Rollcall without TLS');
   const width = panels.length * panelWidth;
