@@ -58,10 +58,11 @@ test('sender and receiver are the link’s, whatever the message was stamped wit
   t.deepEqual(decoded(frame), [{ from, to, term: 3, kind: 'timeoutNow' }]);
 });
 
-test('entries are views into the frame, not copies', (t) => {
-  const frame = encodeFrame([append1(7, Buffer.alloc(100, 1))]);
-  const message = decoded(frame)[0]!;
-  t.true(message.kind === 'append' && message.entries[0]!.data.buffer === frame.buffer);
+test('an entry that fills its frame is not copied, and a small one does not keep the frame in memory', (t) => {
+  const frame = Buffer.from(encodeFrame([append1(7, Buffer.alloc(100_000, 1)), append1(8, Buffer.alloc(100, 1))]));
+  const [large, small] = decoded(frame).flatMap((message) => (message.kind === 'append' ? message.entries : []));
+  t.is(large!.data.buffer, frame.buffer);
+  t.is(small!.data.buffer.byteLength, 100);
 });
 
 test('a flipped bit anywhere is detected', (t) => {
