@@ -86,7 +86,7 @@ test('another protocol on the port fails the check, and a port that cannot be re
       .resume()
       .end('SSH-2.0\r\n'),
   );
-  t.true(await failsCheck('127.0.0.1', published('http: /', await listening(t, ssh))!, realClock));
+  t.true(await failsCheck('127.0.0.1', published('http: /', await listening(t, ssh))!, new SimulatedClock()));
   const closed = await freePort();
   t.false(await failsCheck('127.0.0.1', published('http: /', closed)!, realClock));
   t.false(await failsCheck('127.0.0.1', published(`grpc: ":${closed}"`, closed)!, realClock));
