@@ -88,16 +88,16 @@ export class TlsAcceptor {
     socket.allowHalfOpen = false;
     this.#count(socket);
     this.#addresses.set(socket, socket.remoteAddress);
-    const silence = clock.after(handshakeTimeoutMs, () => {
+    const deadline = clock.after(handshakeTimeoutMs, () => {
+      if (!this.#unfinished.has(socket) && !this.#waiting.has(socket)) return;
       this.#log.warn(clientProblem(timedOut, null), { peer: this.#addresses.get(socket) });
       socket.destroy();
     });
     socket.once('close', () => {
-      silence.cancel();
+      deadline.cancel();
       this.#unfinished.delete(socket);
     });
     socket.once('readable', () => {
-      silence.cancel();
       this.#unfinished.delete(socket);
       this.#waiting.add(socket);
       this.#turns.run(() => this.#begin(socket));

@@ -362,3 +362,24 @@ withOpenssl('new connections use new certificates and CAs; open ones continue', 
   await eventually('an answer on the old connection', () => text.startsWith('HTTP/1.1 200 OK'));
   t.pass();
 });
+
+withOpenssl('the time for a handshake counts from the connection, and does not end a finished one', async (t) => {
+  const ca = await certificates(t);
+  const tls = readServerTls(listenerTls(await ca.issue('server')));
+  const clock = new SimulatedClock();
+  let isSecured = false;
+  const acceptor = new TlsAcceptor({ tls, clock, log: warnings().log, secured: () => (isSecured = true) });
+  const accepted: Socket[] = [];
+  const port = await acceptWith(t, {
+    accept: (socket: Socket) => accepted.push(socket) && acceptor.accept(socket),
+    close: () => acceptor.close(),
+  } as never);
+  const slow = await rawConnection(t, port);
+  await secured(t, port, { ca: read(ca.cert) });
+  await eventually('the handshake', () => isSecured);
+  clock.advance(8_000);
+  slow.send(Buffer.from('160301', 'hex'));
+  await eventually('its first bytes', () => accepted[0]!.bytesRead > 0);
+  clock.advance(2_000);
+  t.like(accepted, [{ destroyed: true }, { destroyed: false }]);
+});
