@@ -134,6 +134,7 @@ export function createClient(options: ClientOptions): ClusterClient {
   const dial =
     options.dial ??
     tcpDial({
+      keepsStandby: options.keepsStandby,
       clock: options.clock,
       tls,
       connectTimeoutMs,

@@ -18,6 +18,9 @@ const closedEarlyHint = {
   https: 'perhaps it does not accept the client certificate (--cert, --key)',
 } as const;
 
+/** Servers punish HTTP/2 pings on a connection without calls, so TCP's keepalive finds out whether a standby is dead. */
+const standbyProbeMs = 30_000;
+
 export interface DialOptions {
   readonly clock: Clock;
   readonly connectTimeoutMs: number;
@@ -27,18 +30,20 @@ export interface DialOptions {
   readonly requestBytesMax?: number;
   readonly responseBytesMax?: number;
   readonly tls: ClientTls;
+  readonly keepsStandby?: boolean | undefined;
   /** Tracks every socket. */
   readonly sockets?: OpenSockets;
   readonly whyNotConnect?: (() => string | undefined) | undefined;
 }
 
-export function tcpDial({ tls, sockets, whyNotConnect, ...options }: DialOptions): Dial {
+export function tcpDial({ keepsStandby, tls, sockets, whyNotConnect, ...options }: DialOptions): Dial {
   return ({ host, port, path, authority, scheme }) => {
     const place = path === undefined ? { host, port, noDelay: true, lookup: systemLookup } : { path };
     const open = (): Duplex => {
       const reason = whyNotConnect?.();
       if (reason !== undefined) return refusing(reason);
       const socket = scheme === 'https' ? connectTls(place, host, tls) : connect(place);
+      if (keepsStandby) socket.once('connect', () => socket.setKeepAlive(true, standbyProbeMs));
       sockets?.add(socket);
       return socket;
     };
