@@ -142,7 +142,8 @@ test.serial('a host that was installed again gets its name, but not the rights o
 test.serial('a renamed host follows by itself, but a copy of it does not take its place', async (t) => {
   t.timeout(120_000);
   const [core] = await foundCluster(t, 1);
-  const host = await (await hostNode(t, 'web-a')).start(await core.token('--uses=1'));
+  // The lease must outlast the restarts, or the old name expires before it is deleted.
+  const host = await (await hostNode(t, 'web-a')).start(await core.token('--uses=1'), '--lease-ttl=120s');
   await host.register('web');
   await core.hasInstances('web/web-a');
   const copy = await hostNode(t, 'web-c');
