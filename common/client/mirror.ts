@@ -56,6 +56,8 @@ export interface MirrorOptions extends TaskEnvironment {
   readonly silenceMs?: number;
   /** A stream that is shared with other mirrors; default: one of its own. */
   readonly stream?: WatchStream | undefined;
+  /** After a loss, it is resumed before the other mirrors of that stream. */
+  readonly isUrgent?: boolean;
   /** Shared with other mirrors. It makes the first read of each load, with the default metadata and page size. */
   readonly reads?: MirrorReads | undefined;
   /** It delivers one snapshot and watches nothing. */
@@ -259,7 +261,7 @@ class PrefixMirror implements Mirror {
     this.#options.onSnapshot(kvs, header.revision);
     this.#advanced();
     if (generation !== this.#generation) return;
-    const { clock, isOnce, random } = this.#options;
+    const { clock, isOnce, isUrgent, random } = this.#options;
     if (isOnce === true) {
       this.#live();
       return;
@@ -268,6 +270,7 @@ class PrefixMirror implements Mirror {
       clock,
       random,
       stream: this.#stream,
+      isUrgent,
       key: this.#key,
       rangeEnd: this.#rangeEnd,
       startRevision: header.revision + 1,
@@ -352,7 +355,8 @@ class PrefixMirror implements Mirror {
       return;
     }
     this.#catchUp?.close();
-    const wait = this.#waitFor(target, { service: this.#service, onCaughtUp: () => this.#live(), onOverdue: reload });
+    const onOverdue = (): void => (this.#stream.isResuming ? this.#catchUpTo(target) : reload());
+    const wait = this.#waitFor(target, { service: this.#service, onCaughtUp: () => this.#live(), onOverdue });
     this.#catchUp = wait;
     if (!isKnown || !this.#stream.askProgress()) void wait.compare();
   }

@@ -14,6 +14,7 @@ import {
 import type { Service } from '../wire/api/generated/service.ts';
 import { advanceMark, type HistoryMark, judgeHeader } from './history-check.ts';
 import { createReopeningStream, type ReopeningStream } from './reopening-stream.ts';
+import { resumptionParts } from './resumption-parts.ts';
 import { StreamProgress } from './stream-progress.ts';
 import type { WatchProof } from './watch-connections.ts';
 import { watchWithIds } from './watch-ids.ts';
@@ -62,6 +63,8 @@ export interface SharedStreamOptions extends WatchStreamOptions {
 
 export interface CarriedWatch {
   readonly keys: Pick<WatchCreateRequest, 'key' | 'rangeEnd'>;
+  /** It is resumed before the others. */
+  readonly isUrgent: boolean;
   /** Called for each stream on which the watch is created. The stream sets the id. */
   request(): WatchCreateRequest;
   message(response: WatchResponse): void;
@@ -107,7 +110,9 @@ export class WatchStream {
   #progress: StreamProgress | undefined;
   /** The watches up to this id were confirmed before any progress request that can be answered. */
   #lastIncludedId = 0;
-  #isCreatingAll = false;
+  /** The parts of a resumption that have not been sent. An empty one stands for its end. */
+  #parts: (readonly CarriedWatch[])[] = [];
+  #isCreating = false;
   /** The stream leads to etcd's grpc-proxy, which may send keepalives to another member. */
   #isProxied = false;
 
@@ -133,6 +138,11 @@ export class WatchStream {
   get currentAtMs(): number {
     const renewedAtMs = this.#isProxied ? undefined : this.#service.watchesCurrentAtMs?.();
     return Math.max(this.#currentAtMs, renewedAtMs ?? this.#currentAtMs);
+  }
+
+  /** Not all watches have been confirmed on the current stream yet. Progress is asked for afterwards. */
+  get isResuming(): boolean {
+    return this.#parts.length > 0;
   }
 
   add(watch: CarriedWatch): void {
@@ -185,10 +195,20 @@ export class WatchStream {
   }
 
   #createAll(): void {
-    this.#isCreatingAll = true;
+    this.#parts = [...resumptionParts([...this.#watches.keys()]), []];
+    this.#continue();
+  }
+
+  /** Sends what had to wait until all watches were confirmed: the next part, or a request for progress. */
+  #continue(): void {
+    if (this.#isCreating) return;
+    this.#isCreating = true;
     // A service in this process answers at once, so watches and stream may end during the loop.
-    for (const [watch, id] of this.#watches) if (id === 0 && this.#stream.isOpen) this.#create(watch);
-    this.#isCreatingAll = false;
+    while (this.isResuming && this.#unconfirmed.size === 0) {
+      for (const watch of this.#parts.shift()!)
+        if (this.#watches.get(watch) === 0 && this.#stream.isOpen) this.#create(watch);
+    }
+    this.#isCreating = false;
     this.#progress?.askIfWanted();
   }
 
@@ -200,7 +220,7 @@ export class WatchStream {
         if (this.#byId.size > 0) this.#askedAtMs ??= this.#clock.monotonicMs();
         this.#stream.send(WatchRequest.create({ progressRequest: {} }));
       },
-      isSettled: () => this.#unconfirmed.size === 0 && !this.#isCreatingAll && this.#byId.size > 0,
+      isSettled: () => this.#unconfirmed.size === 0 && !this.#isCreating && !this.isResuming && this.#byId.size > 0,
       isProven: () => this.#provenForMs() > 0,
     });
     this.#progress.start();
@@ -267,7 +287,7 @@ export class WatchStream {
     if (watch !== undefined) watch.message(response);
     // A probe, or a watch that was removed before its confirmation.
     else if (created && !canceled) this.#cancel(watchId);
-    if (created) this.#progress?.askIfWanted();
+    if (created || canceled) this.#continue();
   }
 
   /** etcd's grpc-proxy also answers while its cluster is away, but without a revision. */
@@ -310,6 +330,7 @@ export class WatchStream {
     this.#askedBeforeMs = Number.POSITIVE_INFINITY;
     this.#lastIncludedId = 0;
     this.#isProxied = false;
+    this.#parts = [];
     this.#byId.clear();
     this.#unconfirmed.clear();
     this.#lastId = 0;

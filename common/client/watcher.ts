@@ -29,6 +29,8 @@ export interface WatcherOptions extends WatchStreamOptions {
   readonly rangeEnd?: Buffer;
   /** The first revision to deliver; absent or 0 for events from the creation of the watch on. */
   readonly startRevision?: number;
+  /** After a loss, it is resumed before the other watches of its stream. */
+  readonly isUrgent?: boolean | undefined;
   readonly prevKv?: boolean;
   readonly filters?: readonly WatchCreateRequestFilterType[];
   /**
@@ -65,6 +67,7 @@ export function createWatcher(service: Service, options: WatcherOptions): Watche
 
 class ResumableWatch implements Watcher, CarriedWatch {
   readonly keys: CarriedWatch['keys'];
+  readonly isUrgent: boolean;
   readonly #options: WatcherOptions;
   readonly #stream: WatchStream;
   #nextRevision: number;
@@ -76,6 +79,7 @@ class ResumableWatch implements Watcher, CarriedWatch {
 
   constructor(service: Service, options: WatcherOptions) {
     this.keys = { key: options.key, rangeEnd: options.rangeEnd ?? noBytes };
+    this.isUrgent = options.isUrgent ?? false;
     this.#options = options;
     this.#nextRevision = options.startRevision ?? 0;
     this.#stream = options.stream ?? new WatchStream(service, options);

@@ -18,7 +18,7 @@ import { ShownSlots, type Slot } from './shown-slots.ts';
 import { SlotDoubts, type SlotDoubtsOptions } from './slot-doubts.ts';
 
 export type OpenMirror = (
-  options: Pick<MirrorOptions, 'prefix' | 'range' | 'isOnce' | 'onSnapshot' | 'onChange'>,
+  options: Pick<MirrorOptions, 'prefix' | 'range' | 'isOnce' | 'isUrgent' | 'onSnapshot' | 'onChange'>,
 ) => Mirror;
 
 export interface FollowedServiceOptions extends SlotDoubtsOptions {
@@ -109,6 +109,7 @@ export class FollowedService {
     const slotOf = ({ key }: m.KeyValue): Slot => key.toString('latin1', prefix.length);
     return this.#options.open({
       prefix,
+      isUrgent: prefix === this.#shown.prefixes.instances,
       onSnapshot: (kvs, revision) => {
         const present = new Set(kvs.map(slotOf));
         for (const [slot, { key }] of known) {

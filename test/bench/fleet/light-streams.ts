@@ -2,6 +2,7 @@
 // opened again after a random pause, and each watch then resumes at the last revision it has:
 // a host asks for that again, to see that the history is the same.
 
+import { resumptionParts } from '../../../common/client/resumption-parts.ts';
 import { outageMs } from '../../../common/client/watch-stream.ts';
 import type { Event } from '../../../common/wire/api/generated/messages.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
@@ -89,6 +90,7 @@ export class RenewalStream extends LightStream {
 
 interface Watch {
   readonly step: Step;
+  readonly isUrgent: boolean;
   /** The first revision that it lacks; 0 until a watch from "now" is created. */
   next: number;
   isCreated: boolean;
@@ -110,6 +112,8 @@ export class WatchesStream extends LightStream {
   readonly #resumption: Resumption | undefined;
   readonly #watches = new Map<number, Watch>();
   #uncreated = 0;
+  /** The parts of a resumption that have not been sent. */
+  #parts: Watch[][] = [];
   /** Sent when all resumed watches are created. */
   #owed: readonly Buffer[] = [];
   /** The last answer to a progress request. */
@@ -123,7 +127,7 @@ export class WatchesStream extends LightStream {
   }
 
   get isWatching(): boolean {
-    return this.#uncreated === 0;
+    return this.#uncreated === 0 && this.#parts.length === 0;
   }
 
   /** A watch that the real host began at a revision begins after `readRevision`. */
@@ -133,7 +137,8 @@ export class WatchesStream extends LightStream {
       if (cancelRequest !== undefined) this.#forget(cancelRequest.watchId);
       this.write(step.body);
     } else if (!this.#watches.has(createRequest.watchId)) {
-      const watch = { step, next: createRequest.startRevision === 0 ? 0 : readRevision + 1, isCreated: false };
+      const next = createRequest.startRevision === 0 ? 0 : readRevision + 1;
+      const watch = { step, isUrgent: step.isUrgent === true, next, isCreated: false };
       this.#watches.set(createRequest.watchId, watch);
       this.#uncreated++;
       this.#create(step, watch.next);
@@ -146,13 +151,19 @@ export class WatchesStream extends LightStream {
 
   protected resume(): void {
     for (const request of this.#resumption?.before ?? []) this.write(request);
-    this.#uncreated = this.#watches.size;
     for (const watch of this.#watches.values()) {
       if (watch.isCreated) watch.next = Math.max(watch.next, this.#progress + 1);
       watch.isCreated = false;
-      this.#create(watch.step, Math.max(0, watch.next - 1));
     }
+    this.#parts = resumptionParts([...this.#watches.values()]);
     this.#owed = this.#resumption?.after ?? [];
+    this.#resumePart();
+  }
+
+  #resumePart(): void {
+    const part = this.#parts.shift()!;
+    this.#uncreated = part.length;
+    for (const { next, step } of part) this.#create(step, Math.max(0, next - 1));
   }
 
   protected receive(message: Buffer): void {
@@ -170,6 +181,7 @@ export class WatchesStream extends LightStream {
       if (!watch.isCreated) this.#uncreated--;
       watch.isCreated = true;
       if (this.isWatching) this.#allCreated();
+      else if (this.#uncreated === 0) this.#resumePart();
     } else {
       if (watch.step.isCommon) this.#listener.onCommon(events.filter(({ kv }) => kv!.modRevision >= watch.next));
       if (watch.step.isAuthority && events.length > 0) this.#listener.onAuthority(events.at(-1)!.kv!.value);

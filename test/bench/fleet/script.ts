@@ -7,7 +7,7 @@ import { joinPaths } from '../../../common/join/join-routes.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import type { HeaderField } from '../../../common/wire/http2/header-field.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
-import { authorityKey } from '../../../registry/model/key-kinds.ts';
+import { authorityKey, servicesPrefix } from '../../../registry/model/key-kinds.ts';
 import { median } from '../statistics.ts';
 import { instancesPerHost, serviceName, slotName } from './layout.ts';
 import { type Recording, recordedIdentity } from './rehearsal.ts';
@@ -43,6 +43,8 @@ export interface Step {
   readonly needs: readonly number[];
   /** For a watch: the step of the start that has read its keys. */
   readonly readBy?: number | undefined;
+  /** It watches the instances of a service. */
+  readonly isUrgent?: boolean;
   /** It watches the instances of the service that all hosts use. */
   readonly isCommon?: boolean;
   /** It watches the CAs of the cluster. */
@@ -187,7 +189,7 @@ function needsOf(requests: readonly Request[], index: number): number[] {
 function watchDetails(
   request: Request,
   earlier: readonly Request[],
-): Pick<Step, 'readBy' | 'isCommon' | 'isAuthority'> {
+): Pick<Step, 'readBy' | 'isUrgent' | 'isCommon' | 'isAuthority'> {
   if (!opensWatch(request)) return {};
   const { key, startRevision } = decode(methods.watch.request, request.body).createRequest!;
   const readBy = earlier.findLastIndex(
@@ -196,6 +198,7 @@ function watchDetails(
   const common = serviceName(recordedIdentity.used[0]!);
   return {
     readBy: readBy === -1 ? undefined : readBy,
+    isUrgent: key.includes(servicesPrefix()),
     isCommon: key.includes(`services/${common}/`),
     isAuthority: key.includes(authorityKey),
   };
