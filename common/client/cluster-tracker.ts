@@ -143,12 +143,12 @@ export class ClusterTracker {
       this.#save(guard.cluster?.id);
     }
     pool.preferConfigured();
+    if (this.#options.keepsStandby) pool.keepStandby();
     guard.compareAgain();
     // Check each endpoint of the settings once, to report one that leads elsewhere before it is
     // needed.
     if (!this.#areConfiguredChecked) {
       this.#areConfiguredChecked = true;
-      if (this.#options.keepsStandby) pool.connectStandby();
       void guard.inspectAll(0);
     }
   }

@@ -21,6 +21,8 @@ const staggerMs = 200;
  * member list.
  */
 const returnAfterMs = 5_000;
+/** A lost standby is replaced after this time. At once, a fleet would add its handshakes to a failover. */
+const standbyPatienceMs = 30_000;
 /** How the error begins if no endpoint can be used. */
 export const noEndpointText = 'no endpoint is available';
 /** How many calls may wait for a connection at the same time; further calls fail at once. */
@@ -68,6 +70,8 @@ export class EndpointPool {
   /** Waiting calls, the oldest first, each with its timeout. */
   readonly #waiters = new Map<Acquirer, Timer>();
   #staggerTimer: Timer | undefined;
+  /** From when on a standby may be connected; undefined while there is one. */
+  #standbyAtMs: number | undefined = Number.NEGATIVE_INFINITY;
   #closed = false;
 
   constructor(options: EndpointPoolOptions) {
@@ -131,11 +135,20 @@ export class EndpointPool {
     return endpoint;
   }
 
-  /** Connects a random other endpoint of the settings, unless one is connected. */
-  connectStandby(): void {
+  /** Keeps one other endpoint of the settings connected, a random one. Call this now and then. */
+  keepStandby(): void {
     const others = this.endpoints.filter((endpoint) => endpoint !== this.inUse && !endpoint.isLearned);
-    if (others.some(({ state }) => state === 'ready')) return;
-    const usable = others.filter(({ state }) => state !== 'failed');
+    const ready = others.filter(({ silence, state }) => state === 'ready' && !silence.isSilent);
+    if (ready.length > 0) {
+      this.#standbyAtMs = undefined;
+      ready.splice(this.#first(ready.length), 1);
+      if (this.inUse?.state === 'ready') for (const surplus of ready) surplus.release();
+      return;
+    }
+    const nowMs = this.#clock.monotonicMs();
+    this.#standbyAtMs ??= nowMs + standbyPatienceMs;
+    if (nowMs < this.#standbyAtMs) return;
+    const usable = others.filter(({ state }) => state === 'idle' || state === 'connecting');
     usable[this.#first(usable.length)]?.connect();
   }
 

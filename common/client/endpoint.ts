@@ -148,6 +148,16 @@ export class Endpoint {
     this.isProbe = true;
   }
 
+  /** Closes the connections of a ready endpoint, unless they have calls. */
+  release(): void {
+    const clients = this.#clients;
+    if (this.state !== 'ready' || this.#connecting !== undefined || clients.some(({ calls }) => calls > 0)) return;
+    this.#clients = [];
+    this.state = 'idle';
+    for (const client of clients) client.close();
+    this.#options.onChange(this);
+  }
+
   /** Starts connecting, unless a connection is ready or in progress. */
   connect(): void {
     this.isProbe = false;

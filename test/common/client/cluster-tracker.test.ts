@@ -259,3 +259,35 @@ test('a client with a standby loses its member without a new connection, and a f
   }
   t.is(moves.size, 6);
 });
+
+/** A client with a standby, and the endpoints of its open connections. */
+async function withStandby() {
+  const members = ['a:1', 'b:1', 'c:1'];
+  const all = following(members.join(), members, { keepsStandby: true });
+  const first = await all.whoAnswers();
+  await all.clock.runFor(10_000);
+  const connected = () => all.network.connections.flatMap(({ endpoint, state }) => (state === 'ready' ? endpoint : []));
+  const standby = connected().find((endpoint) => endpoint !== first)!;
+  return { ...all, connected, first, standby, third: members.find((name) => name !== first && name !== standby)! };
+}
+
+test('a standby that stays away is replaced, but not at once', async (t) => {
+  const { clock, connected, first, standby, stop, third } = await withStandby();
+  stop(standby);
+  await clock.runFor(20_000);
+  t.deepEqual(connected(), [first]);
+  await clock.runFor(30_000);
+  t.deepEqual(connected(), [first, third]);
+});
+
+test('a client keeps two connections when a replaced standby returns, and stays with its member', async (t) => {
+  const { clock, connected, first, network, standby, stop, whoAnswers } = await withStandby();
+  stop(standby);
+  await clock.runFor(60_000);
+  network.fates.set(standby, 'accept');
+  await clock.runFor(60_000);
+  t.is(connected().length, 2);
+  network.attempts.length = 0;
+  await clock.runFor(600_000);
+  t.deepEqual([await whoAnswers(), network.attempts], [first, []]);
+});
