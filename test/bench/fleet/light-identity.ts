@@ -7,6 +7,7 @@ import { clientOptions } from '../../../common/config/client-options.ts';
 import { defaultValues } from '../../../common/config/load-options.ts';
 import { type Authority, digestOf } from '../../../common/join/authority.ts';
 import type { MachineDisk } from '../../../common/join/machine-disk.ts';
+import { newKey, pemOf } from '../../../common/join/machine-files.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { protocolOptions } from '../../../common/tls/protocol.ts';
 import { isDue } from '../../../registry/identity/host-machine.ts';
@@ -18,13 +19,6 @@ import { type Identity, nodeName, serviceName } from './layout.ts';
 const restMs = 1_000;
 const attemptsMax = 100;
 const defaults = { ...defaultValues(clientOptions), joinFile: '', dataDir: 'none' };
-const disk: MachineDisk = {
-  read: async () => undefined,
-  async write() {},
-  async remove() {},
-  use() {},
-  home: async () => 'none',
-};
 
 /** All clients of a process get the same record, so it is parsed once. */
 let lastAuthority: { readonly text: string; readonly parsed: Authority } | undefined;
@@ -38,7 +32,8 @@ export class LightIdentity {
 
   static async join(identity: Identity, token: string, onProblem: (text: string) => void): Promise<LightIdentity> {
     const values = { ...defaults, join: token };
-    const host = await HostIdentity.open({ ...environment, disk, values, node: nodeName(identity.host) });
+    const options = { ...environment, disk: diskWith(pemOf(newKey())), values, node: nodeName(identity.host) };
+    const host = await repeat('join', () => HostIdentity.open(options), onProblem);
     return new LightIdentity(host!, identity.own.map(serviceName), onProblem);
   }
 
@@ -54,8 +49,8 @@ export class LightIdentity {
     return this.#context;
   }
 
-  askForRights(): Promise<void> {
-    return this.#repeat('rights', () => this.#host.askForRights(this.#services));
+  askForRights(): Promise<unknown> {
+    return repeat('rights', () => this.#host.askForRights(this.#services), this.#onProblem);
   }
 
   /** Renews at a random moment of the time that the changed authority names. */
@@ -69,20 +64,37 @@ export class LightIdentity {
     const sight = () => ({ authority, isShutOut: false, nowMs: Date.now() });
     for (let count = 0; count < attemptsMax; count++) {
       if (this.#authority !== parsed || !isDue(host.state, host.self, sight())) return;
-      await this.#repeat('renewal', () => host.renew());
+      await repeat('renewal', () => host.renew(), this.#onProblem);
       this.#context = undefined;
       await pause(count * restMs);
     }
   }
+}
 
-  async #repeat(what: string, ask: () => Promise<unknown>): Promise<void> {
-    for (let failures = 1; failures <= attemptsMax; failures++) {
-      try {
-        return void (await ask());
-      } catch (error) {
-        this.#onProblem(`${what}: ${messageOf(error)}`);
-        await pause(restMs * (1 + Math.random() * failures));
-      }
+/** It keeps only the key, so that a repeated join is that of the same machine. */
+function diskWith(key: string): MachineDisk {
+  return {
+    read: async (path) => (path.endsWith('key.pem') ? key : undefined),
+    async write() {},
+    async remove() {},
+    use() {},
+    home: async () => 'none',
+  };
+}
+
+/** Resolves with undefined if all attempts fail. */
+async function repeat<T>(
+  what: string,
+  ask: () => Promise<T>,
+  onProblem: (text: string) => void,
+): Promise<T | undefined> {
+  for (let failures = 1; failures <= attemptsMax; failures++) {
+    try {
+      return await ask();
+    } catch (error) {
+      onProblem(`${what}: ${messageOf(error)}`);
+      await pause(restMs * (1 + Math.random() * failures));
     }
   }
+  return undefined;
 }
