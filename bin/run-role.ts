@@ -21,7 +21,7 @@ import type { ProcessShell } from './process-shell.ts';
 import { loadRoleSettings } from './role-settings.ts';
 import { loadRole, roles, roleTable, type ServingName } from './roles.ts';
 import { supervise } from './supervise.ts';
-import { allocateYoung, growHeapSteadily } from './young-objects.ts';
+import { allocateYoung } from './young-objects.ts';
 
 export interface RunContext {
   readonly shell: ProcessShell;
@@ -94,7 +94,6 @@ async function run(name: ServingName, argv: readonly string[], context: RunConte
     announce: (role) => {
       sockets?.dropUnused();
       allocateYoung();
-      if (name === 'server') growHeapSteadily();
       shell.print(`ready: ${role.addresses.join(', ')}\n`);
     },
     deregistersOn: hasAgent ? ['SIGINT', ...(leaveOnTerminate ? (['SIGTERM'] as const) : [])] : [],

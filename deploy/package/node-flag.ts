@@ -1,7 +1,13 @@
-// The flag with which the packages start their Node.js. The benchmark uses it too.
+// The flags with which the packages start their Node.js. The benchmark uses them too.
 
 /**
  * Node.js 24 lets the space for new objects grow to 100 MB under load. With the limit of Node.js 20,
  * a process is 70 MB smaller and as fast. Only one flag fits into a `#!` line.
  */
 export const nodeFlag = '--max-semi-space-size=16';
+
+/**
+ * For a core node. V8 would collect the whole heap whenever it has grown by a tenth, because it does not count
+ * the time of its own threads. With thousands of hosts, that takes a fifth of the processor time.
+ */
+export const serverFlag = '--heap-growing-percent=30';

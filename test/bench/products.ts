@@ -1,11 +1,11 @@
 // The products under comparison: Rollcall, the etcd on PATH, and a server with fixed answers, which
 // shows the limit of the load generator. All get the same flags, which are etcd's; everything else
-// is each product's default. Node.js has the flag that the packages give it.
+// is each product's default. Node.js has the flags that the packages give it.
 
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { nodeFlag } from '../../deploy/package/node-flag.ts';
+import { nodeFlag, serverFlag } from '../../deploy/package/node-flag.ts';
 
 export const root = join(import.meta.dirname, '..', '..', '..');
 
@@ -20,8 +20,13 @@ export interface Product {
 export const rollcall: Product = {
   name: 'rollcall',
   command: process.execPath,
-  prefix: [nodeFlag, join(root, 'bin', 'rollcall'), 'server'],
+  prefix: [nodeFlag, serverFlag, join(root, 'bin', 'rollcall'), 'server'],
 };
+
+/** The arguments of Node.js before any other command of Rollcall. */
+export function programOf({ prefix }: Product): string[] {
+  return prefix.slice(0, -1).filter((argument) => argument !== serverFlag);
+}
 
 export const etcd: Product = { name: 'etcd', command: 'etcd', prefix: [] };
 

@@ -5,13 +5,13 @@ import { DeleteRangeRequest, PutRequest } from '../../common/wire/api/generated/
 import { methods } from '../../common/wire/api/generated/service.ts';
 import { spawnProgram } from '../harness/rollcall.ts';
 import { callTimeoutMs, openClient } from './filling.ts';
-import { limit, rollcall } from './products.ts';
+import { limit, programOf, rollcall } from './products.ts';
 import type { Run } from './suite.ts';
 import { Target } from './targets.ts';
 
 /** `args` begin with the role, or with the mode of limit-server.ts. Resolves with the process id. */
 export async function startRole({ product, cleanup }: Run, args: readonly string[]): Promise<number> {
-  const prefix = product === limit ? product.prefix : product.prefix.slice(0, -1);
+  const prefix = product === limit ? product.prefix : programOf(product);
   const running = spawnProgram(cleanup, [product.command, ...prefix, ...args]);
   cleanup.teardown(() => running.end(product.closedBy ?? 'SIGKILL'));
   await running.waitFor('ready');

@@ -12,7 +12,7 @@ import { execute, spawnProgram, temporaryDirectory } from '../harness/rollcall.t
 import { Unit } from '../harness/unit.ts';
 import { Cleanup } from './cleanup.ts';
 import { residentBytes } from './processor-time.ts';
-import { rollcall } from './products.ts';
+import { programOf, rollcall } from './products.ts';
 import { startCore } from './roles.ts';
 import { type Run, units } from './suite.ts';
 import { bulkRequests, haproxyConfig, startInstances } from './suites/routes.ts';
@@ -115,7 +115,7 @@ async function measure(): Promise<void> {
   }
   writeFileSync(join(directory, 'haproxy.conf'), haproxyConfig(haproxyPort, ports));
   const haproxy = spawnProgram(cleanup, ['haproxy', '-f', join(directory, 'haproxy.conf')]);
-  const program = rollcall.prefix.slice(0, -1);
+  const program = programOf(rollcall);
   await execute(rollcall.command, [...program, 'virtual', 'setup', '--range=198.18.0.0/16', '--host-user=root']);
   const flags = ['--virtual-range=198.18.0.0/16', '--dns-listen=127.0.0.1:53', `--proxy-route=${routePort}=web`];
   const host = await Unit.create(cleanup, [

@@ -8,6 +8,8 @@ import type { Delivery, HealthOrder, Order, Start, WorkerReport } from './light-
 
 /** A client has up to three sockets, and a process may have 20,000 open files. */
 const clientsPerWorkerMax = 5_000;
+/** A worker's memory is not measured, but its collections would take time from the members. */
+const execArgv = ['--heap-growing-percent=200'];
 
 /** The caller resets all fields but `ready` when it has read them. */
 export class LightFleet {
@@ -68,7 +70,10 @@ class Worker {
   /** It has the hosts from `first` to before `end`. */
   readonly first: number;
   readonly end: number;
-  readonly #child: ChildProcess = fork(join(import.meta.dirname, 'light-worker.js'), { serialization: 'advanced' });
+  readonly #child: ChildProcess = fork(join(import.meta.dirname, 'light-worker.js'), {
+    serialization: 'advanced',
+    execArgv,
+  });
   readonly #ended = new Promise<void>((resolve) => this.#child.once('exit', () => resolve()));
   readonly #changes: HealthOrder[] = [];
 

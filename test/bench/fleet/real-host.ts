@@ -13,7 +13,7 @@ import { freePorts } from '../../harness/free-ports.ts';
 import { inTime, nextEvent } from '../../harness/next-event.ts';
 import { cleanEnvironment, temporaryDirectory } from '../../harness/rollcall.ts';
 import type { Cleanup } from '../cleanup.ts';
-import { rollcall } from '../products.ts';
+import { programOf, rollcall } from '../products.ts';
 import { type Access, password, user } from './access.ts';
 import {
   askedService,
@@ -77,7 +77,7 @@ export class RealHost {
     writeFileSync(join(directory, 'config', 'services.json'), JSON.stringify({ services }));
     const [api, dns, proxy, http] = (await freePorts(4)) as [number, number, number, number];
     const args = [
-      ...rollcall.prefix.slice(0, -1),
+      ...programOf(rollcall),
       'host',
       '--follow=used',
       '--log-level=error',
