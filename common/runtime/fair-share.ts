@@ -93,7 +93,7 @@ export class FairShare implements Limit {
     for (const name of holder) {
       branch.branches ??= new Map();
       const next = branch.branches.get(name) ?? { held: 0 };
-      branch.branches.set(name, next);
+      if (next.held === 0) branch.branches.set(name, next);
       next.held += amount;
       branch = next;
     }

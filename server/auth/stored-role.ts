@@ -10,6 +10,25 @@ export interface Grant extends KeyRange {
   readonly permType: Permission['permType'];
 }
 
+/** Nearly all grants are of a prefix, and take half the memory without their end. */
+class PrefixGrant implements Grant {
+  readonly start: string;
+  readonly permType: Permission['permType'];
+
+  constructor(start: string, permType: Permission['permType']) {
+    this.start = start;
+    this.permType = permType;
+  }
+
+  get end(): string {
+    return endOfPrefix(this.start);
+  }
+
+  get single(): boolean {
+    return false;
+  }
+}
+
 /** It never changes, so its identity shows whether a role has changed. */
 export interface StoredRole {
   readonly grants: readonly Grant[];
@@ -40,7 +59,14 @@ export function withoutRange(role: StoredRole, { end, single, start }: KeyRange)
 
 export function grantOf({ key, permType, rangeEnd }: Permission): Grant {
   const { end, single, start } = keyRange(key, rangeEnd);
-  return { start, end, single, permType };
+  return start !== '' && end === endOfPrefix(start)
+    ? new PrefixGrant(start, permType)
+    : { start, end, single, permType };
+}
+
+/** The last byte is raised by one. After 0xff, that is no byte, so no range has this end. */
+function endOfPrefix(prefix: string): string {
+  return prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
 }
 
 export function permissionOf({ end, permType, single, start }: Grant): Permission {

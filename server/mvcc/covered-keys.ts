@@ -23,16 +23,17 @@ export class CoveredKeys {
 
   has(key: string): boolean {
     const before = this.#intervals[this.#startingAfter(key) - 1];
-    return before !== undefined && (before.end === null || key < before.end);
+    const end = before?.end;
+    return end === null || (end !== undefined && key < end);
   }
 
   /** Whether every possible key of the range is covered. */
   covers(range: KeyRange): boolean {
     if (range.single) return this.has(range.start);
-    const before = this.#intervals[this.#startingAfter(range.start) - 1];
-    if (before === undefined) return false;
-    if (before.end === null) return true;
-    return range.start < before.end && range.end !== null && range.end <= before.end;
+    const end = this.#intervals[this.#startingAfter(range.start) - 1]?.end;
+    if (end === undefined) return false;
+    if (end === null) return true;
+    return range.start < end && range.end !== null && range.end <= end;
   }
 
   /** Whether any key of a range with two ends is covered. */

@@ -5,7 +5,7 @@
 //
 // A slab is filled once, from front to back, and never overwritten, because responses may hold
 // views of it. A superseded value leaves a hole. A slab with nothing but holes is freed at once.
-// When holes take more space than values, the slab with the most holes is compacted into the newest
+// When holes take a quarter of the space, the slab with the most holes is compacted into the newest
 // one. When the values themselves need the space, the oldest slab is freed: values that were used
 // since they were written are copied on (second chance), the others are read from their rows when
 // they are needed again.
@@ -27,6 +27,8 @@ const largeShare = 1 / 16;
 export const valueOverheadBytes = 32;
 /** How much memory around a large value may be kept along with it: the rest of its row. */
 const aroundBytesMax = 4096;
+/** With more, a put copies fewer other values. With this many, it copies about one. */
+const holesPerValue = 1 / 3;
 /** How much space holes may always take, in slabs. */
 const spareSlabs = 4;
 /**
@@ -97,7 +99,7 @@ export class ValueCache {
     if (value.length + valueOverheadBytes > this.#bytesMax) return;
     this.#place(record, value);
     for (let round = 0; this.#allocated > this.#bytesMax; round++) this.#makeRoom(round < kindRounds);
-    const holesMax = this.#live + spareSlabs * this.#slabBytes;
+    const holesMax = this.#live * holesPerValue + spareSlabs * this.#slabBytes;
     while (this.#allocated - this.#live > holesMax && this.#emptySparsest());
   }
 

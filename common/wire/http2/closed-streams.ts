@@ -2,12 +2,16 @@
 // are ignored; if the peer ended it, further frames are an error (RFC 9113 section 5.1). Closing a
 // stream only writes here; only error paths read.
 
-/** Number of streams to remember. */
+/** Number of streams to remember, once we have reset one. */
 const rememberedStreamsMax = 1024;
+/**
+ * Until then, this only decides which error a faulty peer gets. V8 keeps so small an array in its own heap.
+ */
+const rememberedStreamsMin = 16;
 
 export class ClosedStreams {
   /** Each element is id * 2, plus 1 if we reset the stream. */
-  readonly #ring = new Uint32Array(rememberedStreamsMax);
+  #ring = new Uint32Array(rememberedStreamsMin);
   #next = 0;
   /**
    * Largest id of a reset stream that is no longer remembered: up to this id, the answer is
@@ -16,10 +20,18 @@ export class ClosedStreams {
   #forgottenReset = 0;
 
   add(id: number, resetByUs: boolean): void {
+    if (resetByUs && this.#ring.length < rememberedStreamsMax) this.#grow();
     const forgotten = this.#ring[this.#next]!;
     if ((forgotten & 1) === 1 && forgotten >>> 1 > this.#forgottenReset) this.#forgottenReset = forgotten >>> 1;
     this.#ring[this.#next] = id * 2 + (resetByUs ? 1 : 0);
-    this.#next = (this.#next + 1) % rememberedStreamsMax;
+    this.#next = (this.#next + 1) % this.#ring.length;
+  }
+
+  #grow(): void {
+    const ring = new Uint32Array(rememberedStreamsMax);
+    ring.set(this.#ring);
+    this.#next = this.#ring.length;
+    this.#ring = ring;
   }
 
   /**

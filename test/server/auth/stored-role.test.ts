@@ -5,7 +5,7 @@ import { grantOf, permissionOf, storedRole, withoutRange, withPermission } from 
 import fc from '../../harness/fast-check.ts';
 
 const bytes = fc
-  .constantFrom('', '\0', 'a', 'a\0', 'b', '\xff', 'c'.repeat(130))
+  .constantFrom('', '\0', 'a', 'a\0', 'a/', 'a0', 'b', '\x01', '\xfe', '\xff', 'c'.repeat(130))
   .map((text) => Buffer.from(text, 'latin1'));
 const permission = fc.record({ key: bytes, rangeEnd: bytes, permType: fc.nat(3) }).map((it) => Permission.create(it));
 

@@ -88,7 +88,7 @@ test('values among many overwritten ones stay cached, and do not keep the memory
   }
   t.true(survivors.every((record) => record.value?.equals(value)));
   const live = (survivors.length + hot.length) * (256 + valueOverheadBytes);
-  t.true(peak <= 2 * live + 6 * mebibyte, `${peak} bytes for ${live} of values`);
+  t.true(peak <= (4 / 3) * live + 6 * mebibyte, `${peak} bytes for ${live} of values`);
 });
 
 test('if the values exceed the limit, those in use stay cached', (t) => {
