@@ -178,6 +178,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/runtime/system-random.ts', 'randomness'],
   ['common/runtime/notify.ts', 'systemd'],
   ['common/runtime/c-library.ts', 'the C library'],
+  ['common/runtime/process-memory.ts', 'the memory of the process'],
   ['common/winston-log.ts', 'log files'],
   ['common/metrics/process-metrics.ts', 'what the operating system knows of the process'],
   ['common/wire/protobuf/generate.ts', 'source files: a build tool'],
