@@ -36,6 +36,8 @@ export interface TlsAcceptorOptions {
 
 const handshakesMaxDefault = 1_000;
 const handshakeTimeoutDefaultMs = 10_000;
+/** Half of the time for which our clients wait by default. */
+const longWaitMs = 1_000;
 const timedOut = Object.assign(new Error('TLS handshake timeout'), { code: 'ERR_TLS_HANDSHAKE_TIMEOUT' });
 /** Limits log lines about failed handshakes, because any client can cause them. */
 const lineRate: Rate = { burst: 20, perSecond: 0.2 };
@@ -51,8 +53,10 @@ export class TlsAcceptor {
   readonly #addresses = new WeakMap<Socket, string | undefined>();
   /** A handshake takes milliseconds, and thousands of clients may come at once. */
   readonly #turns: SharedTurns;
-  /** Connections that wait for their turn. The port limits their number. */
-  readonly #waiting = new Set<Socket>();
+  /** Connections that wait for their turn, and since when. The port limits their number. */
+  readonly #waiting = new Map<Socket, number>();
+  /** The same, the oldest first. */
+  readonly #line: Socket[] = [];
   readonly #unfollow: () => void;
 
   constructor(options: TlsAcceptorOptions) {
@@ -99,9 +103,17 @@ export class TlsAcceptor {
     });
     socket.once('readable', () => {
       this.#unfinished.delete(socket);
-      this.#waiting.add(socket);
-      this.#turns.run(() => this.#begin(socket));
+      this.#waiting.set(socket, clock.monotonicMs());
+      this.#line.push(socket);
+      this.#turns.run(() => this.#begin(this.#takeNext()));
     });
+  }
+
+  /** In a long line, the oldest clients have given up. If they came first, nobody would ever get in. */
+  #takeNext(): Socket {
+    const oldest = this.#line[0]!;
+    const isLong = !oldest.destroyed && this.#options.clock.monotonicMs() - this.#waiting.get(oldest)! > longWaitMs;
+    return isLong ? this.#line.pop()! : this.#line.shift()!;
   }
 
   #begin(socket: Socket): void {
@@ -123,7 +135,7 @@ export class TlsAcceptor {
    */
   close(): void {
     this.#unfollow();
-    for (const socket of [...this.#unfinished, ...this.#waiting]) socket.destroy();
+    for (const socket of [...this.#unfinished, ...this.#line]) socket.destroy();
   }
 
   #handshakeDone(socket: TLSSocket): void {

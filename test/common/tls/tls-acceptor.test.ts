@@ -383,3 +383,35 @@ withOpenssl('the time for a handshake counts from the connection, and does not e
   clock.advance(2_000);
   t.like(accepted, [{ destroyed: true }, { destroyed: false }]);
 });
+
+withOpenssl('handshakes begin in order, but the newest first once the oldest has waited for a second', async (t) => {
+  const ca = await certificates(t);
+  const tls = readServerTls(listenerTls(await ca.issue('server')));
+  for (const [waitMs, expected] of [
+    [900, [0, 1, 2]],
+    [1_100, [2, 1, 0]],
+  ] as const) {
+    const clock = new SimulatedClock();
+    const acceptor = new TlsAcceptor({ tls, clock, log: warnings().log, secured: () => {} });
+    const accepted: Socket[] = [];
+    const port = await acceptWith(t, {
+      accept: (socket: Socket) => accepted.push(socket) && acceptor.accept(socket),
+      close: () => acceptor.close(),
+    } as never);
+    const connect = () => secured(t, port, { ca: read(ca.cert) });
+    await connect();
+    clock.pause(20);
+    const clients = [];
+    const begun: number[] = [];
+    for (const index of [0, 1, 2]) {
+      clients.push(connect());
+      await eventually('its first bytes', () => (accepted[index + 1]?.readableLength ?? 0) > 0);
+      // Node adds listeners when TLS takes over the socket.
+      accepted[index + 1]!.once('newListener', () => begun.push(index));
+    }
+    clock.pause(waitMs);
+    await clock.settle();
+    await Promise.all(clients);
+    t.deepEqual(begun, [...expected]);
+  }
+});
