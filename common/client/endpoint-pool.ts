@@ -21,7 +21,7 @@ const staggerMs = 200;
  * member list.
  */
 const returnAfterMs = 5_000;
-/** A lost standby is replaced after this time. At once, a fleet would add its handshakes to a failover. */
+/** A lost standby is not replaced before this time, or a fleet would add its handshakes to a failover. */
 const standbyPatienceMs = 30_000;
 /** How the error begins if no endpoint can be used. */
 export const noEndpointText = 'no endpoint is available';
@@ -141,7 +141,7 @@ export class EndpointPool {
     const ready = others.filter(({ silence, state }) => state === 'ready' && !silence.isSilent);
     if (ready.length > 0) {
       this.#standbyAtMs = undefined;
-      ready.splice(this.#first(ready.length), 1);
+      ready.splice(this.#first(ready.length), 1)[0]!.isStandby = true;
       if (this.inUse?.state === 'ready') for (const surplus of ready) surplus.release();
       return;
     }
@@ -149,7 +149,10 @@ export class EndpointPool {
     this.#standbyAtMs ??= nowMs + standbyPatienceMs;
     if (nowMs < this.#standbyAtMs) return;
     const usable = others.filter(({ state }) => state === 'idle' || state === 'connecting');
-    usable[this.#first(usable.length)]?.connect();
+    const standby = usable[this.#first(usable.length)];
+    if (standby === undefined) return;
+    standby.isStandby = true;
+    standby.connect();
   }
 
   /** An idle connection proves nothing: its member may have lost power too. */
@@ -249,7 +252,8 @@ export class EndpointPool {
    */
   moveOn(from: Endpoint): void {
     if (this.endpoints[this.#current] !== from || this.endpoints.length === 1) return;
-    this.#current = (this.#current + 1) % this.endpoints.length;
+    const standby = this.#nextReady((endpoint) => endpoint.isStandby && endpoint !== from);
+    this.#current = standby ?? (this.#current + 1) % this.endpoints.length;
     this.endpoints[this.#current]!.connect();
   }
 

@@ -87,6 +87,8 @@ export class Endpoint {
   inspected: GrpcClient | undefined;
   /** The connection in progress is only for an inspection; no call needs it. */
   isProbe = false;
+  /** It is connected only in case another is lost. If its own connection ends, it becomes idle and stays so. */
+  isStandby = false;
   /** When an additional connection last failed to open; the server may not allow more. */
   #growthFailedAtMs = Number.NEGATIVE_INFINITY;
   /** Connections that take no new calls but still finish earlier ones. */
@@ -116,6 +118,7 @@ export class Endpoint {
    * while another is being opened.
    */
   get client(): GrpcClient | undefined {
+    this.isStandby = false;
     const oldest = this.#clients[0];
     return oldest === undefined || oldest.calls < callsPerConnection ? oldest : this.#clientWithRoom();
   }
@@ -153,9 +156,8 @@ export class Endpoint {
     const clients = this.#clients;
     if (this.state !== 'ready' || this.#connecting !== undefined || clients.some(({ calls }) => calls > 0)) return;
     this.#clients = [];
-    this.state = 'idle';
+    this.#rest();
     for (const client of clients) client.close();
-    this.#options.onChange(this);
   }
 
   /** Starts connecting, unless a connection is ready or in progress. */
@@ -238,7 +240,15 @@ export class Endpoint {
       this.#growthFailedAtMs = this.#options.clock.monotonicMs();
     }
     this.#clients = this.#clients.filter((other) => other !== client);
-    if (this.#clients.length === 0 && this.state !== 'failed') this.#failed(error);
+    if (this.#clients.length > 0 || this.state === 'failed') return;
+    // A full port closes idle connections first. If they returned at once, each would push out another.
+    if (this.isStandby && this.state === 'ready') this.#rest();
+    else this.#failed(error);
+  }
+
+  #rest(): void {
+    this.state = 'idle';
+    this.#options.onChange(this);
   }
 
   /** The endpoint answers but must not get calls: closes all its connections. */

@@ -7,6 +7,7 @@ import { MemberNews, memberListText } from '../../../common/client/member-news.t
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import { Member, MemberListResponse, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { FakeNetwork } from './fake-dial.ts';
@@ -261,9 +262,9 @@ test('a client with a standby loses its member without a new connection, and a f
 });
 
 /** A client with a standby, and the endpoints of its open connections. */
-async function withStandby() {
+async function withStandby(seed = 1) {
   const members = ['a:1', 'b:1', 'c:1'];
-  const all = following(members.join(), members, { keepsStandby: true });
+  const all = following(members.join(), members, { keepsStandby: true, random: seededRandom(seed) });
   const first = await all.whoAnswers();
   await all.clock.runFor(10_000);
   const connected = () => all.network.connections.flatMap(({ endpoint, state }) => (state === 'ready' ? endpoint : []));
@@ -290,4 +291,25 @@ test('a client keeps two connections when a replaced standby returns, and stays 
   network.attempts.length = 0;
   await clock.runFor(600_000);
   t.deepEqual([await whoAnswers(), network.attempts], [first, []]);
+});
+
+test('a standby that a full port has closed does not return at once', async (t) => {
+  const { clock, connected, network, standby } = await withStandby();
+  network.attempts.length = 0;
+  for (const connection of network.connections) if (connection.endpoint === standby) connection.lose();
+  await clock.runFor(20_000);
+  t.deepEqual(network.attempts, []);
+  await clock.runFor(30_000);
+  t.is(connected().length, 2);
+});
+
+test('calls move from a member that cannot serve to the standby, without a new connection', async (t) => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const { first, network, standby, whoAnswers } = await withStandby(seed);
+    const { answer } = network;
+    network.answer = (endpoint, ...call) =>
+      endpoint === first ? Promise.reject(apiError('timeoutDueToLeaderFail')) : answer(endpoint, ...call);
+    network.attempts.length = 0;
+    t.deepEqual([await whoAnswers(), network.attempts], [standby, []]);
+  }
 });
