@@ -110,8 +110,10 @@ export class WatchStream {
   #progress: StreamProgress | undefined;
   /** The watches up to this id were confirmed before any progress request that can be answered. */
   #lastIncludedId = 0;
-  /** The parts of a resumption that have not been sent. An empty one stands for its end. */
+  /** The parts of a resumption that have not been sent. The last is empty, so this lasts until all are confirmed. */
   #parts: (readonly CarriedWatch[])[] = [];
+  /** `currentAtMs` when the resumption began. */
+  #resumedAtMs = Number.NEGATIVE_INFINITY;
   #isCreating = false;
   /** The stream leads to etcd's grpc-proxy, which may send keepalives to another member. */
   #isProxied = false;
@@ -136,6 +138,7 @@ export class WatchStream {
 
   /** A watch that is open and has caught up has got all that was acknowledged before this time. */
   get currentAtMs(): number {
+    if (this.isResuming) return this.#resumedAtMs;
     const renewedAtMs = this.#isProxied ? undefined : this.#service.watchesCurrentAtMs?.();
     return Math.max(this.#currentAtMs, renewedAtMs ?? this.#currentAtMs);
   }
@@ -195,6 +198,7 @@ export class WatchStream {
   }
 
   #createAll(): void {
+    this.#resumedAtMs = this.currentAtMs;
     this.#parts = [...resumptionParts([...this.#watches.keys()]), []];
     this.#continue();
   }

@@ -58,7 +58,7 @@ async function resuming(waitMs: number) {
   etcd.put('0/key', 'missed');
   etcd.put('80/key', 'missed');
   const live = () => mirrors.filter(({ state }) => state === 'live').length;
-  return { clock, etcd, live, member, mirrors, seen };
+  return { clock, etcd, live, member, mirrors, seen, stream };
 }
 
 test('an urgent mirror gets its changes before the others are resumed, and the member never has many requests', async (t) => {
@@ -84,4 +84,14 @@ test('a resumption goes on if watches are closed meanwhile, and begins again if 
   for (const mirror of mirrors.slice(1, 40)) mirror.close();
   await clock.runFor(5_000);
   t.deepEqual([etcd.watches, live(), seen.changes], [42, 42, [80, 0]]);
+});
+
+test('keepalives do not make a view younger while some of its watches are not resumed', async (t) => {
+  const { clock, etcd, stream } = await resuming(1_000);
+  Object.assign(etcd.service, { watchesCurrentAtMs: () => clock.monotonicMs() });
+  const lostAtMs = clock.monotonicMs();
+  await clock.runFor(4_000);
+  t.true(stream.currentAtMs <= lostAtMs + 100);
+  await clock.runFor(4_000);
+  t.is(stream.currentAtMs, clock.monotonicMs());
 });
