@@ -175,6 +175,7 @@ export class ReaderPresence {
    */
   async #keep(written: Promise<void>): Promise<void> {
     await written;
+    this.#isReport = false;
     const before = this.#key;
     if (this.#borrowed === undefined || before === undefined) return;
     const request = LeaseGrantRequest.create({ ttl: leaseTtlSeconds });

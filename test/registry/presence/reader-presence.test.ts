@@ -62,3 +62,22 @@ test('a refused report is repeated after seconds, and a drain does not wait for 
   t.deepEqual(sent, ['report', 'report', 'change']);
   await clock.outcome(presence.close());
 });
+
+test('the record for the next process is no report, which a busy member could refuse', async (t) => {
+  const { clock, etcd, presence } = host();
+  const onLease = presence.offerLease(15_000)!;
+  presence.start();
+  etcd.grant(0xan, 15);
+  onLease(0xan);
+  await clock.settle();
+  presence.report();
+  await clock.settle();
+  const { put } = etcd.service;
+  etcd.service.put = (request, call) =>
+    isBackground(call) ? Promise.reject(apiError('tooManyRequests')) : put(request, call);
+  await clock.outcome(presence.close({ keepsRecord: true }));
+  t.deepEqual(
+    [...etcd.rows.values()].map(({ lease }) => etcd.leases.get(lease)?.ttl),
+    [30],
+  );
+});
