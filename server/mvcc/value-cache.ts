@@ -27,7 +27,7 @@ const largeShare = 1 / 16;
 export const valueOverheadBytes = 32;
 /** How much memory around a large value may be kept along with it: the rest of its row. */
 const aroundBytesMax = 4096;
-/** With more, a put copies fewer other values. With this many, it copies about one. */
+/** Bytes of holes for each byte of values. A lower share saves memory, but makes a put copy more other values. */
 const holesPerValue = 1 / 3;
 /** How much space holes may always take, in slabs. */
 const spareSlabs = 4;
