@@ -1,5 +1,5 @@
-// Linearizable reads waiting for confirmation. Reads that arrive together share a round, and few
-// rounds are in progress at a time; reads that arrive meanwhile share the next one. Each attempt
+// Linearizable reads waiting for confirmation. Reads that arrive together share a round. Few requests
+// are in progress at a time, and the next one is for all rounds that have begun meanwhile. Each request
 // has an id that is never reused (etcd-io/etcd#20418). A round is over when its confirmed index has
 // been applied on this member.
 
@@ -9,16 +9,14 @@ import type { ReadState } from '../raft/types.ts';
 
 /** Limit for waiting reads; more are refused. */
 const waitingReadsMax = 100_000;
-/**
- * Limit for requested but unconfirmed rounds: the next one may be sent while one is in progress.
- */
+/** Limit for unanswered requests: the next one may be sent while one is in progress. */
 const unconfirmedMax = 2;
 /** A read does not join a round that is older than this, because it would share its deadline. */
 const sharedWithinMs = 100;
 
 /** The reads of one round; all of them began before the round was requested. */
 export class ReadRound {
-  /** The id of the latest attempt. */
+  /** The id of the latest request. */
   id = 0;
   readers = 0;
   readonly deadlineMs: number;
@@ -57,9 +55,10 @@ export class ReadRounds {
   #nextId = 1;
   /** Rounds to be requested, oldest first; the last one accepts new reads. */
   #unasked: ReadRound[] = [];
-  /** Requested rounds that are not over, by id. */
-  readonly #asked = new Map<number, ReadRound>();
-  #unconfirmed = 0;
+  /** Requested rounds that are not over, oldest first. */
+  #asked: ReadRound[] = [];
+  /** The ids of the unanswered requests. */
+  #unconfirmed: number[] = [];
   #readers = 0;
 
   constructor(raft: Raft) {
@@ -91,81 +90,77 @@ export class ReadRounds {
 
   /** The deadline of the read that has waited longest; Infinity if none waits. */
   get firstDeadlineMs(): number {
-    return Math.min(...[...this.#asked.values(), ...this.#unasked].map(({ deadlineMs }) => deadlineMs));
+    return Math.min(...[...this.#asked, ...this.#unasked].map(({ deadlineMs }) => deadlineMs));
   }
 
   get hasUnasked(): boolean {
     return this.#unasked.length > 0;
   }
 
-  /** Requests the waiting rounds, if there is a leader to ask and not too many are in progress. */
+  /** Requests the waiting rounds, if there is a leader to ask and not too many requests are in progress. */
   ask(): void {
-    while (this.#unasked.length > 0 && this.#unconfirmed < unconfirmedMax) {
-      const id = this.#nextId++;
-      // The core may remember an id even if it refuses the request, so each attempt takes a new
-      // one.
-      if (!this.#raft.requestRead(id)) return;
-      const round = this.#unasked.shift()!;
+    if (this.#unasked.length === 0 || this.#unconfirmed.length >= unconfirmedMax) return;
+    // The core may remember an id even if it refuses the request, so each attempt takes a new one.
+    const id = this.#nextId++;
+    if (!this.#raft.requestRead(id)) return;
+    for (const round of this.#unasked) {
       round.id = id;
-      this.#asked.set(id, round);
-      this.#unconfirmed++;
+      this.#asked.push(round);
     }
+    this.#unasked = [];
+    this.#unconfirmed.push(id);
   }
 
-  /** The core will no longer answer these reads: they are requested again with new ids. */
+  /** The core will no longer answer these reads: they are requested again with a new id. */
   lost(ids: readonly number[]): void {
-    for (const id of ids) {
-      const round = this.#asked.get(id);
-      if (round === undefined || round.isConfirmed) continue;
-      this.#asked.delete(id);
-      this.#unconfirmed--;
-      this.#unasked.unshift(round);
-    }
+    if (ids.length === 0) return;
+    const isLost = (round: ReadRound): boolean => !round.isConfirmed && ids.includes(round.id);
+    this.#unasked.unshift(...this.#asked.filter(isLost));
+    this.#keepAsked((round) => !isLost(round));
   }
 
   confirmed(read: ReadState, appliedIndex: number): void {
-    const round = this.#asked.get(read.id);
-    if (round === undefined || round.isConfirmed) return;
-    this.#unconfirmed--;
-    round.index = read.index;
-    for (const listener of round.onConfirmed) listener();
-    if (read.index <= appliedIndex) this.#finish(round);
+    for (const round of this.#asked) {
+      if (round.id !== read.id || round.isConfirmed) continue;
+      round.index = read.index;
+      for (const listener of round.onConfirmed) listener();
+    }
+    this.applied(appliedIndex);
   }
 
   applied(appliedIndex: number): void {
-    for (const round of this.#asked.values()) if (round.index <= appliedIndex) this.#finish(round);
+    if (this.#asked.length === 0) return;
+    for (const round of this.#asked) {
+      if (round.index > appliedIndex) continue;
+      this.#readers -= round.readers;
+      round.finish();
+    }
+    this.#keepAsked((round) => round.index > appliedIndex);
   }
 
   expire(nowMs: number): void {
-    for (const round of this.#asked.values()) {
-      if (round.deadlineMs > nowMs) continue;
-      this.#forget(round);
+    const isInTime = (round: ReadRound): boolean => round.deadlineMs > nowMs;
+    for (const round of [...this.#asked, ...this.#unasked]) {
+      if (isInTime(round)) continue;
+      this.#readers -= round.readers;
       round.fail(apiError(round.isConfirmed ? 'timeoutWaitAppliedIndex' : 'timeout'));
     }
-    const late = this.#unasked.filter((round) => round.deadlineMs <= nowMs);
-    this.#unasked = this.#unasked.filter((round) => round.deadlineMs > nowMs);
-    for (const round of late) {
-      this.#readers -= round.readers;
-      round.fail(apiError('timeout'));
-    }
+    this.#unasked = this.#unasked.filter(isInTime);
+    this.#keepAsked(isInTime);
   }
 
   failAll(error: Error): void {
-    for (const round of [...this.#asked.values(), ...this.#unasked]) round.fail(error);
-    this.#asked.clear();
+    for (const round of [...this.#asked, ...this.#unasked]) round.fail(error);
     this.#unasked = [];
-    this.#unconfirmed = 0;
+    this.#keepAsked(() => false);
     this.#readers = 0;
   }
 
-  #finish(round: ReadRound): void {
-    this.#forget(round);
-    round.finish();
-  }
-
-  #forget(round: ReadRound): void {
-    this.#asked.delete(round.id);
-    this.#readers -= round.readers;
-    if (!round.isConfirmed) this.#unconfirmed--;
+  /** A request no longer counts once no round waits for its answer. */
+  #keepAsked(stays: (round: ReadRound) => boolean): void {
+    this.#asked = this.#asked.filter(stays);
+    this.#unconfirmed = this.#unconfirmed.filter((id) =>
+      this.#asked.some((round) => round.id === id && !round.isConfirmed),
+    );
   }
 }
