@@ -19,6 +19,10 @@ export const hashQuestionName = 'hash';
  * result.
  */
 const soonMs = 60_000;
+/** Hashing a large store takes minutes. The others get this many times as long as the leader has needed. */
+const patiencePerOwnTime = 4;
+/** After a round without a result, the pause is at least this many times as long as the leader's own hash took. */
+const pausePerOwnTime = 20;
 
 export interface CorruptionCheckOptions {
   /** Time between two comparisons; 0 turns them off. */
@@ -30,7 +34,8 @@ export interface CorruptionCheckOptions {
   /** All members except this one. */
   readonly others: () => readonly bigint[];
   readonly isLeading: () => boolean;
-  readonly ask: (member: bigint, question: Buffer) => Promise<Buffer>;
+  /** The member has `longerMs` more than the usual time for its answer. */
+  readonly ask: (member: bigint, question: Buffer, longerMs: number) => Promise<Buffer>;
   readonly raiseAlarm: (member: bigint) => Promise<unknown>;
 }
 
@@ -38,6 +43,8 @@ export class CorruptionCheck {
   readonly #options: CorruptionCheckOptions;
   #timer: Timer | undefined;
   #isChecking = false;
+  /** How long this member's last hash took. */
+  #ownMs = 0;
 
   constructor(options: CorruptionCheckOptions) {
     this.#options = options;
@@ -71,7 +78,8 @@ export class CorruptionCheck {
     } finally {
       this.#isChecking = false;
     }
-    if (isLeading()) this.#scheduleIn(isDone ? everyMs : Math.min(soonMs, everyMs));
+    const againMs = Math.max(soonMs, pausePerOwnTime * this.#ownMs);
+    if (isLeading()) this.#scheduleIn(isDone ? everyMs : Math.min(againMs, everyMs));
   }
 
   /** Compares all members once. Returns false if at least one of them could not be compared. */
@@ -102,14 +110,16 @@ export class CorruptionCheck {
   }
 
   async #hashes(members: readonly bigint[], question: HashQuestion): Promise<Map<bigint, number>> {
-    const { ask, memberId, store, log } = this.#options;
+    const { ask, clock, memberId, store, log } = this.#options;
     const found = new Map<bigint, number>();
+    const begunMs = clock.monotonicMs();
     const own = await answerHash(store, question);
+    this.#ownMs = clock.monotonicMs() - begunMs;
     if (!own.comparable) return found;
     found.set(memberId, own.hash);
     const bytes = encode(HashQuestion, question);
     const asking = members.map(async (id) => {
-      const answer = decode(HashAnswer, await ask(id, bytes));
+      const answer = decode(HashAnswer, await ask(id, bytes, patiencePerOwnTime * this.#ownMs));
       if (answer.comparable) found.set(id, answer.hash);
     });
     for (const [i, settled] of (await Promise.allSettled(asking)).entries()) {

@@ -58,7 +58,7 @@ export class LeaderDuties {
       log,
       others: () => membership.members.map(({ id }) => id).filter((id) => id !== raft.id),
       isLeading,
-      ask: (member, question) => replica().askMember(member, hashQuestionName, question),
+      ask: (member, question, longerMs) => replica().askMember(member, hashQuestionName, question, longerMs),
       raiseAlarm: (memberId) => {
         const { ACTIVATE: action } = AlarmRequestAlarmAction;
         return propose({ alarm: { action, memberId, alarm: AlarmType.CORRUPT, byQuota: false, fullAtBytes: 0 } });

@@ -146,34 +146,36 @@ export class Forwarder {
     return found ? remaining : null;
   }
 
-  /** Sends a named query to any member. */
-  async question(member: bigint, name: string, body: Buffer): Promise<Buffer> {
-    const answer = await this.#ask(member, (id) => ({
-      kind: 'question',
-      id,
-      name,
-      body,
-    }));
+  /** Sends a named query to any member, which has `longerMs` more than the usual time for it. */
+  async question(member: bigint, name: string, body: Buffer, longerMs = 0): Promise<Buffer> {
+    const answer = await this.#ask(member, (id) => ({ kind: 'question', id, name, body }), longerMs);
     if (answer.kind !== 'answer') throw apiError('timeoutDueToConnectionLost');
     return answer.body;
   }
 
-  async #ask(to: bigint, request: (id: bigint) => DriverMessage): Promise<DriverMessage> {
+  async #ask(to: bigint, request: (id: bigint) => DriverMessage, longerMs = 0): Promise<DriverMessage> {
     let answer: DriverMessage | undefined;
-    await this.#exchange(to, 1, request, (message) => {
+    const take = (message: DriverMessage): boolean => {
       answer = message;
       return true;
-    });
+    };
+    await this.#exchange(to, 1, request, take, longerMs);
     return answer!;
   }
 
   /** Sends a request and passes the answers to `take` until it has everything. */
-  #exchange(to: bigint, weight: number, request: (id: bigint) => DriverMessage, take: Waiting['take']): Promise<void> {
+  #exchange(
+    to: bigint,
+    weight: number,
+    request: (id: bigint) => DriverMessage,
+    take: Waiting['take'],
+    longerMs = 0,
+  ): Promise<void> {
     return new Promise((done, fail) => {
       if (this.#weight + weight > this.#options.waitingMax) return fail(apiError('tooManyRequests'));
       const id = this.#nextId;
       this.#nextId = BigInt.asUintN(64, id + 1n);
-      const deadlineMs = this.#options.clock.monotonicMs() + this.#options.requestTimeoutMs;
+      const deadlineMs = this.#options.clock.monotonicMs() + this.#options.requestTimeoutMs + longerMs;
       const message = request(id);
       const isRenewal = message.kind === 'keepAlive' || (message.kind === 'question' && message.name === renewalsName);
       const waiting = { to, deadlineMs, weight, isRenewal, take, done, fail };

@@ -156,9 +156,9 @@ export class Replica {
     return this.#questions.remaining(lease);
   }
 
-  /** Sends a named query to another member; rejects if no answer arrives in time. */
-  askMember(member: bigint, name: string, body: Buffer): Promise<Buffer> {
-    return this.#stopped ? Promise.reject(apiError('stopped')) : this.#forwarder.question(member, name, body);
+  /** Sends a named query to another member; rejects if no answer arrives in the usual time plus `longerMs`. */
+  askMember(member: bigint, name: string, body: Buffer, longerMs = 0): Promise<Buffer> {
+    return this.#stopped ? Promise.reject(apiError('stopped')) : this.#forwarder.question(member, name, body, longerMs);
   }
 
   // ---- called by the network

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { sleep } from '../../../common/runtime/wait.ts';
 import { CorruptionCheck, hashAnswer } from '../../../server/cluster/corruption-check.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { TestNode } from '../../harness/test-node.ts';
@@ -99,6 +100,29 @@ test('a leader compares soon after its election, then at its interval, and stops
   compared.check.stop();
   await clock.runFor(8_000_000);
   t.is(compared.asked, 2);
+});
+
+test('the others get more time for a large store, and a round without a result is not repeated at once', async (t) => {
+  const [own] = await members(['same']);
+  const { clock, node } = own!;
+  const settled = node.store.rows.settled.bind(node.store.rows);
+  node.store.rows.settled = () => sleep(clock, 30_000).then(settled);
+  const asked: number[][] = [];
+  new CorruptionCheck({
+    ...{ everyMs: 3_600_000, memberId: 1n, store: node.store, clock, log: new RecordingLogger() },
+    others: () => [2n],
+    isLeading: () => true,
+    ask: async (_member, _question, longerMs) => {
+      asked.push([Math.round(clock.monotonicMs() / 10_000) * 10, longerMs / 1000]);
+      throw new Error('no answer');
+    },
+    raiseAlarm: async () => {},
+  }).start();
+  await clock.runFor(800_000);
+  t.deepEqual(asked, [
+    [90, 120],
+    [720, 120],
+  ]);
 });
 
 test('an interval of 0 turns the comparison off', async (t) => {
