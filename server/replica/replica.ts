@@ -19,6 +19,7 @@ import { CommitNews } from './commit-news.ts';
 import { Forwarder, type LeaderWork } from './forwarder.ts';
 import { handOver, settled } from './hand-over.ts';
 import { KnownLeader } from './known-leader.ts';
+import { LeaderPatience } from './leader-patience.ts';
 import { LeaderQuestions } from './leader-questions.ts';
 import { Linearizer } from './linearizer.ts';
 import { LogRelease } from './log-release.ts';
@@ -46,6 +47,7 @@ export class Replica {
   readonly #reads: ReadRounds;
   readonly #linearizer: Linearizer;
   readonly #ticks: Ticks;
+  readonly #patience: LeaderPatience;
   readonly #logWrites: LogWrites;
   readonly #logRelease: LogRelease;
   readonly #applyLoop: ApplyLoop;
@@ -61,6 +63,7 @@ export class Replica {
     this.#raft = raft;
     this.#reads = new ReadRounds(raft);
     this.#ticks = new Ticks(options);
+    this.#patience = new LeaderPatience(options);
     this.knownLeader = new KnownLeader(options);
     this.lag = new MemberLag(options);
     this.#logRelease = new LogRelease(options);
@@ -176,8 +179,10 @@ export class Replica {
       this.options.onFailure(new Error(lost));
       return;
     }
+    if (this.#patience.drops(message)) return;
     if (message.kind === 'append') this.lag.heardCommit(message.commit);
     this.#raft.step(message);
+    if (from === this.#raft.leader && message.kind !== 'preVote') this.#patience.heard(from);
     this.#pump();
   }
 
@@ -203,6 +208,7 @@ export class Replica {
   /** A member's connection to this one has broken. */
   disconnected(member: bigint): void {
     if (member === this.#raft.leader) this.#lostLeader = member;
+    this.#patience.gone(member);
     this.#raft.disconnected(member);
   }
 
@@ -239,6 +245,7 @@ export class Replica {
     const stalledTicks = this.#logWrites.tick();
     this.#ticks.tick(stalledTicks, this.#applyLoop.isInterrupted);
     this.lag.tick(stalledTicks);
+    this.#patience.tick();
     this.#pump();
   }
 
@@ -329,6 +336,7 @@ export class Replica {
   }
 
   #send(message: Message): void {
+    if (this.#patience.drops(message)) return;
     if (message.kind === 'snapshot') this.options.snapshots.send(message.to, message.position);
     if (!this.#commitNews.takes(message)) this.options.peers.sendMessage(message);
   }

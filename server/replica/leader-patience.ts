@@ -1,0 +1,64 @@
+// Whether a silent leader may only be slow. Members have the same data and similar load, so one whose own event
+// loop has stalled lately, as in a garbage collection on a busy machine, expects the same of its leader. It then
+// takes no part in pre-votes for a while longer, because an election would add to the load. This follows the local
+// health of Lifeguard (Dadgar et al., 2018). It still reports in the usual time that it has no leader.
+//
+// Worked example: the election timeout is 1 s, and a tick came 800 ms late -> the leader may be silent for 2.6 s.
+
+import type { Message } from '../raft/message.ts';
+import type { ReplicaOptions } from './replica-options.ts';
+
+/** In election timeouts. A shorter stall is harmless, and a longer one is a pause of this machine alone. */
+const stall = { min: 0.25, max: 4 } as const;
+const patiencePerStall = 2;
+/** In election timeouts. */
+const patienceMax = 4;
+const rememberedMs = 600_000;
+
+type LeaderPatienceOptions = Pick<ReplicaOptions, 'clock' | 'electionMs' | 'tickMs'>;
+
+export class LeaderPatience {
+  readonly #options: LeaderPatienceOptions;
+  #tickedAtMs: number | undefined;
+  /** The longest recent stall, and when it ended. */
+  #stall = { ms: 0, atMs: 0 };
+  /** The last leader, unless it is known to be gone. */
+  #heard: { readonly leader: bigint; atMs: number } | undefined;
+
+  constructor(options: LeaderPatienceOptions) {
+    this.#options = options;
+  }
+
+  tick(): void {
+    const { clock, electionMs, tickMs } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const lateMs = nowMs - (this.#tickedAtMs ?? nowMs) - tickMs;
+    this.#tickedAtMs = nowMs;
+    if (nowMs - this.#stall.atMs > rememberedMs) this.#stall = { ms: 0, atMs: nowMs };
+    const counts = lateMs >= stall.min * electionMs && lateMs <= stall.max * electionMs;
+    if (counts && lateMs >= this.#stall.ms) this.#stall = { ms: lateMs, atMs: nowMs };
+  }
+
+  /** Call this for each message of the current leader. */
+  heard(leader: bigint): void {
+    const atMs = this.#options.clock.monotonicMs();
+    if (this.#heard?.leader === leader) this.#heard.atMs = atMs;
+    else this.#heard = { leader, atMs };
+  }
+
+  /** The member is not merely slow: its connection has broken, or it no longer leads. */
+  gone(member: bigint): void {
+    if (member === this.#heard?.leader) this.#heard = undefined;
+  }
+
+  /** Whether a message to or from this member must be dropped. */
+  drops({ from, kind }: Message): boolean {
+    if (kind !== 'preVote') return false;
+    this.gone(from);
+    const { clock, electionMs } = this.#options;
+    const patienceMs = Math.min(patienceMax * electionMs, patiencePerStall * this.#stall.ms);
+    return (
+      patienceMs > 0 && this.#heard !== undefined && clock.monotonicMs() < this.#heard.atMs + electionMs + patienceMs
+    );
+  }
+}
