@@ -324,6 +324,7 @@ function serveClients(
     maxRequestBytes: config.node.requestBytesMax,
     ...(config.concurrentStreamsMax === undefined ? {} : { concurrentStreamsMax: config.concurrentStreamsMax }),
     connectionsMax: config.connectionsMax,
+    onInputWait: (waitedMs) => node.inputWaited(waitedMs),
     limitList: environment.limitList,
     ...config.browsers,
     guards: dashboard.guards,

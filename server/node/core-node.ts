@@ -85,6 +85,8 @@ export interface CoreNode {
   readonly peerUrls: ReadonlyMap<bigint, readonly string[]>;
   /** The current store; installing a snapshot replaces it. */
   readonly backing: KeyValueStore;
+  /** Input of a client has waited this long for its turn. */
+  inputWaited(waitedMs: number): void;
   /** Handles a message from another member. */
   receive(from: bigint, message: PeerMessage): void;
   /** The other members have removed this one for good, so the node ends. */
@@ -243,6 +245,7 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
     get backing() {
       return rows.store;
     },
+    inputWaited: (waitedMs) => duties.inputWaited(waitedMs),
     receive: (from, message) => replica.receive(from, message),
     removed: () => {
       replica.removed();

@@ -15,6 +15,10 @@ import type { Replica } from '../replica/replica.ts';
 import type { NodeSettings } from './core-node-options.ts';
 import type { State } from './state.ts';
 
+/** A member tells its leader with this that it reads its clients late. Leaders up to 0.4.0 ignore it. */
+export const lateInputName = 'lateInput';
+const lateInput = { waitedMsMin: 1_000, toldEveryMs: 500 } as const;
+
 export interface LeaderDutiesOptions {
   readonly settings: Pick<NodeSettings, 'autoCompaction' | 'corruptCheckMs'>;
   readonly clock: Clock;
@@ -32,6 +36,7 @@ export class LeaderDuties {
   readonly #options: LeaderDutiesOptions;
   readonly #autoCompactor: AutoCompactor;
   readonly #corruptionCheck: CorruptionCheck;
+  #lateInputAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: LeaderDutiesOptions) {
     this.#options = options;
@@ -87,6 +92,19 @@ export class LeaderDuties {
     const { isLeading, readWaitMs } = this.#options.replica();
     this.leaseClock.look(isLeading ? readWaitMs : 0);
     if (isLeading) this.leases.work();
+  }
+
+  /** On any member: input of a client has waited for its turn, and the renewal of a lease may be behind it. */
+  inputWaited(waitedMs: number): void {
+    const { clock, raft, replica } = this.#options;
+    if (waitedMs < lateInput.waitedMsMin || clock.monotonicMs() < this.#lateInputAtMs + lateInput.toldEveryMs) return;
+    this.#lateInputAtMs = clock.monotonicMs();
+    if (raft.role === 'leader' || raft.leader === 0n) this.leaseClock.slowDown();
+    // If this is lost, the next one follows in a moment.
+    else
+      replica()
+        .askMember(raft.leader, lateInputName, Buffer.alloc(0))
+        .catch(() => {});
   }
 
   stop(): void {

@@ -13,7 +13,7 @@ import { Replica } from '../replica/replica.ts';
 import type { WatchHub } from '../watch/watch-hub.ts';
 import type { CoreNodeOptions, NodeBudgets } from './core-node-options.ts';
 import type { DurableState } from './durable-state.ts';
-import { LeaderDuties } from './leader-duties.ts';
+import { LeaderDuties, lateInputName } from './leader-duties.ts';
 import { statusQuestionName } from './member-status.ts';
 import { SnapshotExchange } from './snapshot-exchange.ts';
 import type { State, StateOptions } from './state.ts';
@@ -112,6 +112,13 @@ export function openReplica(parts: OpenReplicaOptions): OpenedReplica {
       [hashQuestionName, (question) => hashAnswer(store, question)],
       [authQuestionName, (question) => question],
       [statusQuestionName, parts.answerStatus],
+      [
+        lateInputName,
+        (question) => {
+          duties.leaseClock.slowDown();
+          return question;
+        },
+      ],
     ]),
     onApplied: () => watches.flush(),
     onLeading: (leads) => {

@@ -60,6 +60,8 @@ export interface ServeServiceOptions extends OperationsOptions, BrowserRules, Pi
   /** Limit of open connections on each port. Default 10,000. */
   readonly connectionsMax?: number;
   readonly limitList?: LimitList | undefined;
+  /** See `GrpcServerOptions.onInputWait`. */
+  readonly onInputWait?: (waitedMs: number) => void;
 }
 
 export interface ServedService {

@@ -8,7 +8,7 @@ import type { LargeAnswers } from '../../wire/api/large-answers.ts';
 import type { Method } from '../../wire/api/method.ts';
 import { WatchResponseCodec } from '../../wire/api/watch-response-codec.ts';
 import type { MethodStats } from '../../wire/grpc/method-stats.ts';
-import type { GrpcServer, StreamHandler, UnaryHandler } from '../../wire/grpc/server.ts';
+import type { GrpcServer, GrpcServerOptions, StreamHandler, UnaryHandler } from '../../wire/grpc/server.ts';
 import { createGrpcServer } from '../../wire/grpc/server.ts';
 import { serverLimits } from '../../wire/http2/limits.ts';
 import { orSelfEncoded } from '../../wire/protobuf/self-encoded.ts';
@@ -20,7 +20,7 @@ import type { HealthChecks } from '../operations/operations-routes.ts';
 import { HttpSide } from './http-side.ts';
 import { http2Side } from './http2-side.ts';
 
-export interface ServiceSidesOptions extends GatewayOptions {
+export interface ServiceSidesOptions extends GatewayOptions, Pick<GrpcServerOptions, 'onInputWait'> {
   readonly stats: (method: Method) => MethodStats;
   readonly largeAnswers: LargeAnswers;
   /** For gRPC's health service. Absent: neither that nor reflection is served. */
@@ -45,6 +45,7 @@ export function serviceSides(options: ServiceSidesOptions): ServiceSides {
       ...(health === undefined ? [] : [...Object.values(healthMethods), ...reflectionMethods]),
     ],
     implement: implementation(options),
+    onInputWait: options.onInputWait,
     refusal: (head) => browsers.callRefusal(head),
     clock,
     ...(maxRequestBytes === undefined ? {} : { maxRequestBytes }),

@@ -84,6 +84,8 @@ export interface GrpcServerOptions {
   readonly fallback?: (socket: Duplex) => HttpFallback;
   /** Returns the statistics of a method. */
   readonly stats?: (method: Method) => MethodStats;
+  /** Is told for how long input of a client has waited for its turn. */
+  readonly onInputWait?: ((waitedMs: number) => void) | undefined;
   /** Receives errors from handlers that are not ApiErrors; the client gets UNKNOWN. */
   readonly handlerFailed?: (error: unknown, path: string) => void;
 }
@@ -154,7 +156,7 @@ class Server implements GrpcServer {
       gathered: new ByteBudget(options.gatherBytesTotalMax ?? totalBytesMaxDefault),
       unsent: new ByteBudget(options.unsentBytesTotalMax ?? totalBytesMaxDefault),
       intake: intakeBudgets(),
-      connectionTurns: new ConnectionTurns(options.clock),
+      connectionTurns: new ConnectionTurns(options.clock, options.onInputWait),
       refusal: options.refusal,
       largeAnswers: options.largeAnswers ?? new LargeAnswers(),
       turns: new SharedTurns(options.clock),

@@ -21,11 +21,14 @@ export class ConnectionTurns {
   readonly ends: SharedTurns;
   readonly writes: Backlog;
   readonly gathered: GatheredWrites;
+  /** Is told for how long a chunk has waited for its turn. */
+  readonly onInputWait: ((waitedMs: number) => void) | undefined;
   readonly #tiny: SharedTurns;
   readonly #small: SharedTurns;
   readonly #large: SharedTurns;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, onInputWait?: (waitedMs: number) => void) {
+    this.onInputWait = onInputWait;
     this.ends = new SharedTurns(clock);
     this.writes = new Backlog(clock);
     this.gathered = new GatheredWrites(clock, this.writes);

@@ -158,7 +158,9 @@ export class Http2Transport {
     }
     this.#awaitsTurn = true;
     this.#socket.pause();
+    const sinceMs = this.#clock.monotonicMs();
     turns.runLater(() => {
+      this.#turns!.onInputWait?.(this.#clock.monotonicMs() - sinceMs);
       this.#awaitsTurn = false;
       this.#read(chunk);
       if (!this.#isPaused) this.#socket.resume();

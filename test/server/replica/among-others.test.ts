@@ -327,3 +327,95 @@ for (const isHeardAgain of [false, true]) {
     t.regex(outcome, isHeardAgain ? /waits/ : /possibly due to previous leader failure/);
   });
 }
+
+/** When a member that has stalled for this long first asks for a pre-vote, and when it first grants one. */
+async function preVotesAfter(stallMs: number, then: (member: AmongOthers) => unknown = () => {}) {
+  const member = await AmongOthers.start();
+  const { node, said, third } = member;
+  const heartbeat = { kind: 'heartbeat', commit: 0, round: 0 } as const;
+  await member.hear(2, heartbeat);
+  await node.clock.runFor(200);
+  node.clock.pause(stallMs);
+  await node.clock.runFor(200);
+  await member.hear(2, heartbeat);
+  said.length = 0;
+  await then(member);
+  const first: { asksMs?: number; grantsMs?: number; leaderlessMs?: number } = {};
+  for (let ms = 100; ms <= 8_000; ms += 100) {
+    await node.clock.runFor(100);
+    node.node.receive(third, { ...preVoteOf(member), from: third, to: node.node.identity.memberId, term: 2 });
+    await node.clock.settle();
+    if (node.node.raft.leader === 0n) first.leaderlessMs ??= ms;
+    for (const { message } of said) {
+      if (message.kind === 'preVote') first.asksMs ??= ms;
+      if (message.kind === 'preVoteAnswer' && message.granted) first.grantsMs ??= ms;
+    }
+  }
+  return first as Required<typeof first>;
+}
+
+function preVoteOf({ node }: AmongOthers) {
+  const { last } = node.node.raft.log;
+  return { kind: 'preVote', candidateTerm: 3, last, commit: last } as const;
+}
+
+test('a member that has stalled itself gives a silent leader more time, but reports its absence as usual', async (t) => {
+  const [usual, patient] = [await preVotesAfter(0), await preVotesAfter(1_200)];
+  t.true(usual.grantsMs <= 1_100 && usual.asksMs <= 2_100, JSON.stringify(usual));
+  t.true(patient.grantsMs >= 3_000 && patient.grantsMs <= 3_500, JSON.stringify(patient));
+  t.true(patient.asksMs >= 3_000 && patient.leaderlessMs <= 2_100, JSON.stringify(patient));
+});
+
+test('a member that has stalled does not wait for a leader that is disconnected, or has stepped down', async (t) => {
+  const killed = await preVotesAfter(1_200, ({ leader, node }) => node.node.replica.disconnected(leader));
+  const resigned = await preVotesAfter(1_200, (member) => member.hear(2, preVoteOf(member)));
+  t.true(killed.grantsMs <= 1_100 && resigned.grantsMs <= 1_100, JSON.stringify([killed, resigned]));
+});
+
+test('a follower that reads its clients late tells its leader, at most twice a second', async (t) => {
+  const member = await AmongOthers.start();
+  const { leader, node, said } = member;
+  await member.hear(2, { kind: 'heartbeat', commit: 0, round: 0 });
+  const told = () =>
+    said.filter(({ message, to }) => to === leader && 'name' in message && message.name === 'lateInput');
+  node.node.inputWaited(900);
+  t.is(told().length, 0);
+  for (let count = 0; count < 9; count++) {
+    node.node.inputWaited(1_000);
+    await node.clock.runFor(100);
+  }
+  t.is(told().length, 2);
+});
+
+test('a question with more time is still answered after the usual deadline', async (t) => {
+  const member = await AmongOthers.start();
+  const { node, third } = member;
+  const answer = node.node.replica.askMember(third, 'hash', Buffer.alloc(0), 60_000);
+  const { id } = await member.saidTo(third, 'question');
+  await node.clock.runFor(50_000);
+  node.node.receive(third, { kind: 'answer', id, name: 'hash', body: Buffer.from('late') });
+  t.is(String(await answer), 'late');
+});
+
+test('with a slow leader, a steady stream of reads waits for two round trips at most', async (t) => {
+  const member = await AmongOthers.start();
+  const { node, said } = member;
+  const { clock } = node;
+  const roundTripMs = 600;
+  let [longestMs, answered] = [0, 0];
+  for (let ms = 0; ms < 20_000; ms += 50) {
+    await member.hear(2, { kind: 'heartbeat', commit: 0, round: 0 });
+    const askedMs = clock.monotonicMs();
+    Promise.resolve(node.node.replica.linearize()).then(
+      () => ([longestMs, answered] = [Math.max(longestMs, clock.monotonicMs() - askedMs), answered + 1]),
+      () => {},
+    );
+    await clock.settle();
+    for (const { message } of said.splice(0)) {
+      if (message.kind !== 'readRequest') continue;
+      clock.after(roundTripMs, () => void member.hear(2, { kind: 'readAnswer', context: message.context, index: 0 }));
+    }
+    await clock.runFor(50);
+  }
+  t.true(longestMs <= 2 * roundTripMs && answered > 370, `${answered} reads, the longest in ${longestMs} ms`);
+});

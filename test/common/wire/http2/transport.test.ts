@@ -60,7 +60,8 @@ const times: TransportTimes = {
 
 class Fixture implements ConnectionEvents {
   readonly clock = new SimulatedClock();
-  readonly turns = new ConnectionTurns(this.clock);
+  readonly inputWaitsMs: number[] = [];
+  readonly turns = new ConnectionTurns(this.clock, (waitedMs) => this.inputWaitsMs.push(waitedMs));
   readonly socket = new FakeSocket();
   readonly streams: Http2Stream[] = [];
   readonly connection: Http2Connection;
@@ -287,4 +288,14 @@ test('in a burst, events wait for the next round, unless they are the first, are
   );
   await clock.runFor(200);
   t.is(socket.writes.length, 1);
+});
+
+test('input that waits behind that of other connections reports for how long', async (t) => {
+  const fixture = await connected({ hasTurns: true });
+  const { clock, inputWaitsMs, streams, turns } = fixture;
+  const chunk = headers(1);
+  turns.forChunk(chunk.length).runLater(() => clock.pause(1_500));
+  await fixture.arrive(chunk);
+  await clock.settle();
+  t.deepEqual([inputWaitsMs, streams.length], [[1_500], 1]);
 });
