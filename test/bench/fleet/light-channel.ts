@@ -6,6 +6,7 @@ import type { SecureContext } from 'node:tls';
 import { reopenMaxMs, reopenMinMs } from '../../../common/client/reopening-stream.ts';
 import { backoffMs } from '../../../common/runtime/backoff.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
+import { inBackground } from '../../../common/wire/api/background-call.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
 import { refusedReportMs } from '../../../registry/presence/reader-presence.ts';
@@ -13,7 +14,7 @@ import { LightConnection, type StreamListener, sendPlain, type Way } from './lig
 import { revisionOf } from './messages.ts';
 import type { Step } from './script.ts';
 
-const status = { ok: 0, notFound: 5, failedPrecondition: 9, unauthenticated: 16 } as const;
+const status = { ok: 0, notFound: 5, resourceExhausted: 8, failedPrecondition: 9, unauthenticated: 16 } as const;
 /** With the longest pauses, a call is given up after about ten minutes. */
 const attemptsMax = 400;
 
@@ -35,6 +36,10 @@ export interface ChannelOwner {
 /** The pause before a connection, a stream or a call is tried again. */
 export function retryMs(failures: number): number {
   return backoffMs(failures, { minMs: reopenMinMs, maxMs: reopenMaxMs, random: systemRandom });
+}
+
+function isReport({ head, isWrite }: Step): boolean {
+  return isWrite && [...head.repeated, ...head.extra].some(({ name }) => inBackground.has(name));
 }
 
 function keysPutBy({ head: { path }, isWrite }: Step, body: Buffer): Buffer[] {
@@ -82,7 +87,7 @@ export class LightChannel {
         if (code === status.ok || isGranted || step.wasRefused) return done(revision);
         this.failed(step, code, text);
         if (code === status.notFound) this.owner.leaseLost();
-        else if (code === status.resourceExhausted && step.isWrite)
+        else if (code === status.resourceExhausted && isReport(step))
           setTimeout(() => this.call(step, done, attempts, failures), refusedReportMs * (1 + Math.random()));
         else if (failures + 1 >= attempts) done(0);
         else setTimeout(() => this.call(step, done, attempts, failures + 1), retryMs(failures));
