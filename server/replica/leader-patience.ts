@@ -11,8 +11,8 @@ import type { ReplicaOptions } from './replica-options.ts';
 /** In election timeouts. A shorter stall is harmless, and a longer one is a pause of this machine alone. */
 const stall = { min: 0.25, max: 4 } as const;
 const patiencePerStall = 2;
-/** In election timeouts. */
-const patienceMax = 4;
+/** In election timeouts. With more, the election could outlast a host's wait for it, and end the jobs under its locks. */
+const patienceMax = 2;
 const rememberedMs = 600_000;
 
 type LeaderPatienceOptions = Pick<ReplicaOptions, 'clock' | 'electionMs' | 'tickMs'>;
@@ -20,8 +20,8 @@ type LeaderPatienceOptions = Pick<ReplicaOptions, 'clock' | 'electionMs' | 'tick
 export class LeaderPatience {
   readonly #options: LeaderPatienceOptions;
   #tickedAtMs: number | undefined;
-  /** The longest recent stall, and when it ended. */
-  #stall = { ms: 0, atMs: 0 };
+  /** Recent stalls that no later one has matched, and when they ended. So the first is the longest. */
+  #stalls: { readonly ms: number; readonly atMs: number }[] = [];
   /** The last leader, unless it is known to be gone. */
   #heard: { readonly leader: bigint; atMs: number } | undefined;
 
@@ -34,9 +34,9 @@ export class LeaderPatience {
     const nowMs = clock.monotonicMs();
     const lateMs = nowMs - (this.#tickedAtMs ?? nowMs) - tickMs;
     this.#tickedAtMs = nowMs;
-    if (nowMs - this.#stall.atMs > rememberedMs) this.#stall = { ms: 0, atMs: nowMs };
-    const counts = lateMs >= stall.min * electionMs && lateMs <= stall.max * electionMs;
-    if (counts && lateMs >= this.#stall.ms) this.#stall = { ms: lateMs, atMs: nowMs };
+    while (nowMs - (this.#stalls[0]?.atMs ?? nowMs) > rememberedMs) this.#stalls.shift();
+    if (lateMs < stall.min * electionMs || lateMs > stall.max * electionMs) return;
+    this.#stalls = [...this.#stalls.filter(({ ms }) => ms > lateMs), { ms: lateMs, atMs: nowMs }];
   }
 
   /** Call this for each message of the current leader. */
@@ -56,7 +56,7 @@ export class LeaderPatience {
     if (kind !== 'preVote') return false;
     this.gone(from);
     const { clock, electionMs } = this.#options;
-    const patienceMs = Math.min(patienceMax * electionMs, patiencePerStall * this.#stall.ms);
+    const patienceMs = Math.min(patienceMax * electionMs, patiencePerStall * (this.#stalls[0]?.ms ?? 0));
     return (
       patienceMs > 0 && this.#heard !== undefined && clock.monotonicMs() < this.#heard.atMs + electionMs + patienceMs
     );
