@@ -5,6 +5,7 @@ import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { followKeys } from '../../common/client/follow-keys.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
+import { Pace } from '../../common/client/pace.ts';
 import { type Authority, digestOf } from '../../common/join/authority.ts';
 import { JoinRefused } from '../../common/join/join-routes.ts';
 import { endpointsOf } from '../../common/join/machine-files.ts';
@@ -12,7 +13,7 @@ import { backoffMs } from '../../common/runtime/backoff.ts';
 import { Task } from '../../common/runtime/task.ts';
 import { isTlsProblem } from '../../common/tls/tls-problem.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { isDue, isOutForGood } from '../identity/host-machine.ts';
+import { isDue, isOutForGood, type Sight } from '../identity/host-machine.ts';
 import { joinedEndpoints, parseJoinRecord } from '../model/join-records.ts';
 import { authorityKey } from '../model/key-kinds.ts';
 import type { HostIdentity, JoinedHostOptions } from './host-identity.ts';
@@ -29,6 +30,7 @@ export class HostUpkeep {
   readonly #task: Task;
   #client: FollowedClient | undefined;
   #mirror: Mirror | undefined;
+  #pace: Pace | undefined;
   /** As the cluster has it now. */
   #authority: { readonly serial: number; readonly signer: string } | undefined;
   /** What that was when the last request began. */
@@ -47,6 +49,10 @@ export class HostUpkeep {
   }
 
   get isDue(): boolean {
+    return this.#isDueWith(this.#authority && { ...this.#authority, isNews: this.#authority !== this.#askedAt });
+  }
+
+  #isDueWith(authority: Sight['authority']): boolean {
     const { self, state } = this.#identity;
     const endpoints = this.#client?.endpointStatus() ?? [];
     const isRefused =
@@ -54,7 +60,7 @@ export class HostUpkeep {
       endpoints.some(({ error }) => isTlsProblem(new Error(error)));
     return isDue(state, self, {
       nowMs: this.#options.clock.wallMs(),
-      authority: this.#authority && { ...this.#authority, isNews: this.#authority !== this.#askedAt },
+      authority,
       isShutOut: isRefused || this.#isDenied,
     });
   }
@@ -63,6 +69,7 @@ export class HostUpkeep {
   follow(client: FollowedClient): void {
     this.#client = client;
     if (this.#task.isStopped) return;
+    this.#pace = new Pace({ ...this.#options, service: client });
     this.#task.want(lookEveryMs);
     const followed = followKeys({
       ...this.#options,
@@ -88,6 +95,7 @@ export class HostUpkeep {
   close(): void {
     void this.#task.stop();
     this.#mirror?.close();
+    this.#pace?.close();
   }
 
   #see(authority: Authority | undefined): void {
@@ -105,6 +113,11 @@ export class HostUpkeep {
   /** Resolves with the pause before the next look. */
   async #look(): Promise<number> {
     if (!this.#isRenewalWanted && !this.isDue) return this.#saveEndpoints().then(() => lookEveryMs);
+    // A new CA concerns the whole fleet and is not urgent. Renewals that fail on a busy cluster would add to its load.
+    if (this.#pace !== undefined && !this.#isDueWith(undefined)) {
+      await this.#pace.room(Buffer.from(authorityKey));
+      if (this.#task.isStopped) return lookEveryMs;
+    }
     // It stays wanted until the cluster has answered.
     this.#isRenewalWanted = true;
     const seen = this.#authority;
