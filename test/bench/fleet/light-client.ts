@@ -167,7 +167,8 @@ export class LightClient implements ChannelOwner, WatchListener {
   }
 
   onAuthority(value: Buffer): void {
-    void this.#joined?.authorityChanged(value.toString());
+    const pace = this.#options.script.start.find(({ kind }) => kind === 'pace')!;
+    void this.#joined?.authorityChanged(value.toString(), () => this.#waitForRoom(pace));
   }
 
   onWatching(): void {

@@ -53,8 +53,8 @@ export class LightIdentity {
     return repeat('rights', () => this.#host.askForRights(this.#services), this.#onProblem);
   }
 
-  /** Renews at a random moment of the time that the changed authority names. */
-  async authorityChanged(text: string): Promise<void> {
+  /** Renews at a random moment of the time that the changed authority names, once the cluster has room. */
+  async authorityChanged(text: string, room: () => Promise<unknown>): Promise<void> {
     if (text !== lastAuthority?.text) lastAuthority = { text, parsed: JSON.parse(text) };
     const { parsed } = lastAuthority;
     this.#authority = parsed;
@@ -64,7 +64,8 @@ export class LightIdentity {
     const sight = () => ({ authority, isShutOut: false, nowMs: Date.now() });
     for (let count = 0; count < attemptsMax; count++) {
       if (this.#authority !== parsed || !isDue(host.state, host.self, sight())) return;
-      await repeat('renewal', () => host.renew(), this.#onProblem);
+      const isReport = host.state.reported !== host.state.signer;
+      await repeat('renewal', () => (isReport ? host.renew() : room().then(() => host.renew())), this.#onProblem);
       this.#context = undefined;
       await pause(count * restMs);
     }
