@@ -110,12 +110,20 @@ export class HostUpkeep {
     this.#task.rest(lookEveryMs + random.next() * authority.spreadMs);
   }
 
+  /**
+   * A new CA concerns the whole fleet and is not urgent, and renewals that fail on a busy cluster add to its load.
+   * But a host without a connection may need the renewal to get one.
+   */
+  get #mayWait(): boolean {
+    const isConnected = this.#client?.endpointStatus().some(({ state }) => state === 'ready') === true;
+    return isConnected && !this.#isDueWith(undefined);
+  }
+
   /** Resolves with the pause before the next look. */
   async #look(): Promise<number> {
     if (!this.#isRenewalWanted && !this.isDue) return this.#saveEndpoints().then(() => lookEveryMs);
-    // A new CA concerns the whole fleet and is not urgent. Renewals that fail on a busy cluster would add to its load.
-    if (this.#pace !== undefined && !this.#isDueWith(undefined)) {
-      await this.#pace.room(Buffer.from(authorityKey));
+    if (this.#mayWait) {
+      await this.#pace!.room(Buffer.from(authorityKey));
       if (this.#task.isStopped) return lookEveryMs;
     }
     // It stays wanted until the cluster has answered.

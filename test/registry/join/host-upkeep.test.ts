@@ -16,7 +16,7 @@ const generation = newGeneration('first');
 async function afterChange(readMs: number) {
   const clock = new SimulatedClock();
   const etcd = new ModelEtcd(clock);
-  const cluster = { readMs: 0, renewals: 0 };
+  const cluster = { readMs: 0, renewals: 0, state: 'ready' };
   const signer = digestOf(generation);
   const state = { node: 'a', certificate: generation.certificate, signer, reported: signer, serial: 0 };
   const identity = {
@@ -39,7 +39,7 @@ async function afterChange(readMs: number) {
       if (cluster.readMs > 5_000) throw new Error('no answer');
       return etcd.service.range(request, call);
     },
-    endpointStatus: () => [],
+    endpointStatus: () => [{ endpoint: 'https://core:2379', state: cluster.state } as never],
     listedMembers: () => [],
   });
   await clock.runFor(5_000);
@@ -69,6 +69,14 @@ test('a certificate that becomes due is renewed although the cluster answers no 
   const { clock, cluster, identity } = await afterChange(60_000);
   await clock.runFor(10_000);
   identity.state.dueMs = 0;
+  await clock.runFor(70_000);
+  t.is(cluster.renewals, 1);
+});
+
+test('a host without a connection does not wait for room', async (t) => {
+  const { clock, cluster } = await afterChange(60_000);
+  await clock.runFor(10_000);
+  cluster.state = 'failed';
   await clock.runFor(70_000);
   t.is(cluster.renewals, 1);
 });
