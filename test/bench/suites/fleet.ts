@@ -29,7 +29,8 @@ const realHosts = 5;
  * full 15 s, so the last phase must be longer to show a loss.
  */
 const seconds = { recording: 60, settling: 60, idle: 20, changes: 20, afterKill: 20 };
-const quickSeconds: typeof seconds = { recording: 5, settling: 0, idle: 2, changes: 3, afterKill: 3 };
+/** Even this recording must contain a renewal. */
+const quickSeconds: typeof seconds = { recording: 12, settling: 0, idle: 2, changes: 3, afterKill: 3 };
 const startMsMax = { least: 300_000, perHost: 240 };
 const settlesWithinMs = 30_000;
 const pollMs = 250;
