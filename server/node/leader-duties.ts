@@ -100,11 +100,10 @@ export class LeaderDuties {
     if (waitedMs < lateInput.waitedMsMin || clock.monotonicMs() < this.#lateInputAtMs + lateInput.toldEveryMs) return;
     this.#lateInputAtMs = clock.monotonicMs();
     if (raft.role === 'leader' || raft.leader === 0n) this.leaseClock.slowDown();
-    // If this is lost, the next one follows in a moment.
     else
       replica()
         .askMember(raft.leader, lateInputName, Buffer.alloc(0))
-        .catch(() => {});
+        .catch(() => {}); // if it is lost, the next one follows in a moment
   }
 
   stop(): void {

@@ -1,5 +1,5 @@
 // Whether a silent leader may only be slow. Members have the same data and similar load, so one whose own event
-// loop has stalled lately, as in a garbage collection on a busy machine, expects the same of its leader. It then
+// loop stalls, as in a garbage collection on a busy machine, expects the same of its leader. It then
 // takes no part in pre-votes for a while longer, because an election would add to the load. This follows the local
 // health of Lifeguard (Dadgar et al., 2018). It still reports in the usual time that it has no leader.
 //
