@@ -13,6 +13,7 @@ import { protocolOptions } from '../../../common/tls/protocol.ts';
 import { isDue } from '../../../registry/identity/host-machine.ts';
 import { HostIdentity } from '../../../registry/join/host-identity.ts';
 import { environment } from './access.ts';
+import { handshakeTurn } from './handshake-turns.ts';
 import { type Identity, nodeName, serviceName } from './layout.ts';
 
 /** A host waits this long before it looks at a new CA, and after a failure. */
@@ -65,10 +66,17 @@ export class LightIdentity {
     for (let count = 0; count < attemptsMax; count++) {
       if (this.#authority !== parsed || !isDue(host.state, host.self, sight())) return;
       const isReport = host.state.reported !== host.state.signer;
-      await repeat('renewal', () => (isReport ? host.renew() : room().then(() => host.renew())), this.#onProblem);
+      await repeat('renewal', () => this.#renew(isReport ? undefined : room), this.#onProblem);
       this.#context = undefined;
       await pause(count * restMs);
     }
+  }
+
+  async #renew(room: (() => Promise<unknown>) | undefined): Promise<void> {
+    const endTurn = await handshakeTurn();
+    await Promise.resolve(room?.())
+      .then(() => this.#host.renew())
+      .finally(endTurn);
   }
 }
 

@@ -8,6 +8,7 @@ import { createSecureContext } from 'node:tls';
 import type { Event } from '../../../common/wire/api/generated/messages.ts';
 import { machineMs } from '../watch-orders.ts';
 import type { Access } from './access.ts';
+import { handshakeTurn } from './handshake-turns.ts';
 import { FleetLayout, hostAddress } from './layout.ts';
 import { LightClient, type LightOptions } from './light-client.ts';
 import { LightIdentity } from './light-identity.ts';
@@ -51,8 +52,6 @@ export interface WorkerReport {
 
 /** Further kinds of problems are not counted. */
 const problemKindsMax = 100;
-/** The handshakes of more would take this process so long that the leases of its other clients expired. */
-const joiningMax = 64;
 
 const clients = new Map<number, LightClient>();
 /** By revision. */
@@ -95,7 +94,8 @@ async function start({
   end,
 }: Extract<Order, { kind: 'start' }>): Promise<void> {
   const layout = new FleetLayout(hosts);
-  const joining = new Set<string>();
+  /** By address: ends the turn of a client that joins. */
+  const joining = new Map<string, () => void>();
   const options: LightOptions = {
     script,
     hosts,
@@ -103,7 +103,7 @@ async function start({
     secureContext: access.cacert === undefined ? undefined : createSecureContext({ ca: readFileSync(access.cacert) }),
     // Real hosts draw their pauses at random, so their idle calls are spread evenly.
     onReady(client) {
-      joining.delete(client.localAddress);
+      joining.get(client.localAddress)?.();
       client.startIdle(Math.random() * script.idleMs);
     },
     onLeaseLost: () => leasesLost++,
@@ -119,8 +119,7 @@ async function start({
   };
   const begunMs = machineMs();
   for (let host = first; host < end; host++) {
-    while (joining.size >= joiningMax) await pause(10);
-    if (access.joined !== undefined) joining.add(hostAddress(host));
+    if (access.joined !== undefined) joining.set(hostAddress(host), await handshakeTurn());
     void startClient(host);
     const leftMs = begunMs + (spreadMs * (host + 1 - first)) / (end - first) - machineMs();
     await (leftMs > 0 ? pause(leftMs) : nextTurn());
