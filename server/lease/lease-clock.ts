@@ -1,13 +1,13 @@
 // The time in which leases run out. It stands still while this member could not renew them: while
 // the process is paused or its event loop is blocked, and while renewals wait for a majority or for
-// the log. It runs slowly while renewals may lie unread at a member. It is never faster than the
-// monotonic clock, so no lease ends before its TTL.
+// the log in vain. It runs slowly while they are confirmed late, or may lie unread at a member. It is never
+// faster than the monotonic clock, so no lease ends before its TTL.
 //
 // Worked example: looks at 0 ms and 200 ms, then a pause, then a look at 25,200 ms -> 700 ms.
 
 import type { Clock } from '../../common/runtime/clock.ts';
 
-/** A longer time between two looks, or a longer wait of a renewal, is a stall. */
+/** A longer time between two looks is a stall. A renewal's wait for its confirmation counts for no more than this. */
 export const stallMs = 500;
 /** Clients can cause unread input for as long as they like, so that must not stop the clock. */
 const slow = { speed: 1 / 4, forMs: 2_000 } as const;
@@ -19,6 +19,9 @@ export class LeaseClock {
   #realMs: number;
   #speed = 1;
   #slowUntilMs = Number.NEGATIVE_INFINITY;
+  #roundsOver = 0;
+  /** The last look at which that number had grown. */
+  #roundOverAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
@@ -34,12 +37,14 @@ export class LeaseClock {
     return this.#at(this.#clock.monotonicMs());
   }
 
-  /** Call this a few times a second. `waitedMs`: for how long the oldest read has waited. */
-  look(waitedMs: number): void {
+  /** Call this a few times a second, with the wait of the oldest read and the number of confirmed rounds so far. */
+  look(waitedMs: number, roundsOver = 0): void {
     const nowMs = this.#clock.monotonicMs();
     this.#leaseMs = this.#at(nowMs);
     this.#realMs = nowMs;
-    this.#speed = waitedMs > stallMs ? 0 : nowMs < this.#slowUntilMs ? slow.speed : 1;
+    if (roundsOver > this.#roundsOver) [this.#roundsOver, this.#roundOverAtMs] = [roundsOver, nowMs];
+    const isStalled = Math.min(waitedMs, nowMs - this.#roundOverAtMs) > stallMs;
+    this.#speed = isStalled ? 0 : Math.min(stallMs / waitedMs, nowMs < this.#slowUntilMs ? slow.speed : 1);
   }
 
   /** A member reads its clients late. Takes effect at the next look. */

@@ -89,8 +89,8 @@ export class LeaderDuties {
 
   /** Ends expired leases. Call this a few times a second; it does nothing on a follower. */
   work(): void {
-    const { isLeading, readWaitMs } = this.#options.replica();
-    this.leaseClock.look(isLeading ? readWaitMs : 0);
+    const { isLeading, readProgress } = this.#options.replica();
+    this.leaseClock.look(isLeading ? readProgress.waitedMs : 0, readProgress.roundsOver);
     if (isLeading) this.leases.work();
   }
 

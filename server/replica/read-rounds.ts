@@ -51,6 +51,8 @@ export class ReadRound {
 }
 
 export class ReadRounds {
+  /** How many rounds have been confirmed and applied. */
+  overCount = 0;
   readonly #raft: Raft;
   #nextId = 1;
   /** Rounds to be requested, oldest first; the last one accepts new reads. */
@@ -133,6 +135,7 @@ export class ReadRounds {
     for (const round of this.#asked) {
       if (round.index > appliedIndex) continue;
       this.#readers -= round.readers;
+      this.overCount++;
       round.finish();
     }
     this.#keepAsked((round) => round.index > appliedIndex);

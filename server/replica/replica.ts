@@ -120,10 +120,11 @@ export class Replica {
     return this.leading;
   }
 
-  /** For how long the oldest linearizable read or renewal has waited; 0 if none does. */
-  get readWaitMs(): number {
+  /** For how long the oldest linearizable read or renewal has waited (0 if none does), and how many rounds are over. */
+  get readProgress(): { readonly waitedMs: number; readonly roundsOver: number } {
     const { clock, requestTimeoutMs } = this.options;
-    return Math.max(0, clock.monotonicMs() + requestTimeoutMs - this.#reads.firstDeadlineMs);
+    const waitedMs = Math.max(0, clock.monotonicMs() + requestTimeoutMs - this.#reads.firstDeadlineMs);
+    return { waitedMs, roundsOver: this.#reads.overCount };
   }
 
   // ---- calls

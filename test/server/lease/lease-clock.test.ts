@@ -13,3 +13,13 @@ test('lease time stands still during a pause, and while renewals wait', (t) => {
   t.deepEqual([lookAt(25_400, 600), lookAt(25_600, 800), lookAt(25_800), lookAt(26_000)], [900, 900, 900, 1_100]);
   t.is(clock.stoppedMs, 24_900);
 });
+
+test('lease time goes on while renewals are confirmed late, and each wait counts as half a second', (t) => {
+  let nowMs = 0;
+  const clock = new LeaseClock({ monotonicMs: () => nowMs });
+  for (let rounds = 1; nowMs < 10_000; nowMs += 250) clock.look(1_000, rounds++);
+  t.is(clock.monotonicMs(), 5_000);
+  // The majority is lost.
+  for (; nowMs < 20_000; nowMs += 250) clock.look(2_000, 40);
+  t.is(clock.monotonicMs(), 5_125);
+});

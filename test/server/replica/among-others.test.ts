@@ -419,3 +419,25 @@ test('with a slow leader, a steady stream of reads waits for two round trips at 
   }
   t.true(longestMs <= 2 * roundTripMs && answered > 370, `${answered} reads, the longest in ${longestMs} ms`);
 });
+
+test('a leader whose reads are all confirmed late still ends a lease that nobody renews', async (t) => {
+  const member = await AmongOthers.start();
+  const { leader: follower, node, said } = member;
+  const { clock } = node;
+  await member.hearEntry(2, { ...emptyCommand, leaseGrant: { id: 5n, ttl: 10 } });
+  const term = await member.elect();
+  const answerLate = (body: MessageBody) => clock.after(700, () => void member.hear(term, body));
+  let ms = 0;
+  for (; ms < 60_000 && node.node.lessor.lookup(5n) !== undefined; ms += 50) {
+    Promise.resolve(node.node.replica.linearize()).catch(() => {});
+    await clock.settle();
+    for (const { message } of said.splice(0).filter(({ to }) => to === follower)) {
+      if (message.kind === 'heartbeat') answerLate({ kind: 'heartbeatAnswer', round: message.round });
+      if (message.kind === 'append')
+        answerLate({ kind: 'appendAccepted', index: message.previous.index + message.entries.length });
+    }
+    await clock.runFor(50);
+  }
+  t.is(node.node.raft.currentTerm, term);
+  t.true(ms > 10_000 && ms < 30_000, `${ms} ms`);
+});
