@@ -16,7 +16,7 @@ import { type EndpointAddress, parseEndpoints, type Scheme } from './endpoint-ad
 import type { EndpointPool } from './endpoint-pool.ts';
 import { memberEndpoints } from './member-endpoints.ts';
 import { MemberFollower } from './member-follower.ts';
-import type { MemberNews } from './member-news.ts';
+import { type MemberNews, memberListText } from './member-news.ts';
 import { memberPace, pausesAfterFailure, soonMs } from './member-pace.ts';
 
 /** Pauses between lookups while no endpoint answers. */
@@ -83,6 +83,8 @@ export class ClusterTracker {
   #learnedBefore: readonly EndpointAddress[] = [];
   #areConfiguredChecked = false;
   #saved = '';
+  /** The last list, if the next read comes early only because nobody had announced that list. */
+  #unannounced: MemberListResponse | undefined;
 
   constructor(options: ClusterTrackerOptions) {
     const { clock, news, random, service } = options;
@@ -94,9 +96,18 @@ export class ClusterTracker {
     this.#lookups =
       discovery && new Task(environment, { name: 'find endpoints', retry, run: () => this.#lookUp(discovery) });
     const pace = memberPace(clock, random, options.announcedPeriodMs);
+    const announced = (): string | undefined => (this.#awaitsConfigured() ? undefined : news?.text);
+    const isAnnounced = ({ members }: MemberListResponse): boolean => memberListText(members) === announced();
     const onList = (response: MemberListResponse): number => {
       this.#listed(response);
-      return pace.after(response, this.#awaitsConfigured() ? undefined : news?.text);
+      this.#unannounced = isAnnounced(response) ? undefined : response;
+      return pace.after(response, announced());
+    };
+    // Every start reads the list before its announcement.
+    const postpone = (): number | undefined => {
+      const last = this.#unannounced;
+      this.#unannounced = undefined;
+      return last !== undefined && isAnnounced(last) ? pace.after(last, announced()) : undefined;
     };
     news?.onChange(() => {
       const delayMs = pace.afterNews(news.text);
@@ -111,6 +122,7 @@ export class ClusterTracker {
       linearizable: true,
       metadata: inBackground,
       onList,
+      postpone,
       retry: pausesAfterFailure,
     });
     this.#remember();
@@ -118,8 +130,10 @@ export class ClusterTracker {
   }
 
   changed(endpoint: Endpoint): void {
-    if (endpoint.state === 'ready') this.#follower.readIn(this.#options.random.next() * soonMs);
-    else if (endpoint.state === 'failed' && this.#hasNone() && !this.#lookups?.isRunning)
+    if (endpoint.state === 'ready') {
+      this.#unannounced = undefined;
+      this.#follower.readIn(this.#options.random.next() * soonMs);
+    } else if (endpoint.state === 'failed' && this.#hasNone() && !this.#lookups?.isRunning)
       this.#lookups?.want(lookupMinMs);
   }
 

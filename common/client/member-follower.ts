@@ -17,13 +17,17 @@ export interface MemberFollowerOptions extends TaskEnvironment, Pick<TaskOptions
   readonly metadata?: ReadonlyMap<string, string>;
   /** Returns the pause before the next read, in ms. It is not called after `close`. */
   readonly onList: (response: MemberListResponse) => MaybePromise<number>;
+  /** Called before each read. If it returns a pause, that takes the place of the read. */
+  readonly postpone?: () => number | undefined;
 }
 
 export class MemberFollower {
   readonly #task: Task;
 
-  constructor({ linearizable, metadata, onList, service, ...options }: MemberFollowerOptions) {
+  constructor({ linearizable, metadata, onList, postpone, service, ...options }: MemberFollowerOptions) {
     const run = async (): Promise<number | undefined> => {
+      const pauseMs = postpone?.();
+      if (pauseMs !== undefined) return pauseMs;
       const request = MemberListRequest.create({ linearizable });
       const response = await service.memberList(request, outgoingCall({ metadata, timeoutMs }));
       return this.#task.isStopped ? undefined : onList(response);

@@ -238,6 +238,19 @@ test('a client reads an announced list once a minute, follows each change, and p
   t.true((await readsIn(60_000)) >= 12);
 });
 
+test('a list that is announced after its first read is not read again for a minute', async (t) => {
+  const news = new MemberNews();
+  const { clock, cluster, whoAnswers } = following('a:1', ['a:1'], { news });
+  await whoAnswers();
+  await clock.runFor(1_500);
+  t.is(cluster.reads, 1);
+  news.set(memberListText([Member.create({ clientUrls: ['http://a:1'] })]));
+  await clock.runFor(58_000);
+  t.is(cluster.reads, 1);
+  await clock.runFor(40_000);
+  t.is(cluster.reads, 2);
+});
+
 test('a client with a standby loses its member without a new connection, and a fleet spreads over the others', async (t) => {
   const members = ['a:1', 'b:1', 'c:1'];
   const moves = new Set<string>();
