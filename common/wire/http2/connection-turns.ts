@@ -5,12 +5,17 @@
 import { Backlog } from '../../runtime/backlog.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { SharedTurns } from '../../runtime/shared-turns.ts';
+import { Flag, FrameType, frameHeaderBytes } from './frame.ts';
 import { GatheredWrites } from './gathered-writes.ts';
 
 /** Room for the renewal of a lease and a few control frames. */
 const tinyBytesMax = 64;
 /** A larger chunk may have dozens of requests. It must not delay the small ones. */
 const smallBytesMax = 512;
+/** Room for the put of an instance. A chunk with one such call does not wait for those with many requests. */
+const callBytesMax = 4_096;
+const callFramesMax = 4;
+const callsPerTurnMin = 4;
 /** A starved process would otherwise take one small chunk in each turn. */
 const chunksPerTurnMin = 16;
 /** Behind any chunk may wait the renewal of a lease, so a long queue gets more time. */
@@ -25,6 +30,7 @@ export class ConnectionTurns {
   readonly onInputWait: ((waitedMs: number) => void) | undefined;
   readonly #tiny: SharedTurns;
   readonly #small: SharedTurns;
+  readonly #calls: SharedTurns;
   readonly #large: SharedTurns;
 
   constructor(clock: Clock, onInputWait?: (waitedMs: number) => void) {
@@ -34,10 +40,25 @@ export class ConnectionTurns {
     this.gathered = new GatheredWrites(clock, this.writes);
     this.#tiny = new SharedTurns(clock, chunksPerTurnMin, sharePerTurnMin);
     this.#small = new SharedTurns(clock, chunksPerTurnMin, sharePerTurnMin);
+    this.#calls = new SharedTurns(clock, callsPerTurnMin, sharePerTurnMin);
     this.#large = new SharedTurns(clock, 1, sharePerTurnMin);
   }
 
-  forChunk(bytes: number): SharedTurns {
-    return bytes <= tinyBytesMax ? this.#tiny : bytes <= smallBytesMax ? this.#small : this.#large;
+  forChunk(bytes: number, isCall = false): SharedTurns {
+    if (bytes <= smallBytesMax) return bytes <= tinyBytesMax ? this.#tiny : this.#small;
+    return isCall ? this.#calls : this.#large;
   }
+}
+
+/** Only a guess, because a chunk may begin inside a frame. It decides nothing but the order of connections. */
+export function isOneCall(chunk: Buffer): boolean {
+  if (chunk.length > callBytesMax) return false;
+  let [at, heads, ends] = [0, 0, 0];
+  for (let frames = 0; frames < callFramesMax && at + frameHeaderBytes <= chunk.length; frames++) {
+    const [type, flags] = [chunk[at + 3], chunk[at + 4]!];
+    if (type === FrameType.HEADERS) heads++;
+    if (type === FrameType.DATA && (flags & Flag.END_STREAM) !== 0) ends++;
+    at += frameHeaderBytes + chunk.readUIntBE(at, 3);
+  }
+  return at === chunk.length && heads === 1 && ends === 1;
 }

@@ -6,7 +6,7 @@ import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../../runtime/clock.ts';
 import { UnreadOutput, unreadSweeps } from '../unread-output.ts';
 import type { Http2Connection } from './connection.ts';
-import type { ConnectionTurns } from './connection-turns.ts';
+import { type ConnectionTurns, isOneCall } from './connection-turns.ts';
 import { ErrorCode } from './error-code.ts';
 import { gatherMsMax } from './gathered-writes.ts';
 
@@ -151,7 +151,7 @@ export class Http2Transport {
   }
 
   #readInTurn(chunk: Buffer): void {
-    const turns = this.#turns?.forChunk(chunk.length);
+    const turns = this.#turns?.forChunk(chunk.length, isOneCall(chunk));
     if (turns === undefined || turns.hasRoom()) {
       this.#read(chunk);
       return;
