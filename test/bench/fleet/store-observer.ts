@@ -4,6 +4,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ClusterClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { eachKey } from '../../../common/client/pages.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { createWatcher, type WatcherOptions } from '../../../common/client/watcher.ts';
 import { RangeRequest, WatchCreateRequestFilterType } from '../../../common/wire/api/generated/messages.ts';
@@ -74,7 +75,12 @@ export class StoreObserver {
 
   /** Undefined if at least so many hosts report errors. */
   async lackOfComplaints(hosts: number): Promise<string | undefined> {
-    const { length } = (await this.#read(readersPrefix(), false)).kvs.filter((kv) => hostComplaints(kv));
+    let length = 0;
+    // In pages, as commands do. One answer would have 40 MB, and count as the member's memory.
+    const read = (request: RangeRequest) => this.#client.range(request, outgoingCall({ timeoutMs }));
+    await eachKey(read, { ...prefixRange(readersPrefix()), limit: 250 }, (kv) => {
+      if (hostComplaints(kv)) length++;
+    });
     if (length >= hosts) return undefined;
     // That read is costly for a member.
     await pause(hosts / 2);
