@@ -11,15 +11,16 @@ import { FairQueue } from './fair-queue.ts';
  * millisecond or two.
  */
 export const turnMsMax = 10;
-/** Most jobs that one turn takes from the queue, unless its `shareMin` is more. */
+/** Most jobs that one turn takes from the queue, unless its shares are more. */
 const jobsMax = 64;
-/** Time per turn for the `shareMin` of a long queue. */
+/** Most time per turn for those shares. */
 const crowdedTurnMsMax = 100;
 
 export class SharedTurns {
   readonly #clock: Clock;
   readonly #jobsMin: number;
   readonly #shareMin: number;
+  readonly #timeShare: number;
   readonly #waiting = new FairQueue<() => void>();
   /** Number of callbacks at the end of this turn; each runs one job. */
   #scheduled = 0;
@@ -27,16 +28,21 @@ export class SharedTurns {
   #beganMs: number | undefined;
   /** Number of jobs that this turn has run so far. */
   #jobs = 0;
+  #scheduledAtMs = 0;
+  /** The time for jobs in the latest turn. */
+  #turnMs = turnMsMax;
 
   /**
    * Each turn runs at least `jobsMin` jobs, no matter how long they take. For cheap jobs, which a
    * busy machine would otherwise spread over many turns. It also runs `shareMin` of the waiting jobs,
-   * so that the wait does not grow with their number.
+   * so that the wait does not grow with their number. And waiting jobs get `timeShare` of the time that
+   * other work has taken since their last turn, so that it cannot starve them.
    */
-  constructor(clock: Clock, jobsMin = 1, shareMin = 0) {
+  constructor(clock: Clock, jobsMin = 1, shareMin = 0, timeShare = 0) {
     this.#clock = clock;
     this.#jobsMin = jobsMin;
     this.#shareMin = shareMin;
+    this.#timeShare = timeShare;
   }
 
   /**
@@ -69,7 +75,9 @@ export class SharedTurns {
    * time is counted.
    */
   #schedule(): void {
-    this.#scheduled = Math.min(this.#waiting.length, Math.max(jobsMax, this.#owed));
+    if (this.#timeShare > 0) this.#scheduledAtMs = this.#clock.monotonicMs();
+    const jobs = Math.ceil((jobsMax * this.#turnMs) / turnMsMax);
+    this.#scheduled = Math.min(this.#waiting.length, Math.max(jobs, this.#owed));
     for (let count = this.#scheduled; count > 0; count--) this.#clock.atTurnEnd(this.#runOne);
   }
 
@@ -89,9 +97,11 @@ export class SharedTurns {
     const nowMs = this.#clock.monotonicMs();
     if (this.#beganMs === undefined) {
       this.#beganMs = nowMs;
+      const sharedMs = this.#waiting.length === 0 ? 0 : (nowMs - this.#scheduledAtMs) * this.#timeShare;
+      this.#turnMs = Math.min(crowdedTurnMsMax, Math.max(turnMsMax, sharedMs));
       this.#clock.atTurnEnd(this.#endTurn);
     }
-    const limitMs = this.#jobs < this.#owed ? crowdedTurnMsMax : turnMsMax;
+    const limitMs = this.#jobs < this.#owed ? crowdedTurnMsMax : this.#turnMs;
     return this.#jobs++ < this.#jobsMin || nowMs - this.#beganMs < limitMs;
   }
 

@@ -18,6 +18,8 @@ export interface SlicedWork {
 
 /** A slice is about a millisecond of work. */
 const sliceCost = 100;
+/** When a fleet starts, reading its input takes most of each turn. Reads that got no more would all miss their deadlines. */
+const shareOfOtherWork = 1 / 2;
 
 export interface ReadCallers {
   readonly pathOf: (call: Call) => readonly string[];
@@ -30,7 +32,7 @@ export class ReadTurns {
 
   constructor(clock: Clock, callers: ReadCallers) {
     this.#callers = callers;
-    this.#turns = new SharedTurns(clock);
+    this.#turns = new SharedTurns(clock, 1, 0, shareOfOtherWork);
   }
 
   /** Reads now if this turn has time for it, otherwise in a later one. */

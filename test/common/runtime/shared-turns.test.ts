@@ -78,3 +78,20 @@ test('a long queue gets its share in each turn, as far as that takes no more tha
   t.is(await jobsOfOneTurn(3_320, 0.5), 100);
   t.is(await jobsOfOneTurn(3_320, 5), 20);
 });
+
+test('waiting jobs get their share of the time that other work takes, up to a tenth of a second', async (t) => {
+  const jobsPerTurn = async (otherMs) => {
+    const clock = new BusyClock();
+    const turns = new SharedTurns(clock, 1, 0, 1 / 2);
+    let done = 0;
+    for (let job = 0; job < 10_000; job++)
+      turns.runLater(() => ([clock.busyMs, done] = [clock.busyMs + 1 / 8, done + 1]));
+    for (let turn = 0; turn < 4; turn++) {
+      [clock.busyMs, done] = [clock.busyMs + otherMs, 0];
+      await clock.turn();
+    }
+    return done;
+  };
+  const [alone, beside, starved] = [await jobsPerTurn(0), await jobsPerTurn(100), await jobsPerTurn(5_000)];
+  t.deepEqual([alone, Math.round(beside / 10), starved], [64, 32, 640]);
+});
