@@ -32,6 +32,8 @@ export interface TlsAcceptorOptions {
   readonly handshakesMax?: number;
   /** Default 10 s. */
   readonly handshakeTimeoutMs?: number;
+  /** Is told for how long the oldest handshake has waited for its turn. */
+  readonly onInputWait?: ((waitedMs: number) => void) | undefined;
 }
 
 const handshakesMaxDefault = 1_000;
@@ -112,8 +114,9 @@ export class TlsAcceptor {
   /** In a long line, the oldest clients have given up. If they came first, nobody would ever get in. */
   #takeNext(): Socket {
     const oldest = this.#line[0]!;
-    const isLong = !oldest.destroyed && this.#options.clock.monotonicMs() - this.#waiting.get(oldest)! > longWaitMs;
-    return isLong ? this.#line.pop()! : this.#line.shift()!;
+    const waitedMs = oldest.destroyed ? 0 : this.#options.clock.monotonicMs() - this.#waiting.get(oldest)!;
+    this.#options.onInputWait?.(waitedMs);
+    return waitedMs > longWaitMs ? this.#line.pop()! : this.#line.shift()!;
   }
 
   #begin(socket: Socket): void {

@@ -13,8 +13,7 @@ import type { Watcher } from './watcher.ts';
 
 /**
  * Each stream that gets something costs a write to its socket, of about 40 microseconds. If a change for all hosts
- * were handed over faster than it is written, every later change would wait behind it. And Node accepts only one
- * connection in a turn, so short turns let hosts return.
+ * were handed over faster than it is written, every later change would wait behind it.
  */
 export const streamsPerTurn = 32;
 /** When other work makes turns long, catching up keeps about a sixth of the time. */

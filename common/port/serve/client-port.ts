@@ -16,10 +16,11 @@ import type { ServerTls } from '../../tls/server-tls.ts';
 import { startsTls, TlsAcceptor } from '../../tls/tls-acceptor.ts';
 import type { Occupant } from '../../wire/occupant.ts';
 import { type BindOptions, bind } from '../listener/bind.ts';
-import { createBurstServer } from '../listener/burst-server.ts';
+import { type BurstTurns, createBurstServer } from '../listener/burst-server.ts';
 import { ConnectionTable } from '../listener/connection-table.ts';
 import { processDescriptors, withinDescriptors } from '../listener/descriptor-limit.ts';
 import { farewell } from '../listener/farewell.ts';
+import { loadKernelTcp } from '../listener/kernel-tcp.ts';
 import { listenFailure } from '../listener/listen-failure.ts';
 
 /** Where HTTP/2 connections go; `GrpcServer` is one. */
@@ -55,7 +56,7 @@ export interface Sides {
   readonly http: HttpAcceptor;
 }
 
-export interface ClientPortOptions extends ListenAddress, BindOptions, Sides {
+export interface ClientPortOptions extends ListenAddress, BindOptions, Sides, Pick<BurstTurns, 'acceptsPerTurnMax'> {
   /** Where a client without an acceptable certificate goes, by whether it has shown one. Absent: it is refused. */
   readonly entrance?: ((hasShown: boolean) => Sides) | undefined;
   readonly clock: Clock;
@@ -70,6 +71,8 @@ export interface ClientPortOptions extends ListenAddress, BindOptions, Sides {
   readonly account?: string;
   /** Sets the keepalive of an accepted socket, in place of Node's. */
   readonly keepAlive?: (socket: Socket) => void;
+  /** Is told for how long connections wait to be accepted, or for their TLS handshake. */
+  readonly onInputWait?: ((waitedMs: number) => void) | undefined;
 }
 
 export interface ClientPort {
@@ -101,12 +104,15 @@ const preface = Buffer.from('PRI ');
  * Starts listening. Rejects with a StartError that names the address and the option to change it.
  */
 export async function listen(options: ClientPortOptions): Promise<ClientPort> {
+  await loadKernelTcp();
   const sniffer = new Sniffer(options);
-  // Half-open, because a client may end its side and still wait for the response (`printf … | nc`).
-  const server = createBurstServer({ keepAlive: !options.keepAlive, keepAliveInitialDelay: keepAliveMs }, (socket) => {
+  const admit = (socket: Socket): void => {
     options.keepAlive?.(socket);
     sniffer.admit(socket);
-  });
+  };
+  const keepAlive = { keepAlive: !options.keepAlive, keepAliveInitialDelay: keepAliveMs };
+  // Half-open, because a client may end its side and still wait for the response (`printf … | nc`).
+  const server = createBurstServer(keepAlive, admit, burstTurns(options));
   const place = await bind(server, options).catch((error: NodeJS.ErrnoException) => {
     throw new StartError(listenFailure(error, options, options.option), { cause: error });
   });
@@ -131,6 +137,16 @@ export async function listen(options: ClientPortOptions): Promise<ClientPort> {
   };
 }
 
+/** The kernel does not say for how long a connection has waited, so this counts from when its queue was last empty. */
+function burstTurns({ acceptsPerTurnMax, clock, onInputWait }: ClientPortOptions): BurstTurns {
+  let crowdedSinceMs: number | undefined;
+  const onAccepted = (isCrowded: boolean): void => {
+    crowdedSinceMs = isCrowded ? (crowdedSinceMs ?? clock.monotonicMs()) : undefined;
+    if (crowdedSinceMs !== undefined) onInputWait?.(clock.monotonicMs() - crowdedSinceMs);
+  };
+  return { acceptsPerTurnMax, onAccepted };
+}
+
 export type SnifferOptions = Omit<ClientPortOptions, keyof BindOptions>;
 
 /** Passes each accepted connection to the side that speaks its protocol. */
@@ -142,7 +158,7 @@ export class Sniffer {
   readonly #table: ConnectionTable;
 
   constructor(options: SnifferOptions) {
-    const { tls, clock, entrance, log, connectionsMax = connectionsMaxDefault } = options;
+    const { tls, clock, entrance, log, onInputWait, connectionsMax = connectionsMaxDefault } = options;
     this.#options = options;
     const descriptors = processDescriptors.port(options.account ?? `the port of ${options.option}`);
     this.#table = new ConnectionTable({ ...options, connectionsMax: withinDescriptors(connectionsMax), descriptors });
@@ -151,7 +167,7 @@ export class Sniffer {
       entrance &&
       ((socket: TLSSocket, accepted: Socket) =>
         this.#toEntrance(entrance(socket.getPeerX509Certificate() !== undefined), socket, accepted));
-    this.#tls = tls === undefined ? undefined : new TlsAcceptor({ tls, clock, log, secured, unverified });
+    this.#tls = tls === undefined ? undefined : new TlsAcceptor({ tls, clock, log, secured, unverified, onInputWait });
   }
 
   get connections(): number {

@@ -64,6 +64,9 @@ export interface ServeServiceOptions extends OperationsOptions, BrowserRules, Pi
   readonly onInputWait?: (waitedMs: number) => void;
 }
 
+/** A host that connects costs a millisecond or two. With more of them in a turn, an election would wait. */
+const acceptsPerTurnMax = 8;
+
 export interface ServedService {
   /** The listening addresses, in the order of `listen`, with the chosen port where it was 0. */
   readonly addresses: readonly ListenAddress[];
@@ -139,7 +142,7 @@ export async function serveService(options: ServeServiceOptions): Promise<Served
   };
   try {
     for (const address of options.listen)
-      ports.push(await listen({ ...options, ...address, ...main, entrance: unverified }));
+      ports.push(await listen({ ...options, ...address, ...main, acceptsPerTurnMax, entrance: unverified }));
     listed = ports.flatMap(({ limits }) => limits.map((limit) => options.limitList?.add(limit)));
     const listenMetrics = options.listenMetrics ?? [];
     operationsPort = await openOperationsPort({

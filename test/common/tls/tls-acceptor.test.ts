@@ -392,7 +392,9 @@ withOpenssl('handshakes begin in order, but the newest first once the oldest has
     [1_100, [2, 1, 0]],
   ] as const) {
     const clock = new SimulatedClock();
-    const acceptor = new TlsAcceptor({ tls, clock, log: warnings().log, secured: () => {} });
+    const waitsMs = [];
+    const onInputWait = (waitedMs) => waitsMs.push(waitedMs);
+    const acceptor = new TlsAcceptor({ tls, clock, log: warnings().log, secured: () => {}, onInputWait });
     const accepted: Socket[] = [];
     const port = await acceptWith(t, {
       accept: (socket: Socket) => accepted.push(socket) && acceptor.accept(socket),
@@ -413,5 +415,6 @@ withOpenssl('handshakes begin in order, but the newest first once the oldest has
     await clock.settle();
     await Promise.all(clients);
     t.deepEqual(begun, [...expected]);
+    t.deepEqual(waitsMs, [0, waitMs, waitMs, waitMs]);
   }
 });

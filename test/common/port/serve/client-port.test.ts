@@ -1,11 +1,17 @@
+import { execFileSync } from 'node:child_process';
 import type { Duplex } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
 import { silentLogger } from '../../../../common/log.ts';
 import { type ClientPort, type ClientPortOptions, listen } from '../../../../common/port/serve/client-port.ts';
+import { loadCLibrary } from '../../../../common/runtime/c-library.ts';
 import { StartError } from '../../../../common/runtime/role.ts';
 import { eventually } from '../../../harness/eventually.ts';
 import { SimulatedClock } from '../../../harness/simulated-clock.ts';
+import { testUnless } from '../../../harness/tools.ts';
 import { base64, type RawConnection, rawConnection, startServer } from '../gateway/gateway-server.ts';
+
+const withKoffi = testUnless((await loadCLibrary()) === undefined ? 'needs koffi on Linux' : undefined);
 
 interface Accepted {
   readonly side: 'http' | 'http2';
@@ -217,3 +223,23 @@ test('slowly arriving request headers do not get more time, even after an earlie
   await trickle(1);
   await eventually('the kept one to be closed', () => kept.closed());
 });
+
+withKoffi(
+  'the clients of a lost member get in within a few turns of the event loop, however long those are',
+  async (t) => {
+    const waitsMs = [];
+    const { port, accepted, clock } = await openPort(t, {
+      acceptsPerTurnMax: 8,
+      onInputWait: (ms) => waitsMs.push(ms),
+    });
+    const client = `const socket = net.connect(${port.address.port}, '127.0.0.1').end('PRI * ', () => socket.unref())`;
+    // This process is blocked meanwhile, so all wait in the kernel's queue.
+    execFileSync(process.execPath, ['-e', `for (let i = 0; i < 100; i++) { ${client} }`]);
+    for (let turn = 0; turn < 20; turn++) {
+      await nextTurn();
+      clock.pause(100);
+    }
+    t.is(accepted.length, 100);
+    t.deepEqual([waitsMs.length, waitsMs.at(-1)], [12, 1_100]);
+  },
+);
