@@ -92,7 +92,7 @@ export function nodeService(parts: NodeServiceParts): NodeService {
     log,
   });
   const leaderRequirement = new LeaderRequirement({
-    hasLeader: () => raft.leader !== 0n,
+    hasLeader: () => raft.leader !== 0n && !raft.lacksMajority,
     isStalled: () => replica.lag.isStalled,
     clock,
     electionMs,

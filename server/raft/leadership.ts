@@ -58,9 +58,9 @@ export class Leadership {
    * Sends a heartbeat each tick. Returns false if no majority has answered for an election timeout
    * (thesis 6.2).
    */
-  tick(isPatient: boolean): boolean {
+  tick(isPatient: boolean, graceTicks = 0): boolean {
     this.#transfer.tick();
-    if (!isPatient && !this.replication.tick()) return false;
+    if (!isPatient && !this.replication.tick(graceTicks)) return false;
     this.replication.sendHeartbeats(this.#reads.newest);
     this.#urgeTarget();
     return true;

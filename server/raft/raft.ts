@@ -144,12 +144,20 @@ export class Raft {
     this.#leadership?.membersChanged();
   }
 
-  /** Call this once per heartbeat interval. `isPatient`: the silence of others means nothing now. */
-  tick(isPatient = false): void {
+  /** This member leads only because of the `graceTicks` of `tick`. */
+  get lacksMajority(): boolean {
+    return this.#leadership?.replication.hasMajority() === false;
+  }
+
+  /**
+   * Call this once per heartbeat interval. `isPatient`: the silence of others means nothing now.
+   * A leader waits for a silent majority for `graceTicks` more than an election timeout.
+   */
+  tick(isPatient = false, graceTicks = 0): void {
     this.#ticks++;
     this.#state.ownReads.expire(this.#ticks);
     if (this.#leadership !== null) {
-      if (!this.#leadership.tick(isPatient)) this.stepDown();
+      if (!this.#leadership.tick(isPatient, graceTicks)) this.stepDown();
       return;
     }
     if (isPatient) return;

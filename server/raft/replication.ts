@@ -179,21 +179,23 @@ export class Replication {
     return false;
   }
 
-  /**
-   * Advances the silence counters; returns whether a majority answered within the last election
-   * timeout (thesis 6.2).
-   */
-  tick(): boolean {
-    const { id, members } = this.options;
+  /** Advances the silence counters, and returns `hasMajority`. */
+  tick(graceTicks = 0): boolean {
     for (const progress of this.#progress.values()) progress.silentTicks++;
+    return this.hasMajority(graceTicks);
+  }
+
+  /** Whether a majority answered within the last election timeout (thesis 6.2), plus `graceTicks`. */
+  hasMajority(graceTicks = 0): boolean {
+    const { id, members } = this.options;
     let active = 0;
-    for (const voter of members.voters) if (voter === id || this.isActive(voter)) active++;
+    for (const voter of members.voters) if (voter === id || this.isActive(voter, graceTicks)) active++;
     return active >= quorumSize(members.voters.size);
   }
 
   /** Whether the member has answered within the last election timeout. */
-  isActive(member: bigint): boolean {
+  isActive(member: bigint, graceTicks = 0): boolean {
     const progress = this.#progress.get(member);
-    return progress !== undefined && progress.silentTicks < this.options.electionTicks;
+    return progress !== undefined && progress.silentTicks < this.options.electionTicks + graceTicks;
   }
 }

@@ -1,7 +1,8 @@
 // Whether a silent leader may only be slow. Members have the same data and similar load, so one whose own event
 // loop stalls, as in a garbage collection on a busy machine, expects the same of its leader. It then
 // takes no part in pre-votes for a while longer, because an election would add to the load. This follows the local
-// health of Lifeguard (Dadgar et al., 2018). It still reports in the usual time that it has no leader.
+// health of Lifeguard (Dadgar et al., 2018). A leader waits that much longer for silent followers. Both
+// still tell their clients in the usual time that they are cut off.
 //
 // Worked example: the election timeout is 1 s, and a tick came 800 ms late -> the leader may be silent for 2.6 s.
 
@@ -39,6 +40,11 @@ export class LeaderPatience {
     this.#stalls = [...this.#stalls.filter(({ ms }) => ms > lateMs), { ms: lateMs, atMs: nowMs }];
   }
 
+  /** How much longer than an election timeout the others may be silent. */
+  get ms(): number {
+    return Math.min(patienceMax * this.#options.electionMs, patiencePerStall * (this.#stalls[0]?.ms ?? 0));
+  }
+
   /** Call this for each message of the current leader. */
   heard(leader: bigint): void {
     const atMs = this.#options.clock.monotonicMs();
@@ -56,9 +62,6 @@ export class LeaderPatience {
     if (kind !== 'preVote') return false;
     this.gone(from);
     const { clock, electionMs } = this.#options;
-    const patienceMs = Math.min(patienceMax * electionMs, patiencePerStall * (this.#stalls[0]?.ms ?? 0));
-    return (
-      patienceMs > 0 && this.#heard !== undefined && clock.monotonicMs() < this.#heard.atMs + electionMs + patienceMs
-    );
+    return this.ms > 0 && this.#heard !== undefined && clock.monotonicMs() < this.#heard.atMs + electionMs + this.ms;
   }
 }

@@ -244,9 +244,9 @@ export class Replica {
   #tick(): void {
     if (this.#stopped) return;
     const stalledTicks = this.#logWrites.tick();
-    this.#ticks.tick(stalledTicks, this.#applyLoop.isInterrupted);
-    this.lag.tick(stalledTicks);
     this.#patience.tick();
+    this.#ticks.tick(stalledTicks, this.#applyLoop.isInterrupted, this.#patience.ms);
+    this.lag.tick(stalledTicks);
     this.#pump();
   }
 

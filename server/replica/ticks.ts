@@ -21,8 +21,11 @@ export class Ticks {
     this.#patientTicks = Math.min(patienceMsMax, this.#patientTicks * tickMs + 2 * tookMs) / tickMs;
   }
 
-  /** Advances the core's time. `stalledTicks` is for how long the log's disk has completed nothing. */
-  tick(stalledTicks: number, isMidEntry: boolean): void {
+  /**
+   * Advances the core's time. `stalledTicks` is for how long the log's disk has completed nothing, and
+   * `graceMs` how much longer than usual a leader waits for a silent majority.
+   */
+  tick(stalledTicks: number, isMidEntry: boolean, graceMs = 0): void {
     const { electionMs, logger, members, raft, tickMs } = this.#options;
     const forMs = stalledTicks * tickMs;
     // Another member may be able to write and could lead instead (etcd-io/etcd#13527, #15247).
@@ -32,7 +35,7 @@ export class Ticks {
       });
       raft.stepDown();
     }
-    raft.tick(this.#patientTicks >= 1 || isMidEntry);
+    raft.tick(this.#patientTicks >= 1 || isMidEntry, graceMs / tickMs);
     this.#patientTicks = Math.max(0, this.#patientTicks - 1);
   }
 }

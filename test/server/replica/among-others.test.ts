@@ -2,7 +2,12 @@
 // answers its clients.
 
 import test from 'ava';
-import { DeleteRangeRequest, PutRequest, PutResponse } from '../../../common/wire/api/generated/messages.ts';
+import {
+  DeleteRangeRequest,
+  PutRequest,
+  PutResponse,
+  RangeRequest,
+} from '../../../common/wire/api/generated/messages.ts';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';
 import { emptyCommand } from '../../../server/commands/empty-command.ts';
 import {
@@ -440,4 +445,25 @@ test('a leader whose reads are all confirmed late still ends a lease that nobody
   }
   t.is(node.node.raft.currentTerm, term);
   t.true(ms > 10_000 && ms < 30_000, `${ms} ms`);
+});
+
+test('a leader that has stalled itself waits longer for silent followers, but tells its clients in the usual time', async (t) => {
+  const timesAfter = async (stallMs) => {
+    const member = await AmongOthers.start();
+    const { clock, node, service } = member.node;
+    await clock.runFor(200);
+    clock.pause(stallMs);
+    await member.elect();
+    const call = { ...testCall, metadata: new Map([['hasleader', 'true']]) };
+    const times = {};
+    for (let ms = 100; ms <= 5_000; ms += 100) {
+      await clock.runFor(100);
+      const read = async () => service.range(RangeRequest.create({ key: put.key, serializable: true }), call);
+      await read().catch(() => (times.refusesMs ??= ms));
+      if (node.raft.role !== 'leader') times.resignsMs ??= ms;
+    }
+    return times;
+  };
+  t.deepEqual(await timesAfter(0), { refusesMs: 1_000, resignsMs: 1_000 });
+  t.deepEqual(await timesAfter(1_200), { refusesMs: 1_000, resignsMs: 3_000 });
 });
