@@ -139,10 +139,17 @@ export async function listen(options: ClientPortOptions): Promise<ClientPort> {
 
 /** The kernel does not say for how long a connection has waited, so this counts from when its queue was last empty. */
 function burstTurns({ acceptsPerTurnMax, clock, onInputWait }: ClientPortOptions): BurstTurns {
-  let crowdedSinceMs: number | undefined;
+  let crowd: { readonly sinceMs: number } | undefined;
   const onAccepted = (isCrowded: boolean): void => {
-    crowdedSinceMs = isCrowded ? (crowdedSinceMs ?? clock.monotonicMs()) : undefined;
-    if (crowdedSinceMs !== undefined) onInputWait?.(clock.monotonicMs() - crowdedSinceMs);
+    const mine = isCrowded ? { sinceMs: crowd?.sinceMs ?? clock.monotonicMs() } : undefined;
+    crowd = mine;
+    if (mine === undefined) return;
+    onInputWait?.(clock.monotonicMs() - mine.sinceMs);
+    // If the next turn accepts nothing, this one has emptied the queue.
+    const forget = (): void => {
+      if (crowd === mine) crowd = undefined;
+    };
+    clock.atTurnEnd(() => clock.atTurnEnd(forget));
   };
   return { acceptsPerTurnMax, onAccepted };
 }

@@ -224,22 +224,30 @@ test('slowly arriving request headers do not get more time, even after an earlie
   await eventually('the kept one to be closed', () => kept.closed());
 });
 
+/** This process is blocked meanwhile, so all wait in the kernel's queue. */
+function connectAtOnce({ address }: ClientPort, count: number): void {
+  const client = `const socket = net.connect(${address.port}, '127.0.0.1').end('PRI * ', () => socket.unref())`;
+  execFileSync(process.execPath, ['-e', `for (let i = 0; i < ${count}; i++) { ${client} }`]);
+}
+
 withKoffi(
-  'the clients of a lost member get in within a few turns of the event loop, however long those are',
+  'a burst of clients gets in within a few turns of the event loop, and only a real wait is reported',
   async (t) => {
     const waitsMs = [];
     const { port, accepted, clock } = await openPort(t, {
       acceptsPerTurnMax: 8,
       onInputWait: (ms) => waitsMs.push(ms),
     });
-    const client = `const socket = net.connect(${port.address.port}, '127.0.0.1').end('PRI * ', () => socket.unref())`;
-    // This process is blocked meanwhile, so all wait in the kernel's queue.
-    execFileSync(process.execPath, ['-e', `for (let i = 0; i < 100; i++) { ${client} }`]);
-    for (let turn = 0; turn < 20; turn++) {
-      await nextTurn();
-      clock.pause(100);
-    }
-    t.is(accepted.length, 100);
-    t.deepEqual([waitsMs.length, waitsMs.at(-1)], [12, 1_100]);
+    clock.atTurnEnd = (callback) => void setImmediate(callback);
+    const longestWaitOf = async (clients) => {
+      connectAtOnce(port, clients);
+      for (let turn = 0; turn < 20; turn++) {
+        await nextTurn();
+        clock.pause(100);
+      }
+      return Math.max(...waitsMs.splice(0));
+    };
+    t.deepEqual([await longestWaitOf(100), await longestWaitOf(8), await longestWaitOf(8)], [1_100, 0, 0]);
+    t.is(accepted.length, 116);
   },
 );
