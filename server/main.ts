@@ -349,7 +349,7 @@ function warnOfIgnoredFlags({ config, environment }: Setup, node: CoreNode, walP
 function healthOf(node: CoreNode): HealthChecks {
   return {
     alarms: () => node.alarms.list().map(({ alarm }) => (alarm === 1 ? 'NOSPACE' : 'CORRUPT')),
-    hasLeader: () => node.raft.leader !== 0n,
+    hasLeader: () => node.raft.workingLeader !== 0n,
     isLearner: () => node.membership.learners.includes(node.identity.memberId),
     read: async (serializable) => {
       // What a read needs, except for the permission to read something.

@@ -112,7 +112,7 @@ export class Entrance {
     const alone =
       path === joinPaths.core ? await this.#cores.answerAlone({ ...coreRequest(fields), ...caller }) : undefined;
     if (alone !== undefined) return alone;
-    if (parts.node.raft.leader === 0n) throw new JoinDelayed(withoutLeader);
+    if (parts.node.raft.workingLeader === 0n) throw new JoinDelayed(withoutLeader);
     if (!parts.isSettled() || !parts.view.isLive) throw new JoinDelayed('it is starting');
     switch (path) {
       case joinPaths.host:

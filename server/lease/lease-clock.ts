@@ -11,6 +11,8 @@ import type { Clock } from '../../common/runtime/clock.ts';
 export const stallMs = 500;
 /** Clients can cause unread input for as long as they like, so that must not stop the clock. */
 const slow = { speed: 1 / 4, forMs: 2_000 } as const;
+/** When a silent majority returns, the renewals that it holds need a moment to arrive. */
+const cutOffForMs = 1_000;
 
 export class LeaseClock {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -19,6 +21,7 @@ export class LeaseClock {
   #realMs: number;
   #speed = 1;
   #slowUntilMs = Number.NEGATIVE_INFINITY;
+  #cutOffUntilMs = Number.NEGATIVE_INFINITY;
   #roundsOver = 0;
   /** The last look at which that number had grown. */
   #roundOverAtMs = Number.NEGATIVE_INFINITY;
@@ -43,13 +46,18 @@ export class LeaseClock {
     this.#leaseMs = this.#at(nowMs);
     this.#realMs = nowMs;
     if (roundsOver > this.#roundsOver) [this.#roundsOver, this.#roundOverAtMs] = [roundsOver, nowMs];
-    const isStalled = Math.min(waitedMs, nowMs - this.#roundOverAtMs) > stallMs;
+    const isStalled = nowMs < this.#cutOffUntilMs || Math.min(waitedMs, nowMs - this.#roundOverAtMs) > stallMs;
     this.#speed = isStalled ? 0 : Math.min(stallMs / waitedMs, nowMs < this.#slowUntilMs ? slow.speed : 1);
   }
 
   /** A member reads its clients late. Takes effect at the next look. */
   slowDown(): void {
     this.#slowUntilMs = this.#clock.monotonicMs() + slow.forMs;
+  }
+
+  /** This member hears no majority, so renewals may wait at its followers. Takes effect at the next look. */
+  cutOff(): void {
+    this.#cutOffUntilMs = this.#clock.monotonicMs() + cutOffForMs;
   }
 
   #at(realMs: number): number {

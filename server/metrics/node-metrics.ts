@@ -47,8 +47,8 @@ function observeIdentity({ registry }: Readers, node: CoreNode): void {
 }
 
 function observeConsensus({ gauge, counter }: Readers, { raft, replica, membership, identity }: CoreNode): void {
-  gauge('etcd_server_has_leader', 'Whether this member knows a leader.', () => (raft.leader === 0n ? 0 : 1));
-  gauge('etcd_server_is_leader', 'Whether this member is the leader.', () => (raft.role === 'leader' ? 1 : 0));
+  gauge('etcd_server_has_leader', 'Whether this member knows a leader.', () => (raft.workingLeader === 0n ? 0 : 1));
+  gauge('etcd_server_is_leader', 'Whether this member is the leader.', () => (raft.workingLeader === raft.id ? 1 : 0));
   gauge('etcd_server_is_learner', 'Whether this member is a learner.', () =>
     membership.learners.includes(identity.memberId) ? 1 : 0,
   );

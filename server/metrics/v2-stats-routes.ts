@@ -49,14 +49,14 @@ function serve(router: Routes, name: string, stats: () => object | undefined): v
 
 function selfStats({ node, name, traffic, clock }: V2StatsOptions, startMs: number): object {
   const { raft, replica, identity } = node;
-  const uptimeMs = raft.leader === 0n ? 0 : clock.monotonicMs() - replica.knownLeader.sinceMs;
+  const uptimeMs = raft.workingLeader === 0n ? 0 : clock.monotonicMs() - replica.knownLeader.sinceMs;
   return {
     name,
     id: hexId(identity.memberId),
     state: raft.role === 'leader' ? 'StateLeader' : raft.role === 'follower' ? 'StateFollower' : 'StateCandidate',
     startTime: new Date(startMs).toISOString(),
     leaderInfo: {
-      leader: raft.leader === 0n ? '' : hexId(raft.leader),
+      leader: raft.workingLeader === 0n ? '' : hexId(raft.leader),
       uptime: formatDuration(uptimeMs),
       startTime: new Date(clock.wallMs() - uptimeMs).toISOString(),
     },

@@ -90,6 +90,7 @@ export class LeaderDuties {
   /** Ends expired leases. Call this a few times a second; it does nothing on a follower. */
   work(): void {
     const { isLeading, readProgress } = this.#options.replica();
+    if (this.#options.raft.lacksMajority) this.leaseClock.cutOff();
     this.leaseClock.look(isLeading ? readProgress.waitedMs : 0, readProgress.roundsOver);
     if (isLeading) this.leases.work();
   }

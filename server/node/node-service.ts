@@ -92,7 +92,7 @@ export function nodeService(parts: NodeServiceParts): NodeService {
     log,
   });
   const leaderRequirement = new LeaderRequirement({
-    hasLeader: () => raft.leader !== 0n && !raft.lacksMajority,
+    hasLeader: () => raft.workingLeader !== 0n,
     isStalled: () => replica.lag.isStalled,
     clock,
     electionMs,

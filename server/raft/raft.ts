@@ -149,6 +149,11 @@ export class Raft {
     return this.#leadership?.replication.hasMajority() === false;
   }
 
+  /** The leader that clients are told of. A leader that lacks its majority names none. */
+  get workingLeader(): bigint {
+    return this.lacksMajority ? 0n : this.leader;
+  }
+
   /**
    * Call this once per heartbeat interval. `isPatient`: the silence of others means nothing now.
    * A leader waits for a silent majority for `graceTicks` more than an election timeout.

@@ -82,7 +82,7 @@ export class MaintenanceService implements Pick<Service, MaintenanceCalls> {
       dbSize,
       dbSizeInUse: sizes.inUse,
       dbSizeQuota: quotaBytes ?? 0,
-      leader: raft.leader,
+      leader: raft.workingLeader,
       raftIndex: raft.log.commitIndex,
       raftTerm: raft.currentTerm,
       raftAppliedIndex: raft.log.appliedIndex,
@@ -102,7 +102,7 @@ export class MaintenanceService implements Pick<Service, MaintenanceCalls> {
   /** Uses the text form of etcd's messages, which omits zeros. */
   #troubles(): string[] {
     const { raft, alarms, replica } = this.#parts;
-    const noLeader = raft.leader === 0n || raft.lacksMajority ? ['etcdserver: no leader'] : [];
+    const noLeader = raft.workingLeader === 0n ? ['etcdserver: no leader'] : [];
     const raised = alarms.list().map(({ memberId, alarm }) => {
       const member = memberId === 0n ? '' : `memberID:${memberId} `;
       return `${member}alarm:${alarm === AlarmType.NOSPACE ? 'NOSPACE' : 'CORRUPT'} `;

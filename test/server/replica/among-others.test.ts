@@ -7,6 +7,7 @@ import {
   PutRequest,
   PutResponse,
   RangeRequest,
+  StatusRequest,
 } from '../../../common/wire/api/generated/messages.ts';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';
 import { emptyCommand } from '../../../server/commands/empty-command.ts';
@@ -460,10 +461,37 @@ test('a leader that has stalled itself waits longer for silent followers, but te
       await clock.runFor(100);
       const read = async () => service.range(RangeRequest.create({ key: put.key, serializable: true }), call);
       await read().catch(() => (times.refusesMs ??= ms));
+      const status = await service.status(StatusRequest.create(), testCall);
+      if (status.leader === 0n) times.admitsMs ??= ms;
       if (node.raft.role !== 'leader') times.resignsMs ??= ms;
     }
     return times;
   };
-  t.deepEqual(await timesAfter(0), { refusesMs: 1_000, resignsMs: 1_000 });
-  t.deepEqual(await timesAfter(1_200), { refusesMs: 1_000, resignsMs: 3_000 });
+  t.deepEqual(await timesAfter(0), { refusesMs: 1_000, admitsMs: 1_000, resignsMs: 1_000 });
+  t.deepEqual(await timesAfter(1_200), { refusesMs: 1_000, admitsMs: 1_000, resignsMs: 3_000 });
+});
+
+test('a leader that waits for silent followers keeps the leases whose renewals they hold', async (t) => {
+  const member = await AmongOthers.start();
+  const { clock, node } = member.node;
+  await clock.runFor(200);
+  clock.pause(1_200);
+  await member.hearEntry(2, { ...emptyCommand, leaseGrant: { id: 5n, ttl: 2 } });
+  const term = await member.elect();
+  const answer = async () => {
+    await member.hear(term, { kind: 'appendAccepted', index: node.raft.log.last.index });
+    await member.hear(term, {
+      kind: 'heartbeatAnswer',
+      round: (await member.saidTo(member.leader, 'heartbeat')).round,
+    });
+  };
+  const answerFor = async (forMs) => {
+    for (let ms = 0; ms < forMs; ms += 100) await answer().then(() => clock.runFor(100));
+  };
+  await answerFor(400);
+  await clock.runFor(2_700);
+  await answerFor(800);
+  t.deepEqual([node.raft.role, node.lessor.lookup(5n)?.id], ['leader', 5n]);
+  await answerFor(2_000);
+  t.is(node.lessor.lookup(5n), undefined);
 });
