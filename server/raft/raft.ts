@@ -146,7 +146,7 @@ export class Raft {
 
   /** This member leads only because of the `graceTicks` of `tick`. */
   get lacksMajority(): boolean {
-    return this.#leadership?.replication.hasMajority() === false;
+    return this.#leadership?.replication.lacksMajority === true;
   }
 
   /** The leader that clients are told of. A leader that lacks its majority names none. */

@@ -28,6 +28,7 @@ export class Replication {
   readonly #progress = new Map<bigint, Progress>();
   /** Something happened that `flush` may have to send. */
   #due = true;
+  #lackedMajority = false;
 
   constructor(options: ReplicationOptions) {
     this.options = options;
@@ -179,14 +180,20 @@ export class Replication {
     return false;
   }
 
-  /** Advances the silence counters, and returns `hasMajority`. */
+  /** Every call of a client asks this, so it counts only if the last tick has found no majority. */
+  get lacksMajority(): boolean {
+    return this.#lackedMajority && !this.#hasMajority(0);
+  }
+
+  /** Advances the silence counters; returns whether a majority answered in time. */
   tick(graceTicks = 0): boolean {
     for (const progress of this.#progress.values()) progress.silentTicks++;
-    return this.hasMajority(graceTicks);
+    this.#lackedMajority = !this.#hasMajority(0);
+    return this.#hasMajority(graceTicks);
   }
 
   /** Whether a majority answered within the last election timeout (thesis 6.2), plus `graceTicks`. */
-  hasMajority(graceTicks = 0): boolean {
+  #hasMajority(graceTicks: number): boolean {
     const { id, members } = this.options;
     let active = 0;
     for (const voter of members.voters) if (voter === id || this.isActive(voter, graceTicks)) active++;
