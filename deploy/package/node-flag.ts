@@ -9,5 +9,6 @@ export const nodeFlag = '--max-semi-space-size=16';
 /**
  * For a core node. V8 would collect the whole heap whenever it has grown by a tenth, because it does not count
  * the time of its own threads. With thousands of hosts, that takes a fifth of the processor time.
+ * With the first flag alone, it would collect a small heap every second, and puts would be a seventh slower.
  */
-export const serverFlag = '--heap-growing-percent=30';
+export const serverFlags: readonly string[] = ['--heap-growing-percent=30', '--initial-old-space-size=128'];

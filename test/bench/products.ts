@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { nodeFlag, serverFlag } from '../../deploy/package/node-flag.ts';
+import { nodeFlag, serverFlags } from '../../deploy/package/node-flag.ts';
 
 export const root = join(import.meta.dirname, '..', '..', '..');
 
@@ -20,12 +20,12 @@ export interface Product {
 export const rollcall: Product = {
   name: 'rollcall',
   command: process.execPath,
-  prefix: [nodeFlag, serverFlag, join(root, 'bin', 'rollcall'), 'server'],
+  prefix: [nodeFlag, ...serverFlags, join(root, 'bin', 'rollcall'), 'server'],
 };
 
 /** The arguments of Node.js before any other command of Rollcall. */
 export function programOf({ prefix }: Product): string[] {
-  return prefix.slice(0, -1).filter((argument) => argument !== serverFlag);
+  return prefix.slice(0, -1).filter((argument) => !serverFlags.includes(argument));
 }
 
 export const etcd: Product = { name: 'etcd', command: 'etcd', prefix: [] };

@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { nodeFlag, serverFlag } from '../../deploy/package/node-flag.ts';
+import { nodeFlag, serverFlags } from '../../deploy/package/node-flag.ts';
 import { type Product, rollcall } from './products.ts';
 import { columns } from './report.ts';
 
@@ -35,7 +35,7 @@ interface CallFrame {
  */
 export function profiledRollcall(directory: string): Product {
   const profiling = ['--cpu-prof', `--cpu-prof-dir=${directory}`];
-  const prefix = [nodeFlag, serverFlag, ...profiling, join(dist, 'bin', 'main.js'), 'server'];
+  const prefix = [nodeFlag, ...serverFlags, ...profiling, join(dist, 'bin', 'main.js'), 'server'];
   return { ...rollcall, prefix, closedBy: 'SIGTERM' };
 }
 
