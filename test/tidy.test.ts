@@ -63,7 +63,7 @@ const order: Readonly<Record<string, string>> = {
   'common/wire': 'protobuf api http2 grpc',
   'common/port': 'listener routes operations gateway v2-api serve',
   registry:
-    'model sites kv presence keeper journal catalog publish|resolve|follow usage acl login queries virtual etcd-roles identity join',
+    'model sites kv presence keeper journal catalog publish|resolve|follow usage acl login queries virtual intentions etcd-roles identity join',
   agent:
     'checks definitions store docker state publish kv sources requests webhooks|queries|forward|external|events|monitoring acl api exec',
   dns: 'recursion threads',

@@ -58,7 +58,8 @@ export class Catalog implements Versioned {
     this.#entries = new StoredEntries({
       changes: this.changes,
       onUnreadable,
-      amend: (key, instance) => this.drains.applyTo(key, this.#ownChecks.applyTo(key, instance)),
+      amend: (key, instance) =>
+        this.routing.intentions.applyTo(this.drains.applyTo(key, this.#ownChecks.applyTo(key, instance))),
       onRecord: (instance, by) => this.drains.see(instance, by),
       onNode: (name, revision) => this.failed.nodeChanged(name, revision),
     });
@@ -183,6 +184,7 @@ export class Catalog implements Versioned {
       // Marks come first, or a drained instance would be returned between two steps.
       for (const target of this.drains.replace(marks)) this.#entries.amendAgain(target, revision);
       this.routing.retain(present);
+      this.#followIntentions(revision);
       this.failed.retain(present, revision);
     }
     const rest = silent?.contents(keepers, present, revision) ?? [];
@@ -291,6 +293,7 @@ export class Catalog implements Versioned {
     const stored = this.routing.owns(kv.key) ? this.routing.put(kv) : (this.#prepared.get(kv) ?? read(layout, kv));
     const reading = this.#withHold(key, this.#translate(stored));
     this.#entries.put({ layout, key, reading, revisions: kv, ...(readAt !== undefined && { readAt }) });
+    this.#followIntentions(readAt ?? kv.modRevision);
   }
 
   #withHold(key: string, reading: Reading): Reading {
@@ -305,6 +308,12 @@ export class Catalog implements Versioned {
     if (this.routing.owns(octets)) this.routing.delete(octets.toString());
     this.#ownChecks.forget(key);
     this.#entries.delete(key, modRevision);
+    this.#followIntentions(modRevision);
+  }
+
+  #followIntentions(revision: number): void {
+    const { switched } = this.routing.intentions;
+    while (switched.length > 0) this.#entries.amendAgain({ label: switched.pop()! }, revision);
   }
 
   /** All entries of the layout have been replaced. */

@@ -1,13 +1,14 @@
-// The other datacenters, the policies and rules of services and the prepared queries, as the catalog has
-// read them. Pure.
+// The other datacenters, the policies, rules and intentions of services and the prepared queries, as the
+// catalog has read them. Pure.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { type DatacenterRecord, parseDatacenter } from '../model/datacenter-record.ts';
 import { quoted } from '../model/dns-label.ts';
-import { datacentersPrefix, policiesPrefix, queriesPrefix, rulesPrefix } from '../model/key-kinds.ts';
+import { datacentersPrefix, intentionsPrefix, policiesPrefix, queriesPrefix, rulesPrefix } from '../model/key-kinds.ts';
 import { hasPrefix, type Reading } from '../model/key-layout.ts';
 import { everyService, policyName, routingPrefix } from '../model/routing-keys.ts';
 import { parsePolicy, type ServicePolicy } from '../model/service-policy.ts';
+import { IntentionTable } from './intention-table.ts';
 import { QueryTable } from './query-table.ts';
 import { RulesTable } from './rules-table.ts';
 import type { Revisions } from './selection.ts';
@@ -28,6 +29,7 @@ export class RoutingTable {
   version = 0;
   readonly queries: QueryTable;
   readonly rules = new RulesTable();
+  readonly intentions = new IntentionTable();
   readonly #prefix: string;
   readonly #octets: Buffer;
   readonly #rows = new Map<string, Row>();
@@ -65,9 +67,12 @@ export class RoutingTable {
     const { createRevision = 0, modRevision = 0 } = row;
     const [name, text] = [row.key.toString(), row.value.toString()];
     const [known, isQuery] = [this.#rows.get(name), name.startsWith(this.queries.prefix)];
-    if (known?.value === text && (!isQuery || known.modRevision === modRevision)) return known.reading;
+    const hasRevision = isQuery || this.#intentionName(name) !== undefined;
+    if (known?.value === text && (!hasRevision || known.modRevision === modRevision)) return known.reading;
     this.#forget(name);
-    const problem = isQuery ? this.queries.put(name, text, { createRevision, modRevision }) : this.#read(name, text);
+    const problem = isQuery
+      ? this.queries.put(name, text, { createRevision, modRevision })
+      : this.#read(name, text, modRevision);
     const reading: Reading = problem === undefined ? readable : { kind: 'problem', problem };
     this.#rows.set(name, { value: text, modRevision, reading });
     this.version++;
@@ -78,6 +83,8 @@ export class RoutingTable {
     if (!this.#rows.delete(key)) return;
     this.#forget(key);
     this.rules.delete(this.#rulesName(key) ?? '');
+    const guarded = this.#intentionName(key);
+    if (guarded !== undefined) this.intentions.delete(guarded);
     this.version++;
   }
 
@@ -88,10 +95,12 @@ export class RoutingTable {
     }
   }
 
-  /** Rules that are unreadable are saved as they still apply. */
+  /** Rules and intentions that are unreadable are saved as they still apply. */
   rows(): RoutingRow[] {
     return Array.from(this.#rows, ([key, { reading, value }]) => {
-      const kept = reading === readable ? undefined : this.rules.own.get(this.#rulesName(key) ?? '');
+      if (reading === readable) return [key, value];
+      const kept =
+        this.rules.own.get(this.#rulesName(key) ?? '') ?? this.intentions.byLabel.get(this.#intentionName(key) ?? '');
       return [key, kept === undefined ? value : JSON.stringify(kept)];
     });
   }
@@ -116,7 +125,9 @@ export class RoutingTable {
   }
 
   /** Returns the problem, if there is one. Other keys are those of a newer version. */
-  #read(key: string, value: string): string | undefined {
+  #read(key: string, value: string, revision: number): string | undefined {
+    const guarded = this.#intentionName(key);
+    if (guarded !== undefined) return this.intentions.put(guarded, value, revision);
     const ruled = this.#rulesName(key);
     if (ruled !== undefined) return this.rules.put(ruled, value);
     const datacenter = below(datacentersPrefix(this.#prefix), key);
@@ -135,6 +146,10 @@ export class RoutingTable {
 
   #rulesName(key: string): string | undefined {
     return below(rulesPrefix(this.#prefix), key);
+  }
+
+  #intentionName(key: string): string | undefined {
+    return below(intentionsPrefix(this.#prefix), key);
   }
 
   #forget(key: string): void {

@@ -59,6 +59,9 @@ export interface StoredEntriesOptions {
   readonly onNode: (name: string, revision: number) => void;
 }
 
+/** With a `label`, all instances of that service. */
+type Amended = Target | { readonly label: string };
+
 interface Put {
   readonly layout: KeyLayout;
   readonly key: string;
@@ -197,7 +200,7 @@ export class StoredEntries {
   }
 
   /** What overrides these instances has changed. */
-  amendAgain(target: Target, revision: number): void {
+  amendAgain(target: Amended, revision: number): void {
     for (const key of this.#keysOf(target)) {
       const entry = this.#entries.get(key);
       if (entry?.kind !== 'instance') continue;
@@ -262,7 +265,11 @@ export class StoredEntries {
     for (const target of [added, removed]) if (target !== undefined) this.amendAgain(target, revision);
   }
 
-  #keysOf(target: Target): readonly string[] {
+  #keysOf(target: Amended): readonly string[] {
+    if ('label' in target) {
+      const service = this.services.get(target.label);
+      return service === undefined ? [] : [...this.#entries.keys()].filter((key) => this.serviceOf(key) === service);
+    }
     if ('key' in target) return [target.key];
     if ('node' in target) return this.#keysOn(target.node);
     const node = target.process.split('/')[0]!;

@@ -183,6 +183,7 @@ function instanceFrom(fields: Record<string, unknown>, defaults: InstanceDefault
       ? { sourceNode: fields.sourceNode.slice(0, nameCharsMax) }
       : {}),
     ...(fields.servesWarning === true ? { servesWarning: true as const } : {}),
+    ...(fields.isGuarded === true ? { isGuarded: true as const } : {}),
     ...(fields.namesTcp === true ? { namesTcp: true as const } : {}),
   };
 }

@@ -76,6 +76,8 @@ export interface Instance extends ConsulDetails, HoldTerms, Locality, NamedPorts
   readonly sourceNode?: string;
   /** Its origin returns instances with a warning, so we do as well. */
   readonly servesWarning?: true;
+  /** The kernel of its machine applies the intention of its service. */
+  readonly isGuarded?: true;
   /** Why it is returned although its lease has expired. Never stored with it. */
   readonly hold?: Hold;
   /** It is draining because its whole node is. Never stored with it. */
@@ -162,5 +164,6 @@ export function formatInstance(instance: Instance): string {
     sourceNode: instance.sourceNode,
     servesWarning: instance.servesWarning,
     namesTcp: instance.namesTcp,
+    isGuarded: instance.isGuarded,
   });
 }

@@ -15,9 +15,10 @@ export const joinPrefix = '/rollcall-join/';
  * - `keeper`: every process that may be the keeper, which includes DNS responders and proxies with the
  *   users of `auth setup`. `dns` is that user of DNS responders. Both may write the kind's whole area.
  * - `kv`, `acl`, `queries`: hosts that were given this right, for the clients of their API.
+ * - `guard`: its own keys, for a joined host that takes part in intentions.
  * - `operator`, `core`: commands and core nodes, as root.
  */
-export type Writer = 'agent' | 'sync' | 'keeper' | 'dns' | 'kv' | 'acl' | 'queries' | 'operator' | 'core';
+export type Writer = 'agent' | 'sync' | 'keeper' | 'dns' | 'kv' | 'acl' | 'queries' | 'guard' | 'operator' | 'core';
 
 export interface KeyKind {
   /** `/rollcall/registry/leases/`. Without a slash at its end, it is one key. */
@@ -262,6 +263,19 @@ export const policiesPrefix = declare('routing/policies/SERVICE', 'JSON', ['oper
 export const rulesPrefix = declare('routing/rules/SERVICE', 'JSON', ['operator'], 'data', {
   content: 'the [traffic rules](traffic-rules.md) of a service, with its split',
 });
+export const intentionsPrefix = declare('routing/intentions/SERVICE', 'JSON', ['operator'], 'data', {
+  restore: 'named',
+  content: 'the [intention](intentions.md) of a service: its `mode`, and the `callers` and `networks` that it allows',
+});
+export const guardCallersPrefix = declare('guard/callers/SERVICE/NODE', 'JSON', ['guard'], 'node', {
+  content: 'the `addresses` of a host that declares a caller of this name',
+})();
+export const guardPlacesPrefix = declare('guard/places/SERVICE/NODE~ADDRESS~PORT', 'empty', ['guard'], 'node', {
+  content: 'the host guards this port for the service',
+})();
+export const guardReportsPrefix = declare('guard/reports/NODE', 'JSON', ['guard'], 'node', {
+  content: 'the intentions that a host has `confirmed`, and the refused callers that it has `seen`',
+})();
 export const authorityKey = declare('/rollcall-join/authority', 'JSON', ['core'], 'state', {
   content: 'the CAs of the cluster, which joined hosts may read',
 })();

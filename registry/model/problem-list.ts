@@ -11,6 +11,7 @@ export type ProblemSubject =
   | 'containers'
   | 'disk'
   | 'files'
+  | 'intentions'
   | 'limits'
   | 'login file'
   | 'registrations'

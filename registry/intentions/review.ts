@@ -1,0 +1,114 @@
+// What the records of all hosts say about one intention: who has yet to confirm it, and whom it refuses.
+// Commands, the dashboard and the simulator share these answers. Pure.
+
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
+import type { CallerRecord, DeclaredCaller, GuardReport, Place, Sighting } from '../model/guard-records.ts';
+import {
+  isAdmittedAt,
+  parseCallerRecord,
+  parseGuardReport,
+  parsePlaceName,
+  sightingKeptMs,
+} from '../model/guard-records.ts';
+import type { Intention, StoredIntention } from '../model/intention.ts';
+import { guardCallersPrefix, guardPlacesPrefix, guardReportsPrefix } from '../model/key-kinds.ts';
+import { memberTest } from '../model/network.ts';
+
+interface Stored {
+  readonly node: string;
+  readonly revision: number;
+}
+
+export interface GuardRecords {
+  readonly callers: readonly (CallerRecord & Stored & { readonly name: string })[];
+  readonly places: readonly (Place & Stored & { readonly service: string })[];
+  /** By node. */
+  readonly reports: ReadonlyMap<string, GuardReport>;
+}
+
+export interface RefusedCaller extends Sighting {
+  /** The host that has seen it. */
+  readonly node: string;
+}
+
+/** `kvs` are the keys below `guard/`, read at one revision. */
+export function guardRecordsOf(kvs: readonly KeyValue[]): GuardRecords {
+  const below = (prefix: string) =>
+    kvs.flatMap((kv) => {
+      const key = kv.key.toString();
+      const [first = '', second = ''] = key.slice(prefix.length).split('/');
+      return key.startsWith(prefix) ? { kv, first, second } : [];
+    });
+  return {
+    callers: below(guardCallersPrefix).map(({ first: name, kv, second: node }) => ({
+      ...parseCallerRecord(kv.value),
+      name,
+      node,
+      revision: kv.modRevision,
+    })),
+    places: below(guardPlacesPrefix).flatMap(({ first: service, kv, second }) => {
+      const place = parsePlaceName(second);
+      return place === undefined ? [] : { ...place, service, revision: kv.createRevision };
+    }),
+    reports: new Map(below(guardReportsPrefix).map(({ first, kv }) => [first, parseGuardReport(kv.value)])),
+  };
+}
+
+/** The hosts that may still admit somebody whom the intention denies, or refuse somebody whom it allows. */
+export function unconfirmedNodes(records: GuardRecords, service: string, intention: StoredIntention): string[] {
+  const confirmationOf = (node: string) => records.reports.get(node)?.confirmed.find((it) => it.service === service);
+  const lags = (node: string): boolean => (confirmationOf(node)?.revision ?? 0) < intention.revision;
+  const places = records.places.filter((place) => place.service === service);
+  const allowed = records.callers.filter(({ name }) => intention.callers.includes(name));
+  const [placesRevision, callersRevision] = [latestOf(places), latestOf(allowed)];
+  const receivers = places.filter(({ node }) => lags(node) || confirmationOf(node)!.callersRevision < callersRevision);
+  // Receivers do not admit a machine that has no allowed caller, whatever that machine believes.
+  const filters = allowed.filter((caller) => {
+    const hasGuard = (records.reports.get(caller.node)?.guard ?? 'none') !== 'none';
+    return hasGuard && (lags(caller.node) || !isAdmittedAt(caller, service, placesRevision));
+  });
+  return [...new Set([...receivers, ...filters].map(({ node }) => node))].sort();
+}
+
+/** Those who were seen within a day, and whom the intention does not admit as things are now. */
+export function refusedCallers(
+  { callers, places, reports }: GuardRecords,
+  { intention, nowMs, service }: { readonly service: string; readonly intention: Intention; readonly nowMs: number },
+): RefusedCaller[] {
+  const isAllowed = (name: string): boolean => intention.callers.includes(name);
+  const isListed = memberTest(intention.networks);
+  const admitted = callers.filter((caller) => isAllowed(caller.name) && isAdmittedAt(caller, service, 0));
+  const machines = {
+    address: new Set(admitted.flatMap(({ addresses }) => addresses)),
+    aside: new Set(admitted.flatMap(({ addresses, isWhole }) => (isWhole ? addresses : []))),
+  };
+  const receivers = new Set(places.flatMap((place) => (place.service === service ? place.node : [])));
+  return [...reports].flatMap(([node, report]) => {
+    const own = report.callers.filter(({ name }) => isAllowed(name));
+    const isWhole = own.some((caller) => caller.isWhole) || report.addresses.some(isListed);
+    const passes = (seen: Sighting): boolean => {
+      const { kind, who } = seen;
+      const isDeclared = report.guard !== 'none' && [...seen.callers, ...callersOf(own, seen)].some(isAllowed);
+      if (isDeclared) return true;
+      if (kind === 'address' || kind === 'aside') return isListed(who) || machines[kind].has(who);
+      if (kind === 'container') return isWhole || isListed(who);
+      return kind !== 'overflow' && (isWhole || (receivers.has(node) && isListed('127.0.0.1')));
+    };
+    const recent = report.seen.filter((seen) => seen.service === service && nowMs - seen.lastMs < sightingKeptMs);
+    return recent.flatMap((seen) => (passes(seen) ? [] : { ...seen, node }));
+  });
+}
+
+/** The names of the callers that list this user or container. */
+export function callersOf(
+  declared: readonly DeclaredCaller[],
+  { kind, who }: Pick<Sighting, 'kind' | 'who'>,
+): string[] {
+  const has = ({ containers, users }: DeclaredCaller): boolean =>
+    kind === 'user' ? users.includes(Number(who)) : kind !== 'check' && containers.includes(who);
+  return declared.filter(has).map(({ name }) => name);
+}
+
+export function latestOf(records: readonly { readonly revision: number }[]): number {
+  return records.reduce((latest, { revision }) => Math.max(latest, revision), 0);
+}
