@@ -9,11 +9,13 @@ import type { DescriptorAccount } from '../common/runtime/descriptor-pool.ts';
 import type { LimitSize } from '../common/runtime/held-requests.ts';
 import type { TaskList } from '../common/runtime/task-list.ts';
 import type { MaybePromise } from '../common/wire/api/call.ts';
+import type { HostIntentions } from '../registry/intentions/host-intentions.ts';
 import type { NodeDetails } from '../registry/model/node.ts';
 import { ProblemList } from '../registry/model/problem-list.ts';
 import type { JoinedAccess } from '../registry/start-roles.ts';
 import { registerAgentMetrics } from './agent-metrics.ts';
 import type { ContainerService } from './docker/containers.ts';
+import { GuardedServices } from './guarded-services.ts';
 import { Publisher } from './publish/publisher.ts';
 import type { AgentControl } from './requests/agent-control.ts';
 import type { NodeHealth, SelfDescription } from './requests/consul-shapes.ts';
@@ -34,6 +36,7 @@ export interface AgentOptions
   readonly hostAddress: HostAddress;
   readonly details?: NodeDetails;
   readonly joined?: JoinedAccess | undefined;
+  readonly intentions?: HostIntentions | undefined;
   readonly store: RegistrationStore;
   readonly self: Omit<SelfDescription, 'address'>;
   readonly metrics: MetricsRegistry;
@@ -52,6 +55,8 @@ export class Agent implements AgentControl {
   readonly publisher: Publisher;
   readonly problems: ProblemList;
   readonly polls: LongPolls;
+  /** Undefined unless the host has joined. */
+  readonly guarded: GuardedServices | undefined;
   /** Reads the definition directory again. */
   reload: () => Promise<void> = async () => {};
   readonly #options: AgentOptions;
@@ -60,7 +65,7 @@ export class Agent implements AgentControl {
 
   /** Starts the checks of what the store has. */
   constructor(options: AgentOptions) {
-    const { clock, hostAddress, log, node, problems = new ProblemList(options.tasks), random } = options;
+    const { clock, hostAddress, intentions, log, node, problems = new ProblemList(options.tasks), random } = options;
     this.#options = options;
     this.problems = problems;
     this.polls = new LongPolls(clock, random, options.waitsLimit, options.descriptors);
@@ -68,12 +73,18 @@ export class Agent implements AgentControl {
       ...options,
       hostAddress: () => hostAddress.current,
       onChange: () => publisher.changed(),
-      onService: (id) => this.polls.changed(id),
+      onService: (id) => {
+        this.polls.changed(id);
+        intentions?.changed();
+      },
+      isGuarded: ({ port, service }, address) => intentions?.isGuarded(service, address, port) === true,
+      refusalOfCheck: (check, place) => this.guarded?.refusalOfCheck(check, place),
       onRemoval: (key, note) => publisher.registrar?.explainDeletion(key, note),
     });
     const publisher: Publisher = new Publisher({ ...options, problems, table });
     this.table = table;
     this.publisher = publisher;
+    this.guarded = intentions && new GuardedServices(intentions, table, hostAddress);
     this.files = new FileSource({ ...options, table, onProblems: (all) => problems.set('files', all) });
     this.registrations = new ApiSource({ ...options, table, defaults: { node } });
     this.runs = new RunSource({ table, registrations: this.registrations, publisher, node });

@@ -19,6 +19,7 @@ import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { productVersion } from '../common/version.ts';
 import { registryDefaults } from '../registry/catalog/registry-options.ts';
+import type { HostIntentions } from '../registry/intentions/host-intentions.ts';
 import type { ProblemList } from '../registry/model/problem-list.ts';
 import type { JoinedAccess } from '../registry/start-roles.ts';
 import { type PreparedRole, startRoles } from '../registry/start-roles.ts';
@@ -58,6 +59,7 @@ interface Setup
   readonly data: DataDirectory;
   readonly sockets: OpenSockets;
   readonly joined: JoinedAccess | undefined;
+  readonly intentions: HostIntentions | undefined;
   readonly closers: Closers;
   readonly pace: Pace;
   readonly problems: ProblemList;
@@ -90,7 +92,7 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
     clientOptions: { sockets, onCallEnd, ...(data.memory === undefined ? {} : { memory: data.memory }) },
     enforcesAcls: true,
     forwardsToConsul: settings.upstream !== undefined,
-    start: ({ acls, client, metrics, registry, isStarting, joined }) =>
+    start: ({ acls, client, metrics, registry, isStarting, joined, intentions }) =>
       serve({
         ...known,
         acls,
@@ -98,6 +100,7 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
         metrics,
         isStarting,
         joined,
+        intentions,
         registry: new RegistryReader(registry, environment.clock),
         closers: new Closers(),
         pace: registry.pace,
@@ -192,6 +195,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     onLease: setup.onLease,
     pace: setup.pace,
     joined: setup.joined,
+    intentions: setup.intentions,
     dropExpired: values.dropExpired,
     hasFiles: values.configDir !== '',
     runsScripts: values.enableLocalScriptChecks,

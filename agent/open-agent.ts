@@ -73,6 +73,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
   let registrar: Registrar | undefined;
   let isStopped = false;
   const publish = async (to: Registrar): Promise<void> => {
+    agent.guarded?.begin();
     states.begin(() => agent.table.memories());
     const last = { node, leaseIds: journal.last?.leaseIds };
     const recovery = await recoverRegistrations({

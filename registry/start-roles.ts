@@ -21,6 +21,7 @@ import { HostAcls } from './acl/host-acls.ts';
 import { audienceOf } from './acl/operations-sight.ts';
 import { type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { HostRegistry } from './host-registry.ts';
+import type { HostIntentions } from './intentions/host-intentions.ts';
 import { MemberAnnouncements } from './member-announcements.ts';
 import { withFormatGuard } from './model/format-guard.ts';
 import type { Reporter } from './model/usage-keys.ts';
@@ -69,6 +70,7 @@ export interface SharedParts {
   readonly isStarting: () => boolean;
   readonly joined?: JoinedAccess | undefined;
   readonly virtual?: VirtualAddresses | undefined;
+  readonly intentions?: HostIntentions | undefined;
 }
 
 /** A role that has checked its settings, and has not used the cluster yet. */
@@ -97,6 +99,8 @@ export interface EdgeProcess extends RoleEnvironment {
   readonly virtualRange?: VirtualRange | undefined;
   /** Where the DNS responder of such a process listens. */
   readonly dnsPlace?: string;
+  /** Only a joined host with an agent has it. */
+  readonly openIntentions?: ((service: ClusterClient, registry: HostRegistry) => Promise<HostIntentions>) | undefined;
 }
 
 interface JoinedProcess extends JoinedAccess {
@@ -114,6 +118,7 @@ export async function startRoles({
   joined,
   virtualRange: range,
   dnsPlace = '',
+  openIntentions,
   ...options
 }: EdgeProcess): Promise<RunningRole> {
   const { clock, log, values } = options;
@@ -182,6 +187,7 @@ export async function startRoles({
     }
     const client = enforcesAcls ? acls!.rules.before(guarded) : guarded;
     const registry = closers.own(new HostRegistry({ ...options, reporter, service: client }));
+    const intentions = closers.own(await openIntentions?.(client, registry));
     const metrics = new MetricsRegistry();
     if (acls) metrics.audience = audienceOf(acls, () => registry.home.catalog);
     if (usesRegistry) registerRegistryMetrics(metrics, registry.home);
@@ -203,9 +209,11 @@ export async function startRoles({
       isStarting,
       joined,
       virtual,
+      intentions,
     };
     for (const role of prepared) role.beforeStart?.(parts);
     for (const role of prepared) running.push(await role.start(parts));
+    intentions?.start();
     if (usesRegistry) {
       registry.campaign();
       registry.reportUsage();

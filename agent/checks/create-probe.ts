@@ -10,6 +10,7 @@ import { h2PingProbe } from './h2-ping-probe.ts';
 import { httpProbe } from './http-probe.ts';
 import { osServiceProbe } from './os-service-probe.ts';
 import { type Probe, probeResult } from './probe.ts';
+import type { Restricted } from './probe-socket.ts';
 import { scriptProbe } from './script-probe.ts';
 import { tcpProbe } from './tcp-probe.ts';
 import { udpProbe } from './udp-probe.ts';
@@ -17,7 +18,7 @@ import { udpProbe } from './udp-probe.ts';
 /** A process reports to a TTL check; all others probe. */
 export type ProbeTarget = Exclude<CheckTarget, { kind: 'ttl' }>;
 
-export interface ProbeDependencies {
+export interface ProbeDependencies extends Restricted {
   readonly clock: Clock;
   readonly random: Random;
   /** Resolves the host names of checks; shared by the whole process. */
@@ -33,8 +34,9 @@ function idle(reason: string): Probe {
   return async () => ({ ...probeResult('critical', reason), undecided: true });
 }
 
-export function createProbe(target: ProbeTarget, dependencies: ProbeDependencies): Probe {
-  const { clock, lookup, random, readHealth, runsScripts = true } = dependencies;
+export function createProbe(defined: ProbeTarget, dependencies: ProbeDependencies): Probe {
+  const { clock, lookup, random, readHealth, refusalAt, runsScripts = true } = dependencies;
+  const target = { ...defined, refusalAt };
   switch (target.kind) {
     case 'http':
       return httpProbe(target, lookup);

@@ -11,7 +11,7 @@ import type { CheckStatus } from '../../registry/model/instance.ts';
 import { bodyMessage } from './body-message.ts';
 import { basicAuthorization, secretMasker, shownUrl } from './check-secrets.ts';
 import { type Probe, type ProbeResult, probeFailure, probeOutput, probeOutputBytesMax, probeResult } from './probe.ts';
-import { openProbeSocket, type SocketTarget } from './probe-socket.ts';
+import { openProbeSocket, type Restricted, type SocketTarget } from './probe-socket.ts';
 import { SteadyWording } from './steady-wording.ts';
 
 /** How many redirects to follow; the limit of Go and Consul. */
@@ -30,7 +30,7 @@ export interface HttpTarget {
 }
 
 /** Without `lookup`, the system resolves host names. */
-export function httpProbe(target: HttpTarget, lookup?: LookupFunction): Probe {
+export function httpProbe(target: HttpTarget & Restricted, lookup?: LookupFunction): Probe {
   const wording = new SteadyWording();
   return async (signal, progress = {}) => {
     const first = new URL(target.url);
@@ -45,7 +45,8 @@ export function httpProbe(target: HttpTarget, lookup?: LookupFunction): Probe {
       };
       let answer: HttpAnswer;
       try {
-        answer = await askHttp(openProbeSocket(socketTarget(target, url, isFirstOrigin), lookup), {
+        const place = { ...socketTarget(target, url, isFirstOrigin), refusalAt: target.refusalAt };
+        answer = await askHttp(openProbeSocket(place, lookup), {
           method: target.method,
           path: url.pathname + url.search,
           headers: requestHeaders(url, isFirstOrigin ? target.headers : {}),

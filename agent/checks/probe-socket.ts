@@ -3,7 +3,7 @@
 
 import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { formatHostPort } from '../../common/config/host-port.ts';
+import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
 import { hostTrust } from './host-trust.ts';
 
 export interface TlsWishes {
@@ -13,7 +13,12 @@ export interface TlsWishes {
   readonly skipVerify: boolean;
 }
 
-export interface SocketTarget {
+export interface Restricted {
+  /** Why the probe may not connect to this address. No definition has it. */
+  readonly refusalAt?: ((place: HostPort) => string | undefined) | undefined;
+}
+
+export interface SocketTarget extends Restricted {
   readonly host: string;
   readonly port: number;
   /** Undefined for plain TCP. */
@@ -30,6 +35,18 @@ export function readyEvent({ tls }: SocketTarget): 'connect' | 'secureConnect' {
  * names.
  */
 export function openProbeSocket(target: SocketTarget, lookup?: LookupFunction, protocols?: string[]): Socket {
+  const socket = dial(target, lookup, protocols);
+  const vet = (host: string): void => {
+    const refusal = target.refusalAt?.({ host, port: target.port });
+    if (refusal !== undefined) socket.destroy(new Error(refusal));
+  };
+  vet(target.host);
+  // A lookup that answers from a cache has done so already.
+  socket.prependOnceListener('connect', () => vet(socket.remoteAddress ?? ''));
+  return socket.on('lookup', (error, address) => error ?? vet(address));
+}
+
+function dial(target: SocketTarget, lookup: LookupFunction | undefined, protocols: string[] | undefined): Socket {
   const { host, port, tls } = target;
   const place = { host, port, autoSelectFamily: true, ...(lookup === undefined ? {} : { lookup }) };
   if (tls === undefined) return connect(place);

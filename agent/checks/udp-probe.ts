@@ -23,6 +23,8 @@ export function udpProbe(target: SocketTarget, clock: Clock, lookup: LookupFunct
     } catch (error) {
       return probeFailure(`UDP ${name}`, error);
     }
+    const refusal = target.refusalAt?.({ host: address, port: target.port });
+    if (refusal !== undefined) return probeResult('critical', `UDP ${name}: ${refusal}`);
     if (signal.aborted) return probeResult('critical', `UDP ${name}: aborted`);
     return new Promise<ProbeResult>((resolve) => {
       const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4');

@@ -12,10 +12,12 @@ import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
 import { sleep, toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
+import type { GuardedContainer } from '../../registry/intentions/callers.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import type { ContainerMemory } from './container-memory.ts';
 import { type ContainerRules, type ContainerServices, containerServices } from './container-services.ts';
 import { containerEvent, type Engine, listedIds } from './engine.ts';
+import { guardedContainer } from './guarded-container.ts';
 import { type ContainerHealth, type InspectedContainer, inspectedContainer } from './inspected-container.ts';
 
 /** Further containers are not registered. */
@@ -48,6 +50,8 @@ export interface ContainersOptions extends TaskEnvironment {
   readonly onServices: (services: readonly ContainerService[]) => void;
   /** Receives the service of each address that only containers of this one service have. */
   readonly onAddresses?: (services: ReadonlyMap<string, string>) => void;
+  /** Receives all containers, once the engine has listed them. */
+  readonly onGuarded?: ((containers: readonly GuardedContainer[]) => void) | undefined;
   /** Receives what an operator should correct: one line each, no line twice. */
   readonly onProblems?: (problems: readonly string[]) => void;
 }
@@ -70,6 +74,7 @@ export class Containers {
   readonly #changed = new Map<string, boolean>();
   /** More may have changed than the events say. */
   #mustList = false;
+  #hasListed = false;
   #isAway = false;
   /** Why the engine cannot be reached, if a second attempt has failed as well. */
   #outage: string | undefined;
@@ -205,6 +210,7 @@ export class Containers {
       else this.#known.delete(id);
     }
     await this.#inspect([...listed]);
+    this.#hasListed = true;
     this.#publish();
   }
 
@@ -276,7 +282,7 @@ export class Containers {
 
   #publish(): void {
     if (this.#task.isStopped) return;
-    const { log, memory, onAddresses, onProblems, onServices } = this.#options;
+    const { log, memory, onAddresses, onGuarded, onProblems, onServices, rules } = this.#options;
     const services = new Map<string, ContainerService>();
     const problems = new Set<string>();
     // Containers that fight for an id get the same result after a restart of the agent.
@@ -300,6 +306,8 @@ export class Containers {
     this.#problems = problems;
     memory?.save(known.filter(({ isVisible }) => isVisible).map(({ container }) => container));
     onServices([...services.values()]);
+    if (this.#hasListed)
+      onGuarded?.(known.flatMap((it) => guardedContainer(it.container, it.services, rules.internal) ?? []));
     onAddresses?.(servicesByAddress(known));
     onProblems?.([...(this.#outage === undefined ? [] : [`container engine: ${this.#outage}`]), ...problems]);
   }

@@ -6,6 +6,7 @@ import { parseUnixUrl } from '../../common/config/unix-url.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { GuardedContainer } from '../../registry/intentions/callers.ts';
 import type { ProblemList } from '../../registry/model/problem-list.ts';
 import type { HostUsage } from '../../registry/usage/host-usage.ts';
 import type { DataFiles } from '../store/data-files.ts';
@@ -60,6 +61,7 @@ export interface ContainerParts extends TaskEnvironment {
   readonly usage?: Pick<HostUsage, 'containers'> | undefined;
   readonly agent: {
     setContainers(services: readonly ContainerService[]): void;
+    readonly guarded?: { setContainers(containers: readonly GuardedContainer[]): void } | undefined;
     readonly problems: ProblemList;
   };
 }
@@ -70,7 +72,10 @@ export async function startContainers(
   { dockerExplicit: explicit, dockerInternal: internal }: Values,
   { agent, clock, files, hostAddress, log, node, random, tasks, usage }: ContainerParts,
 ): Promise<Containers | undefined> {
-  if (socket === undefined) return undefined;
+  if (socket === undefined) {
+    agent.guarded?.setContainers([]);
+    return undefined;
+  }
   const memory = files === undefined ? {} : { memory: await openContainerMemory(files, log) };
   const containers = new Containers({
     ...memory,
@@ -81,6 +86,7 @@ export async function startContainers(
     random,
     tasks,
     onServices: (services) => agent.setContainers(services),
+    onGuarded: (all) => agent.guarded?.setContainers(all),
     onAddresses(services) {
       if (usage === undefined) return;
       usage.containers = new Map(

@@ -48,6 +48,8 @@ export interface InspectedContainer {
   readonly networkMode: string;
   /** Address within the container network; empty if it has none. */
   readonly address: string;
+  /** Its addresses in further networks, and for IPv6. Absent if it has none. */
+  readonly otherAddresses?: readonly string[];
   /** Undefined without a HEALTHCHECK. */
   readonly health: ContainerHealth | undefined;
 }
@@ -68,6 +70,10 @@ export function inspectedContainer(value: unknown): InspectedContainer | undefin
   const host = fields(container.HostConfig);
   const networkMode = text(host.NetworkMode);
   const ports = { exposed: fields(config.ExposedPorts), published: fields(network.Ports) };
+  const address = text(network.IPAddress) || networkAddress(fields(network.Networks), networkMode);
+  const otherAddresses = Object.values(fields(network.Networks))
+    .flatMap((each) => [text(fields(each).IPAddress), text(fields(each).GlobalIPv6Address)])
+    .filter((each) => each !== '' && each !== address);
   return {
     id,
     name: text(container.Name).replace(/^\//, '') || id.slice(0, 12),
@@ -78,7 +84,8 @@ export function inspectedContainer(value: unknown): InspectedContainer | undefin
     ...variablesOf(config.Env, config.Labels),
     ports: onlyPauses(container) ? [] : portsOf(sharesNetwork(networkMode) ? podPorts(ports, host) : ports),
     networkMode,
-    address: text(network.IPAddress) || networkAddress(fields(network.Networks), networkMode),
+    address,
+    ...(otherAddresses.length > 0 && { otherAddresses }),
     health: healthOf(fields(state.Health)),
   };
 }

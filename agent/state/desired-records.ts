@@ -37,6 +37,8 @@ export interface InstanceState {
   readonly address: string;
   readonly checks: readonly CheckReport[];
   readonly node: string;
+  /** The keeper then cannot repeat its checks. */
+  readonly isGuarded?: boolean;
   readonly ofNode?: Locality | undefined;
   /** Wall-clock ms at which the instance got its status. */
   readonly since: number;
@@ -46,7 +48,8 @@ export interface InstanceState {
  * The record of one instance, with the status of its worst check. Consul's clients may use a slash
  * in the name of a service, which a key cannot have; DNS uses the same label either way.
  */
-export function instanceRecord({ definition, address, checks, node, ofNode = {}, since }: InstanceState): KeyedRecord {
+export function instanceRecord(state: InstanceState): KeyedRecord {
+  const { definition, address, checks, isGuarded, node, ofNode = {}, since } = state;
   const names = serviceNames(definition.service);
   const { id, port, protocol, tags, meta, weight, priority } = definition;
   const status = worstStatus(checks.map((check) => check.status));
@@ -73,7 +76,8 @@ export function instanceRecord({ definition, address, checks, node, ofNode = {},
     ...inheritedLocality({ ...locality(definition), onHostAddress: definition.address === '' }, ofNode),
     ...(definition.dropExpired
       ? { dropExpired: true }
-      : { holdChecks: holdChecksOf(definition.checks, { address, port }) }),
+      : { holdChecks: isGuarded ? [] : holdChecksOf(definition.checks, { address, port }) }),
+    ...(isGuarded && { isGuarded }),
   };
   const whole = formatInstance(instance);
   // Nobody could read a larger one, and the output of checks is what can be left out.

@@ -34,6 +34,7 @@ export interface Surroundings {
   readonly hostAddress: () => string | undefined;
   /** Checks and maintenance of the node. */
   readonly nodeReports: () => readonly CheckReport[];
+  readonly isGuarded?: ((definition: ServiceDefinition, address: string) => boolean) | undefined;
   readonly maintenanceOf: (serviceId: string) => Maintenance | undefined;
 }
 
@@ -49,6 +50,7 @@ export class Service implements LocalService {
   checks: readonly RunningCheck[] = [];
   readonly #surroundings: Surroundings;
   #built: KeyedRecord | undefined;
+  #isGuarded = false;
   #dated: DatedStatus | undefined;
 
   constructor({ source, definition }: SourcedService, surroundings: Surroundings) {
@@ -86,9 +88,15 @@ export class Service implements LocalService {
     return this.#dated?.since ?? 0;
   }
 
+  /** Whether it has gained or lost its guard since the last call of `changed`. */
+  get hasOtherGuard(): boolean {
+    return (this.#surroundings.isGuarded?.(this.definition, this.address ?? '') ?? false) !== this.#isGuarded;
+  }
+
   /** Must be called when the checks have started, and when one of the reports has changed. */
   changed(wallMs: number, past?: DatedStatus): void {
     this.#built = undefined;
+    if (this.hasOtherGuard) this.#isGuarded = !this.#isGuarded;
     const { status } = this;
     const known = this.#dated ?? past;
     this.#dated = known?.status === status ? { status, since: known.since } : { status, since: wallMs };
@@ -103,6 +111,7 @@ export class Service implements LocalService {
       node: this.#surroundings.node,
       ofNode: this.#surroundings.locality,
       since: this.since,
+      isGuarded: this.#isGuarded,
     });
     return this.#built;
   }

@@ -1,5 +1,6 @@
 // Starts and stops the checks of one row, and finds checks by the ids that Consul's clients use.
 
+import type { HostPort } from '../../common/config/host-port.ts';
 import type { Logger } from '../../common/log.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import { atHome, type CheckHome } from '../checks/check-home.ts';
@@ -11,6 +12,8 @@ import { nodeSubject } from './maintenance.ts';
 
 export interface RunningChecksOptions extends CheckDependencies {
   readonly log: Logger;
+  /** Why an intention keeps this check from an address. */
+  readonly refusalOfCheck?: (check: { rowId: string; id: string }, place: HostPort) => string | undefined;
   /** Returns what an earlier run of the agent knew about a check that is starting. */
   readonly recall?: (serviceId: string, check: CheckDefinition) => CheckMemory | undefined;
   /** What the checks remember should be saved again. May be called many times in a row. */
@@ -75,7 +78,7 @@ export class RunningChecks {
   }
 
   #start(rowId: string, definition: CheckDefinition, older: RunningCheck | undefined): RunningCheck {
-    const { log, onMemory, recall } = this.#options;
+    const { log, onMemory, recall, refusalOfCheck } = this.#options;
     const past = older === undefined ? recall?.(rowId, definition) : withNewTtl(older.memory);
     const onChange = (state: CheckState, before: CheckState): void => {
       if (state.status !== before.status) {
@@ -84,7 +87,13 @@ export class RunningChecks {
       }
       this.#onChange(rowId);
     };
-    return startCheck(definition, past, this.#options, { onChange, ...(onMemory === undefined ? {} : { onMemory }) });
+    const refusalAt = (place: HostPort): string | undefined => refusalOfCheck?.({ rowId, id: definition.id }, place);
+    return startCheck(
+      definition,
+      past,
+      { ...this.#options, refusalAt },
+      { onChange, ...(onMemory === undefined ? {} : { onMemory }) },
+    );
   }
 }
 

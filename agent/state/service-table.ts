@@ -20,7 +20,10 @@ import { chosenChecks, chosenService, isEmpty, type Row } from './row.ts';
 import { type LocalCheck, RunningChecks, type RunningChecksOptions } from './running-checks.ts';
 import { type Effect, type RowEvent, transition } from './transition.ts';
 
-export interface ServiceTableOptions extends RunningChecksOptions, RegistrationRoomOptions {
+export interface ServiceTableOptions
+  extends RunningChecksOptions,
+    RegistrationRoomOptions,
+    Pick<Surroundings, 'isGuarded'> {
   readonly node: string;
   /** For services without an address of their own. Call `hostMoved` when it has changed. */
   readonly hostAddress: () => string | undefined;
@@ -69,6 +72,7 @@ export class ServiceTable {
       locality: details,
       hostAddress,
       nodeReports,
+      isGuarded: options.isGuarded,
       maintenanceOf: (id) => this.row(id).maintenance,
     };
   }
@@ -118,6 +122,11 @@ export class ServiceTable {
 
   hostMoved(): void {
     for (const entry of [...this.#entries.values()]) this.#perform(entry, { kind: 'run' });
+  }
+
+  /** `isGuarded` may have other results. */
+  guardsChanged(): void {
+    for (const service of this.#running()) if (service.hasOtherGuard) this.#reportsChanged(service.definition.id);
   }
 
   /** An empty one if the id is unknown. */

@@ -1,0 +1,113 @@
+// Applies intentions to the connections that a host opens for others: for the clients of its proxy, and
+// for checks from its API. The kernel trusts the host, so without this gate it would be a way around the rules.
+
+import { isIP, isIPv4 } from 'node:net';
+import type { HostPort } from '../../common/config/host-port.ts';
+import { labelOfService } from '../model/dns-label.ts';
+import type { Sighting } from '../model/guard-records.ts';
+import type { Instance } from '../model/instance.ts';
+import type { StoredIntention } from '../model/intention.ts';
+import { canonicalAddress } from '../model/network.ts';
+import { type MachineFacts, programsOf } from './make-plan.ts';
+import type { Door, Plan, Sender } from './plan.ts';
+import { Verdicts } from './verdict.ts';
+
+export type Refused = Pick<Sighting, 'kind' | 'service' | 'wasRefused' | 'who'>;
+
+export interface GateView {
+  readonly plan: Plan;
+  readonly machine: Pick<MachineFacts, 'addresses' | 'callers' | 'published'>;
+  readonly intentions: ReadonlyMap<string, StoredIntention>;
+  readonly serviceOf: (door: Door) => string;
+}
+
+export interface GateOptions {
+  readonly lookup: (name: string) => Promise<readonly string[]>;
+  readonly onRefused: (refused: Refused) => void;
+}
+
+interface State extends GateView {
+  readonly verdicts: Verdicts;
+  /** By service. */
+  readonly programs: Map<string, ReturnType<typeof programsOf>>;
+}
+
+export class Gate {
+  /** The work that the proxy has open. After each change, it must ask again. */
+  readonly passed = new Set<{ askGate(): void }>();
+  readonly #options: GateOptions;
+  #state: State | undefined;
+
+  constructor(options: GateOptions) {
+    this.#options = options;
+  }
+
+  /** With undefined, everybody passes. */
+  set(view: GateView | undefined): void {
+    this.#state = view && { ...view, verdicts: new Verdicts(view.plan, view.machine.addresses), programs: new Map() };
+    if (view !== undefined) for (const work of [...this.passed]) work.askGate();
+  }
+
+  /**
+   * A host name may lead to a guarded port. The proxy must then ask about the address that this
+   * resolves with, and dial that. Returns undefined if the name does not matter.
+   */
+  addressFor({ host, port }: HostPort): Promise<string | undefined> | undefined {
+    if (!this.#state?.verdicts.hasPort(port) || isIP(host) !== 0) return undefined;
+    return this.#options.lookup(host).then((found) => found.find((address) => isIPv4(address)) ?? found[0]);
+  }
+
+  /** Why a client of the proxy may not go there. Without a `sender`, the client counts as the whole machine. */
+  refusalOf(
+    sender: Sender | undefined,
+    place: HostPort,
+    instance?: Pick<Instance, 'datacenter' | 'service'>,
+  ): string | undefined {
+    const state = this.#state;
+    if (state === undefined) return undefined;
+    const door = this.#doorAt(place);
+    const kind = sender === undefined ? 'proxy' : typeof sender === 'number' ? 'user' : 'container';
+    const refuse = (service: string, wasRefused: boolean): string | undefined =>
+      this.#refuse({ service, kind, who: String(sender ?? ''), wasRefused });
+    if (door !== undefined) {
+      if (door.users === undefined) return undefined;
+      if (sender === undefined || !state.verdicts.admits(door, sender))
+        return refuse(state.serviceOf(door), door.isEnforced);
+      if (!door.isRemote) return undefined;
+    }
+    // The receiver would drop the SYN, which takes long and looks like its fault.
+    const service = instance === undefined || instance.datacenter !== undefined ? '' : labelOfService(instance.service);
+    const { intentions, machine, programs } = state;
+    const intention = intentions.get(service);
+    if (intention === undefined) return undefined;
+    if (!programs.has(service))
+      programs.set(service, programsOf(machine, intention, [...machine.addresses, ...machine.published]));
+    const { containers, users } = programs.get(service)!;
+    const passes =
+      users === undefined || (typeof sender === 'number' ? users.includes(sender) : containers.includes(sender ?? ''));
+    return passes ? undefined : refuse(service, intention.mode === 'enforce');
+  }
+
+  /** Why a check from the API may not go there. It may probe its own service on this machine. */
+  refusalOfCheck(check: { readonly id: string; readonly service: string }, place: HostPort): string | undefined {
+    const door = this.#doorAt(place);
+    if (door?.users === undefined) return undefined;
+    const service = this.#state!.serviceOf(door);
+    if (!door.isRemote && service === labelOfService(check.service)) return undefined;
+    return this.#refuse({ service, kind: 'check', who: check.id, wasRefused: door.isEnforced });
+  }
+
+  #doorAt({ host, port }: HostPort): Door | undefined {
+    if (!this.#state?.verdicts.hasPort(port)) return undefined;
+    const address = isIPv4(host) ? host : canonicalAddress(host);
+    return address === undefined ? undefined : this.#state.verdicts.doorAt({ address, port });
+  }
+
+  #refuse(refused: Refused): string | undefined {
+    const { service, wasRefused } = refused;
+    this.#options.onRefused(refused);
+    return wasRefused
+      ? `the intention of ${service} refuses this caller; see "rollcall explain ${service}"`
+      : undefined;
+  }
+}

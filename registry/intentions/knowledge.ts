@@ -1,0 +1,151 @@
+// Owns everything that a host knows for its plan, and gathers it from the registry, the agent and the
+// machine. Whatever cannot be read now keeps its last value, also from the last process.
+
+import type { IntentionTable } from '../catalog/intention-table.ts';
+import type { DeclaredCaller } from '../model/guard-records.ts';
+import type { StoredIntention } from '../model/intention.ts';
+import { canonicalAddress } from '../model/network.ts';
+import { declaredCallers, distinct, type GuardedContainer } from './callers.ts';
+import { KnownServices } from './known-services.ts';
+import type { KnownService, MachineFacts } from './make-plan.ts';
+import { sshPort } from './plan.ts';
+import { type Claim, nextClaims, type Offer } from './port-claims.ts';
+import { noSurvey, Survey, type SurveyFacts, type SurveyOptions } from './survey.ts';
+import { ownAddressTest } from './verdict.ts';
+
+/** Later releases read this form, so fields may only be added. */
+export interface SavedKnowledge {
+  readonly services: readonly KnownService[];
+  /** No intention had a later revision when `services` was last complete. */
+  readonly revision: number;
+  readonly claims: readonly Claim[];
+  readonly containers: readonly GuardedContainer[];
+  readonly survey: SurveyFacts;
+}
+
+export const noKnowledge: SavedKnowledge = { services: [], revision: 0, claims: [], containers: [], survey: noSurvey };
+
+/** What the agent of this process knows. */
+export interface LocalFacts {
+  readonly advertised: string | undefined;
+  /** The oldest first. */
+  readonly offers: () => readonly Offer[];
+  /** Undefined until the engine has listed them. */
+  readonly containers: readonly GuardedContainer[] | undefined;
+}
+
+export interface KnowledgeOptions extends SurveyOptions, Pick<MachineFacts, 'node' | 'stamped' | 'trusted'> {
+  /** From `--callers`. */
+  readonly callers: readonly DeclaredCaller[];
+  /** Whether the join token allows this name. */
+  readonly allows: (name: string) => boolean;
+}
+
+export interface Gathered {
+  readonly machine: MachineFacts;
+  /** Everything was read from the cluster by this process. */
+  readonly isFresh: boolean;
+  /** The callers whose names this host may not use. */
+  readonly refused: readonly string[];
+}
+
+export class Knowledge {
+  saved: SavedKnowledge;
+  readonly #options: KnowledgeOptions;
+  readonly #survey: Survey;
+  readonly #services: KnownServices;
+  #intentions: ReadonlyMap<string, StoredIntention>;
+  /** The latest revision of any intention; undefined until they have been read. */
+  #revision: number | undefined;
+
+  constructor(options: KnowledgeOptions, saved: SavedKnowledge) {
+    this.saved = saved;
+    this.#options = options;
+    this.#survey = new Survey(options, saved.survey);
+    this.#services = new KnownServices(options);
+    this.#intentions = new Map(saved.services.map(({ intention, service }) => [service, intention]));
+  }
+
+  get intentions(): ReadonlyMap<string, StoredIntention> {
+    return this.#intentions;
+  }
+
+  /** The table must be in sync with the cluster, because a saved copy of it may be older than the plan. */
+  read({ byLabel, revisions }: IntentionTable): void {
+    const rows = [...revisions].flatMap(([service, revision]) => {
+      const [stored, known] = [byLabel.get(service), this.#intentions.get(service)];
+      const intention = stored?.revision === revision ? stored : (known ?? stored);
+      return intention === undefined ? [] : [[service, intention] as const];
+    });
+    this.#intentions = new Map(rows);
+    this.#revision = [...revisions.values()].reduce((a, b) => Math.max(a, b), 0);
+  }
+
+  /** `sshPorts` is undefined on a machine without a guard, which has only the callers of its settings. */
+  gather(local: LocalFacts, sshPorts: readonly number[] | undefined): Gathered {
+    const { allows, callers: settings, node, stamped, trusted } = this.#options;
+    const hasGuard = sshPorts !== undefined;
+    const containers = hasGuard ? (local.containers ?? this.saved.containers) : [];
+    const declared = declaredCallers(settings, containers);
+    const all = hasGuard ? [...local.offers(), ...containers.flatMap(({ offers }) => offers)] : [];
+    const wanted = [...all, ...(hasGuard ? this.saved.claims : [])].filter((it) => this.#intentions.has(it.service));
+    const names = distinct([...declared.map(({ name }) => name), ...wanted.map(({ service }) => service)]);
+    const doubted = names.filter((name) => !allows(name));
+    this.#survey.need({ advertised: local.advertised, hosts: distinct(wanted.map(({ host }) => host)), doubted });
+    const survey = this.#survey.facts;
+    const refused = new Set(doubted.filter((name) => !survey.granted.includes(name)));
+    const isPermitted = ({ service }: Offer): boolean => !refused.has(service) && survey.cores !== undefined;
+
+    const innerAddresses = distinct(containers.flatMap(({ addresses }) => addresses));
+    const claims = hasGuard ? this.#claimsOf(all, innerAddresses) : this.saved.claims;
+    const isOwn = ownAddressTest([...survey.addresses, ...survey.published]);
+    const cores = (survey.cores ?? []).map(({ host, port }) => ({ addresses: this.#survey.addressesOf(host), port }));
+    const ports = [sshPort, ...(sshPorts ?? []), ...cores.flatMap((it) => (it.addresses.some(isOwn) ? it.port : []))];
+    const machine: MachineFacts = {
+      node,
+      stamped,
+      trusted,
+      addresses: survey.addresses,
+      published: survey.published,
+      innerAddresses,
+      probers: distinct(cores.flatMap(({ addresses }) => addresses)),
+      callers: declared.filter(({ name }) => !refused.has(name)),
+      offers: all.filter(isPermitted),
+      claims: claims.filter(isPermitted),
+      reserved: [...ports.map((port) => ({ address: '', port })), ...survey.ownPlaces],
+    };
+    this.saved = { ...this.saved, claims, containers, survey };
+    const isFresh = hasGuard && this.#follow(machine) && (wanted.length === 0 || survey.cores !== undefined);
+    return { machine, isFresh, refused: declared.flatMap(({ name }) => (refused.has(name) ? name : [])) };
+  }
+
+  close(): void {
+    this.#survey.close();
+    this.#services.close();
+  }
+
+  /** Returns whether this process has read all that the machine needs. */
+  #follow(machine: MachineFacts): boolean {
+    const { isComplete, services } = this.#services.update(machine, this.#intentions, this.saved.services);
+    const revision = isComplete ? this.#revision : undefined;
+    this.saved = { ...this.saved, services, revision: revision ?? this.saved.revision };
+    return revision !== undefined;
+  }
+
+  #claimsOf(offers: readonly Offer[], inner: readonly string[]): Claim[] {
+    const { addresses, published } = this.#survey.facts;
+    const [isLocal, isLoopback] = [ownAddressTest([...addresses, ...published, ...inner]), ownAddressTest([])];
+    const localAddressesOf = (host: string): readonly string[] => {
+      const found = this.#survey.addressesOf(host).filter(isLocal);
+      // Other machines know the name of this one by another address.
+      return canonicalAddress(host) === undefined && found.some(isLoopback) ? [...found, ...published] : found;
+    };
+    return nextClaims(this.saved.claims, {
+      offers,
+      localAddressesOf,
+      innerAddresses: new Set(inner),
+      hasIntention: (service) => this.#intentions.has(service),
+      nowMs: this.#options.clock.wallMs(),
+    });
+  }
+}

@@ -1,0 +1,89 @@
+// Follows the callers and places of the services that concern one machine. The knowledge of a service
+// changes only as a whole: until all that a new intention needs has been read, the last one counts.
+
+import { type FollowedKeys, type FollowKeysOptions, followKeys } from '../../common/client/follow-keys.ts';
+import { WatchStream } from '../../common/client/watch-stream.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { parseCallerRecord, parsePlaceName } from '../model/guard-records.ts';
+import type { StoredIntention } from '../model/intention.ts';
+import { guardCallersPrefix, guardPlacesPrefix } from '../model/key-kinds.ts';
+import { allowedIn, type KnownCaller, type KnownPlace, type KnownService, type MachineFacts } from './make-plan.ts';
+
+export interface KnownServicesOptions extends TaskEnvironment {
+  readonly service: Service;
+  readonly onChange: () => void;
+}
+
+export class KnownServices {
+  readonly #options: KnownServicesOptions;
+  readonly #followed = new Map<string, FollowedKeys<unknown>>();
+  /** The prefixes that the latest `update` has needed. */
+  readonly #needed = new Set<string>();
+  #stream: WatchStream | undefined;
+
+  constructor(options: KnownServicesOptions) {
+    this.#options = options;
+  }
+
+  /** Without `isComplete`, some services are missing or are as in `last`. */
+  update(
+    machine: MachineFacts,
+    intentions: ReadonlyMap<string, StoredIntention>,
+    last: readonly KnownService[],
+  ): { readonly services: readonly KnownService[]; readonly isComplete: boolean } {
+    const here = new Set([...machine.offers, ...machine.claims].map(({ service }) => service));
+    const before = new Map(last.map((known) => [known.service, known]));
+    let isComplete = true;
+    this.#needed.clear();
+    const services = [...intentions.keys()].sort().flatMap((service): KnownService | KnownService[] => {
+      const [intention, known] = [intentions.get(service)!, before.get(service)];
+      const allowed = allowedIn(machine, intention);
+      const asWhole = known?.calledBy ?? (allowed.length > 0 ? 'machine' : undefined);
+      const calledBy = allowed.some(({ isWhole }) => !isWhole) ? 'programs' : asWhole;
+      if (calledBy === undefined && !here.has(service)) return [];
+      const places = this.#read(`${guardPlacesPrefix}${service}/${calledBy ? '' : `${machine.node}~`}`, placeOf);
+      const names = here.has(service) ? intention.callers : undefined;
+      const lists = names?.map((name) => this.#read(`${guardCallersPrefix}${name}/`, callerOf));
+      if (places !== undefined && !lists?.includes(undefined)) {
+        return { service, intention, callers: lists?.flatMap((list) => list!), calledBy, places };
+      }
+      isComplete = false;
+      return known ?? [];
+    });
+    this.#dropUnneeded();
+    return { services, isComplete };
+  }
+
+  close(): void {
+    this.#needed.clear();
+    this.#dropUnneeded();
+  }
+
+  /** Undefined until the prefix has been read. */
+  #read<T>(prefix: string, parse: FollowKeysOptions<T>['parse']): T[] | undefined {
+    this.#needed.add(prefix);
+    this.#stream ??= new WatchStream(this.#options.service, { ...this.#options, asksProgress: true });
+    const keys = this.#followed.get(prefix) ?? followKeys({ ...this.#options, stream: this.#stream, prefix, parse });
+    this.#followed.set(prefix, keys);
+    return keys.revision > 0 ? ([...keys.values.values()] as T[]) : undefined;
+  }
+
+  #dropUnneeded(): void {
+    for (const [prefix, keys] of this.#followed) {
+      if (this.#needed.has(prefix)) continue;
+      keys.close();
+      this.#followed.delete(prefix);
+    }
+  }
+}
+
+function callerOf({ modRevision, value }: KeyValue, node: string): KnownCaller {
+  return { ...parseCallerRecord(value), node, revision: modRevision };
+}
+
+function placeOf({ createRevision, key }: KeyValue): KnownPlace | undefined {
+  const place = parsePlaceName(key.toString().split('/').at(-1)!);
+  return place && { ...place, revision: createRevision };
+}

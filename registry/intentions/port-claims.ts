@@ -1,0 +1,105 @@
+// Decides to which service each port of a machine belongs (rule 6 of DESIGN.md). Any client of the
+// agent can register any port, so a later registration must neither open nor close that of another. Pure.
+
+import { grouped } from '../../common/runtime/grouped.ts';
+import type { Place } from '../model/guard-records.ts';
+
+export const lingerMs = 10 * 60_000;
+/** Beyond it, the oldest claims of deregistered services end early. Those of services with an intention go last. */
+const lingeringMax = 2_000;
+
+/** One port of a service that this host has registered. */
+export interface Offer {
+  /** A DNS label. */
+  readonly service: string;
+  /** The registered address, which may be a host name. Empty while that of the host is not known. */
+  readonly host: string;
+  readonly port: number;
+  /** A file or a container names the address, so it comes from root. */
+  readonly isTrusted: boolean;
+  /** The port is not registered, but leads to the same container. */
+  readonly isAside?: true;
+}
+
+export interface Claim extends Offer, Place {
+  /** The address is that of a container. */
+  readonly isInner: boolean;
+  /** On the wall clock. */
+  readonly sinceMs: number;
+  readonly goneMs?: number | undefined;
+}
+
+export interface ClaimFacts {
+  /** The oldest first. */
+  readonly offers: readonly Offer[];
+  /** The addresses of this machine and its containers that a registered address stands for. */
+  readonly localAddressesOf: (host: string) => readonly string[];
+  readonly innerAddresses: ReadonlySet<string>;
+  readonly hasIntention: (service: string) => boolean;
+  readonly nowMs: number;
+}
+
+export function offerText({ host, port, service }: Pick<Offer, 'host' | 'port' | 'service'>): string {
+  return `${service} ${host} ${port}`;
+}
+
+export function hasExpired({ goneMs }: Claim, nowMs: number): boolean {
+  return goneMs !== undefined && nowMs - goneMs >= lingerMs;
+}
+
+/** The claims in the order of their arrival. One stays while it is offered, also if its address is away. */
+export function nextClaims(before: readonly Claim[], facts: ClaimFacts): Claim[] {
+  const { hasIntention, innerAddresses, localAddressesOf, nowMs, offers } = facts;
+  const idOf = (offer: Offer): string => `${offerText(offer)} ${offer.isTrusted} ${offer.isAside}`;
+  const offered = new Set(offers.map(idOf));
+  const claims = new Map<string, Claim>();
+  for (const claim of before) {
+    const isOffered = offered.has(idOf(claim)) || offered.has(idOf({ ...claim, host: '' }));
+    const next = { ...claim, goneMs: isOffered ? undefined : (claim.goneMs ?? nowMs) };
+    // The next container gets the same address.
+    const isOver = hasExpired(next, nowMs) || (claim.isInner && !innerAddresses.has(claim.address));
+    if (!isOver) claims.set(`${idOf(claim)} ${claim.address}`, next);
+  }
+  for (const offer of offers) {
+    for (const address of localAddressesOf(offer.host)) {
+      const id = `${idOf(offer)} ${address}`;
+      if (!claims.has(id)) claims.set(id, { ...offer, address, isInner: innerAddresses.has(address), sinceMs: nowMs });
+    }
+  }
+  const lingering = [...claims].filter(([, { goneMs }]) => goneMs !== undefined);
+  lingering.sort(([, a], [, b]) => Number(hasIntention(a.service)) - Number(hasIntention(b.service)));
+  for (const [id] of lingering.slice(0, -lingeringMax)) claims.delete(id);
+  // A service that changes its address keeps its rank.
+  return [...grouped(claims.values(), ({ port, service }) => `${service} ${port}`).values()].flat();
+}
+
+export interface Holders {
+  /** The service that has a port at all addresses of the machine that no other service has. */
+  readonly ofPorts: ReadonlyMap<number, string>;
+  /** The service that has the place of each claim. */
+  readonly ofClaims: ReadonlyMap<Claim, string>;
+}
+
+export function holdersOf(claims: readonly Claim[]): Holders {
+  const [ofPorts, ofClaims] = [new Map<number, string>(), new Map<Claim, string>()];
+  for (const rivals of grouped(claims, ({ address, isInner, port }) => `${isInner && address} ${port}`).values()) {
+    const first = holderAmong(rivals)!;
+    if (!first.isInner) ofPorts.set(first.port, first.service);
+    for (const [address, same] of grouped(rivals, (claim) => claim.address)) {
+      // Only root can say that another program has this port at another address.
+      const trusted = same.filter(({ goneMs, isTrusted }) => isTrusted && goneMs === undefined);
+      const holder = address === first.address ? first : (trusted[0] ?? first);
+      for (const claim of same) ofClaims.set(claim, holder.service);
+    }
+  }
+  return { ofPorts, ofClaims };
+}
+
+function holderAmong(rivals: readonly Claim[]): Claim | undefined {
+  const present = rivals.filter(({ goneMs }) => goneMs === undefined);
+  const [first] = rivals;
+  if (first?.goneMs === undefined) return first;
+  const own = present.find(({ service }) => service === first.service);
+  const successors = rivals.filter((claim) => claim !== first && claim.sinceMs >= first.goneMs!);
+  return own ?? holderAmong(successors) ?? first;
+}
