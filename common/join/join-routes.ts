@@ -86,6 +86,8 @@ export interface ReaderRequest extends Pick<HostRequest, 'node' | 'secret' | 'us
 export interface RightsRequest {
   readonly node: string;
   readonly services: readonly string[];
+  /** Asks instead for the keys of intentions: the report of the host, and its records under these DNS labels. */
+  readonly guarded?: readonly string[];
 }
 
 export interface RightsAnswer {

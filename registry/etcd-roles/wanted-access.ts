@@ -97,6 +97,11 @@ export function joinedHostAccess(
   return { roles: new Map([...roles].map(([role, permissions]) => [role, [...permissions, authority]])), users };
 }
 
+/** What a joined host needs in addition for intentions. `names` are the labels of its callers and guarded services. */
+export function guardAccess(node: string, names: readonly string[]): WantedAccess {
+  return { roles: new Map([[agentUser(node), ownOf('guard', node, new Set(names))]]), users: [] };
+}
+
 /** The access of another datacenter. */
 export function linkAccess(node: string): WantedAccess {
   const name = agentUser(node);

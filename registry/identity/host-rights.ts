@@ -7,9 +7,11 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
 import type { WantedAccess } from '../etcd-roles/wanted-access.ts';
 import { agentUser, joinedHostAccess, linkAccess } from '../etcd-roles/wanted-access.ts';
+import { labelOfService } from '../model/dns-label.ts';
 import { instancePrefix } from '../model/instance-slot.ts';
 import type { HostRecord, HostRights, SharedRights } from '../model/join-records.ts';
 import { allowsService, hostRecordKey, removalKey } from '../model/join-records.ts';
+import { kindOf } from '../model/key-kinds.ts';
 import { parseKey } from '../model/key-layout.ts';
 import { isSyncNode } from '../model/node-name.ts';
 import { copiedQueriesPrefix } from '../model/routing-keys.ts';
@@ -37,6 +39,20 @@ export function servicesIn(role: readonly Permission[], node: string): string[] 
     const parsed = parseKey(key.toString());
     return parsed.kind === 'instance' && parsed.id === `${node}~` ? parsed.service : [];
   });
+}
+
+/** The permissions of a role for the records of intentions, each with the name of its caller or service. */
+export function guardedIn(role: readonly Permission[]): { readonly name: string; readonly range: KeyRange }[] {
+  return role.flatMap(({ key, rangeEnd }) => {
+    const kind = kindOf(key.toString());
+    const [name = '', own] = key.toString().slice(kind?.prefix.length).split('/');
+    return kind?.writers.includes('guard') && own ? { name, range: { key, rangeEnd } } : [];
+  });
+}
+
+/** A host may be a caller under each name under which it may register. */
+export function allowsGuarded(host: HostRights, granted: readonly string[], label: string): boolean {
+  return allowsService(host, label) || granted.some((service) => labelOfService(service) === label);
 }
 
 /** What an operator has granted to this host, and has not taken back. */
@@ -93,7 +109,13 @@ export function excessIn(
   const keys = [...lost.map((service) => instancePrefix(service, node)), ...copies].map((prefix) =>
     prefixRange(prefix),
   );
-  return { permissions: permissions.map(({ key, rangeEnd }) => ({ key, rangeEnd })), keys };
+  const guarded = guardedIn(role).flatMap(({ name, range }) =>
+    allowsGuarded(host, granted.services, name) ? [] : range,
+  );
+  return {
+    permissions: [...permissions.map(({ key, rangeEnd }) => ({ key, rangeEnd })), ...guarded],
+    keys: [...keys, ...guarded],
+  };
 }
 
 /** `rights.services` are names here, not patterns. */

@@ -8,7 +8,7 @@ import * as m from '../../common/wire/api/generated/messages.ts';
 import { isAbsent } from '../../common/wire/api/txn.ts';
 import { endLeases } from '../etcd-roles/change-access.ts';
 import { agentUser } from '../etcd-roles/wanted-access.ts';
-import { servicesIn } from '../identity/host-rights.ts';
+import { guardedIn, servicesIn } from '../identity/host-rights.ts';
 import type { Change, KnownRecords } from '../identity/known-records.ts';
 import { hostsCalled, leftBehind, removal, revocation } from '../identity/removal.ts';
 import { clusterActor, noteKey } from '../model/change-note.ts';
@@ -110,7 +110,8 @@ export async function clearHost(
   if (cause === undefined || records.hosts.has(node)) return;
   if (roles !== undefined)
     await unless(['userNotFound'], () => service.userDelete(m.AuthUserDeleteRequest.create({ name }), call()));
-  const services = [...new Set([...(removed?.services ?? []), ...servicesIn(role ?? [], node)])];
+  const guarded = guardedIn(role ?? []).map((each) => each.name);
+  const services = [...new Set([...(removed?.services ?? []), ...guarded, ...servicesIn(role ?? [], node)])];
   if (!(await store.deleteAll(leftBehind(node, services, cause), [isAbsent(hostRecordKey(node))]))) return;
   await endLeases(service, node, call);
   if (role !== undefined)

@@ -116,8 +116,8 @@ export class HostIdentity {
     }
   }
 
-  askForRights(services: readonly string[]): Promise<RightsAnswer> {
-    return askCluster(this.#question(joinPaths.rights, { node: this.self.node, services }), this.#options);
+  askForRights(services: readonly string[], guarded?: readonly string[]): Promise<RightsAnswer> {
+    return askCluster(this.#question(joinPaths.rights, { node: this.self.node, services, guarded }), this.#options);
   }
 
   async leave(): Promise<void> {

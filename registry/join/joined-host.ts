@@ -5,6 +5,7 @@ import type { ClientOptions } from '../../common/client/cluster-client.ts';
 import { mayWrite } from '../../common/client/may-write.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { RoleClientValues } from '../../common/client/role-client.ts';
+import type { RightsAnswer } from '../../common/join/join-routes.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { StartError } from '../../common/runtime/role.ts';
@@ -58,10 +59,7 @@ export class JoinedHost implements JoinedAccess {
     this.#upkeep = upkeep;
     this.rights = new RightsOnDemand({
       ...options,
-      ask: (services) =>
-        this.#whyNotConnect() === undefined
-          ? identity.askForRights(services)
-          : Promise.reject(new Error(this.#whyNotConnect())),
+      ask: (services) => this.#askForRights(services),
       tokenId: () => identity.state.tokenId,
     });
     this.#refusedServices = new ThrottledLog(options.log, options.clock, { burst: 10, perSecond: 0.1 });
@@ -94,8 +92,25 @@ export class JoinedHost implements JoinedAccess {
     );
   };
 
+  /** Whether the join token allows this name. An operator may have granted more. */
+  allows(service: string): boolean {
+    return allowsService(this.#identity.state, service);
+  }
+
+  /** See `RightsRequest.guarded`. */
+  askForGuardRights(names: readonly string[]): Promise<RightsAnswer> {
+    return this.#askForRights([], names);
+  }
+
+  #askForRights(services: readonly string[], guarded?: readonly string[]): Promise<RightsAnswer> {
+    const obstacle = this.#whyNotConnect();
+    return obstacle === undefined
+      ? this.#identity.askForRights(services, guarded)
+      : Promise.reject(new Error(obstacle));
+  }
+
   refusalOf(service: string): MaybePromise<string | undefined> {
-    return allowsService(this.#identity.state, service) ? undefined : this.#refusalBeyondToken(service);
+    return this.allows(service) ? undefined : this.#refusalBeyondToken(service);
   }
 
   /** Keeps the certificate valid from now on. The result asks for the right to each new service. */

@@ -7,10 +7,18 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { RightsAnswer, RightsRequest } from '../../common/join/join-routes.ts';
 import { JoinRefused } from '../../common/join/join-routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
+import type { Permission } from '../../common/wire/api/generated/messages.ts';
+import { agentUser, guardAccess, type WantedAccess } from '../../registry/etcd-roles/wanted-access.ts';
 import { notRecorded } from '../../registry/identity/admit-host.ts';
 import type { Received } from '../../registry/identity/host-case.ts';
-import { afterGrant, dueAccess, excessIn, servicesIn } from '../../registry/identity/host-rights.ts';
+import {
+  afterGrant,
+  allowsGuarded,
+  dueAccess,
+  excessIn,
+  guardedIn,
+  servicesIn,
+} from '../../registry/identity/host-rights.ts';
 import { changeRecords } from '../../registry/join/end-access.ts';
 import type { JoinStore } from '../../registry/join/join-store.ts';
 import { drainedKey } from '../../registry/model/drained-instances.ts';
@@ -36,34 +44,55 @@ export async function settleRole(parts: RoleParts, node: string, host: HostRecor
   await store.deleteAll(keys);
   await store.revoke(agentUser(node), role.length, permissions);
   await store.deleteAll(keys);
-  await grant(parts, node, host, []);
+  await grant(parts, node, host, dueAccess(node, host, [], parts.foreignPrefixes));
 }
 
 export async function grantServices(
   parts: RoleParts,
-  { key, node, services }: Received<RightsRequest>,
+  { guarded, key, node, services }: Received<RightsRequest>,
 ): Promise<RightsAnswer> {
   const { store } = parts;
   const records = await store.read([hostRecordKey(node), removalKey(node)]);
   const host = records.hosts.get(node);
   if (host?.key !== key) throw notRecorded(records, node, key);
-  const granted = servicesIn((await store.permissionsOf(agentUser(node))) ?? [], node);
+  const role = (await store.permissionsOf(agentUser(node))) ?? [];
+  if (guarded !== undefined) return grantGuarded(parts, { node, host, role }, guarded);
+  const granted = servicesIn(role, node);
   const wanted = services.filter((service) => allowsService(host, service));
   await makeRoom(store, node, { granted, wanted });
-  await grant(parts, node, host, wanted);
+  await grant(parts, node, host, dueAccess(node, host, wanted, parts.foreignPrefixes));
   // An operator may have granted more than the token allows.
   const refused = services.filter((service) => !wanted.includes(service) && !granted.includes(service));
   return { refused, allowed: host.services };
 }
 
+/** At the limit, it first takes back the permissions under which the host has no record. */
+async function grantGuarded(
+  parts: RoleParts,
+  { host, node, role }: { readonly node: string; readonly host: HostRecord; readonly role: readonly Permission[] },
+  names: readonly string[],
+): Promise<RightsAnswer> {
+  const { store } = parts;
+  if (host.delegate !== undefined || isSyncNode(node)) throw new JoinRefused('only a host can take part in intentions');
+  const granted = servicesIn(role, node);
+  const wanted = names.filter((name) => allowsGuarded(host, granted, name));
+  const others = guardedIn(role).filter(({ name }) => !wanted.includes(name));
+  if (others.length > hostServicesMax) {
+    const used = await Promise.all(others.map(({ range }) => store.has(range)));
+    const unused = others.flatMap(({ range }, index) => (used[index] ? [] : range));
+    await store.revoke(agentUser(node), role.length, unused);
+    await store.deleteAll(unused);
+    if (others.length - unused.length > hostServicesMax) {
+      throw new JoinRefused(`a host can have at most ${hostServicesMax} callers and guarded services`);
+    }
+  }
+  await grant(parts, node, host, guardAccess(node, wanted));
+  return { refused: names.filter((name) => !wanted.includes(name)), allowed: host.services };
+}
+
 /** Users and roles have no transactions, so this looks afterwards whether the host still had these rights. */
-async function grant(
-  { clock, foreignPrefixes, store }: RoleParts,
-  node: string,
-  host: HostRecord,
-  services: readonly string[],
-): Promise<void> {
-  if (!(await store.grant(dueAccess(node, host, services, foreignPrefixes)))) return;
+async function grant({ clock, store }: RoleParts, node: string, host: HostRecord, access: WantedAccess): Promise<void> {
+  if (!(await store.grant(access))) return;
   await changeRecords(store, [hostRecordKey(node), removalKey(node)], (records) =>
     afterGrant(records, node, host, clock.wallMs()),
   );

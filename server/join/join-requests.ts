@@ -3,6 +3,7 @@
 
 import { createPublicKey } from 'node:crypto';
 import * as join from '../../common/join/join-routes.ts';
+import { labelOfService } from '../../registry/model/dns-label.ts';
 import { segmentProblem } from '../../registry/model/key-layout.ts';
 import { nodeNameProblem } from '../../registry/model/node-name.ts';
 import { isPeerUrl } from '../peer/peer-target.ts';
@@ -18,6 +19,7 @@ const hex =
   (digits: number): Check =>
   (text) =>
     text.length <= digits && /^[0-9a-f]+$/.test(text) ? undefined : 'expected hex digits';
+const label: Check = (text) => (text === labelOfService(text) ? undefined : 'expected a DNS label');
 const nodeName: Check = (text) => nodeNameProblem('the name', text);
 
 function text(value: unknown, field: string, check = anyText): string {
@@ -61,10 +63,10 @@ export function hostRequest(fields: Fields): join.HostRequest {
 }
 
 export function rightsRequest(fields: Fields): join.RightsRequest {
-  return {
-    node: text(fields.node, 'node', nodeName),
-    services: list(fields.services, 'services', (name) => segmentProblem('service', name)),
-  };
+  const [node, { guarded }] = [text(fields.node, 'node', nodeName), fields];
+  if (Array.isArray(guarded))
+    return { node, services: [], guarded: guarded.length === 0 ? [] : list(guarded, 'guarded', label) };
+  return { node, services: list(fields.services, 'services', (name) => segmentProblem('service', name)) };
 }
 
 export function coreRequest({ memberId, name, peerUrls, secret }: Fields): join.CoreRequest {
