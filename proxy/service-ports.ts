@@ -59,7 +59,7 @@ export function hasServicePorts({ httpListen, route, routesFile }: ProxyValues):
 }
 
 export async function openServicePorts(
-  { handover, metrics, onAttached, registry, virtual: addresses }: SharedParts & Inheritance,
+  { handover, intentions, metrics, onAttached, registry, virtual: addresses }: SharedParts & Inheritance,
   values: ProxyValues,
   environment: RoleEnvironment,
 ): Promise<ServicePorts> {
@@ -81,7 +81,8 @@ export async function openServicePorts(
   const { balancer, vacancies } = services;
   const turns = new BulkTurns(clock);
   const { connecting, joined } = handover ?? {};
-  const context = { balancer, vacancies, clock, limitList, log, accessLog, connecting, joined, shares, turns };
+  const gate = intentions?.gate;
+  const context = { balancer, gate, vacancies, clock, limitList, log, accessLog, connecting, joined, shares, turns };
   const table = new RouteTable(context);
   let sides: HttpSides | undefined;
   const httpSides = (): HttpSides => (sides ??= new HttpSides({ ...context, metrics, values }, environment));

@@ -8,12 +8,13 @@ import type { LogFields } from '../common/log.ts';
 import { bind, unbind } from '../common/port/listener/bind.ts';
 import { createBurstServer } from '../common/port/listener/burst-server.ts';
 import { farewell } from '../common/port/listener/farewell.ts';
-import { dialedPlace, keepAlive } from '../common/port/listener/kernel-tcp.ts';
+import { dialedPlace, keepAlive, saveSyns, stampedUser } from '../common/port/listener/kernel-tcp.ts';
 import { Sniffer } from '../common/port/serve/client-port.ts';
 import { codeOf } from '../common/runtime/error-text.ts';
 import { type RoleEnvironment, StartError } from '../common/runtime/role.ts';
 import { Task } from '../common/runtime/task.ts';
 import { ThrottledLog } from '../common/throttled-log.ts';
+import type { Sender } from '../registry/intentions/plan.ts';
 import { testGreeting } from '../registry/virtual/machine-setup.ts';
 import type { VirtualAddresses } from '../registry/virtual/virtual-addresses.ts';
 import { nameText } from '../registry/virtual/virtual-name.ts';
@@ -106,6 +107,7 @@ export class VirtualPort {
       throw codeOf(error) === 'EACCES' ? notPermitted(`port ${place.port} needs CAP_NET_BIND_SERVICE`) : error;
     });
     addresses.isPortTaken = false;
+    if (context.gate !== undefined) saveSyns(server);
     server.on('error', (error) => this.#warnings.warn('accepting a connection failed', { error: error.message }));
     this.#unbind();
     const closed = new ClosedAddresses({ vacancies, clock: context.clock, warnings: this.#warnings, port: place.port });
@@ -133,13 +135,14 @@ export class VirtualPort {
       keepAlive(client);
       this.#clients.add(client);
       client.once('close', () => this.#clients.delete(client));
+      const sender = context.gate && (isLocal ? stampedUser(client) : remoteAddress);
       const pending = context.balancer.pending(destination);
-      if (pending === undefined) this.#serve({ client, destination, dialed, from });
-      else void pending.then(() => this.#serve({ client, destination, dialed, from }));
+      if (pending === undefined) this.#serve({ client, destination, dialed, from, sender });
+      else void pending.then(() => this.#serve({ client, destination, dialed, from, sender }));
     }
   }
 
-  #serve({ client, destination: named, dialed, from }: Dialing): void {
+  #serve({ client, destination: named, dialed, from, sender }: Dialing): void {
     const { context, sides } = this.#parts;
     if (client.destroyed) return;
     const destination = context.balancer.atPort(named, () => dialedPlace(client)?.port);
@@ -147,7 +150,7 @@ export class VirtualPort {
       const { http, http2, peers } = sides();
       const { clock, log } = context;
       this.#clients.delete(client);
-      peers.set(client, { socket: client, address: from.host, destination });
+      peers.set(client, { socket: client, address: from.host, destination, sender });
       this.#sniffer ??= new Sniffer({
         clock,
         log,
@@ -162,6 +165,7 @@ export class VirtualPort {
     new Tunnel(context, {
       client,
       address: from.host,
+      sender,
       target: destination,
       limits,
       isVirtual: true,
@@ -189,6 +193,7 @@ interface Dialing {
   /** The virtual address. */
   readonly dialed: string;
   readonly from: HostPort;
+  readonly sender: Sender | undefined;
 }
 
 function notPermitted(why: string): Error {

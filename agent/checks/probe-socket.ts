@@ -41,8 +41,6 @@ export function openProbeSocket(target: SocketTarget, lookup?: LookupFunction, p
     if (refusal !== undefined) socket.destroy(new Error(refusal));
   };
   vet(target.host);
-  // A lookup that answers from a cache has done so already.
-  socket.prependOnceListener('connect', () => vet(socket.remoteAddress ?? ''));
   return socket.on('lookup', (error, address) => error ?? vet(address));
 }
 

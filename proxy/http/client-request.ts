@@ -2,6 +2,7 @@
 // http1-request.ts and http2-request.ts implement it.
 
 import type { Socket } from 'node:net';
+import type { Sender } from '../../registry/intentions/plan.ts';
 import type { ClientBytes } from '../routes/client-bytes.ts';
 import type { Destination } from '../routes/destination.ts';
 import type { SavedDialogue } from '../routes/dialogue.ts';
@@ -19,6 +20,8 @@ import type { UpstreamConnection } from './upstream-connection.ts';
 export interface Peer {
   /** The service whose virtual address the client has dialed. Its requests go there, whatever host they name. */
   readonly destination?: Destination | undefined;
+  /** As in `Plan`. */
+  readonly sender?: Sender | undefined;
   readonly socket: Socket;
   /** A closed socket no longer knows it. */
   readonly address: string | undefined;

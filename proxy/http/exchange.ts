@@ -77,6 +77,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
       request: this,
       preferred,
       address: request.peer.address,
+      sender: request.peer.sender,
       protocol: request.head.version === '2' ? 'http2' : 'http1',
       isProbe: hasOwnUserAgent(request.head.fields),
     });

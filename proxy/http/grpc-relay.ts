@@ -57,6 +57,7 @@ export class GrpcRelay implements Work, StreamReceiver {
       limits: context.limits.call,
       request: this,
       address: call.peer.address,
+      sender: call.peer.sender,
       protocol: 'grpc',
       isProbe: call.head.fields.some(({ name, value }) => name === 'user-agent' && isOwnUserAgent(value)),
     });
@@ -92,10 +93,12 @@ export class GrpcRelay implements Work, StreamReceiver {
   abort(failure: Failure): void {
     const { client } = this.#call;
     const text = `rollcall: ${refusalOfFailure(failure, this.#target).message}`;
-    if (this.#httpStatus !== 0) client.sendTrailers(errorTrailers(Status.UNAVAILABLE, text));
-    else client.sendHeaders(errorResponse(Status.UNAVAILABLE, text), true);
-    this.#httpStatus ||= 503;
-    this.#status = String(Status.UNAVAILABLE);
+    const [status, httpStatus] =
+      failure.kind === 'denied' ? [Status.PERMISSION_DENIED, 403] : [Status.UNAVAILABLE, 503];
+    if (this.#httpStatus !== 0) client.sendTrailers(errorTrailers(status, text));
+    else client.sendHeaders(errorResponse(status, text), true);
+    this.#httpStatus ||= httpStatus;
+    this.#status = String(status);
   }
 
   ended(service: string): void {

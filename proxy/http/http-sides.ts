@@ -30,7 +30,10 @@ export interface HttpSidesParts extends AttemptsParts {
   readonly metrics: MetricsRegistry;
 }
 
-type AttemptsParts = Pick<HttpContext, 'accessLog' | 'balancer' | 'connecting' | 'joined' | 'shares' | 'turns'>;
+type AttemptsParts = Pick<
+  HttpContext,
+  'accessLog' | 'balancer' | 'connecting' | 'gate' | 'joined' | 'shares' | 'turns'
+>;
 
 export class HttpSides implements Sides {
   readonly http: Http1Side;
@@ -41,7 +44,7 @@ export class HttpSides implements Sides {
   #http2Closed: Promise<void> | undefined;
 
   constructor(
-    { accessLog, balancer, connecting, joined, metrics, shares, turns, values }: HttpSidesParts,
+    { accessLog, balancer, connecting, gate, joined, metrics, shares, turns, values }: HttpSidesParts,
     { clock, random }: RoleEnvironment,
   ) {
     const rules = { domains: values.domain, allowedHosts: values.httpAllowHost };
@@ -60,6 +63,7 @@ export class HttpSides implements Sides {
       clock,
       accessLog,
       connecting,
+      gate,
       joined,
       shares,
       turns,
@@ -104,7 +108,7 @@ export class HttpSides implements Sides {
     { exchange, work }: { readonly exchange: SavedExchange; readonly work: SavedWork },
   ): void {
     const { socket } = client;
-    this.peers.set(socket, { socket, address: work.address });
+    this.peers.set(socket, { socket, address: work.address, sender: work.sender });
     const request = this.http.accept(socket, client).resumeRequest(exchange);
     const url = { authority: parseAuthority(exchange.host)!, path: exchange.path };
     new Exchange(this.#context, { request, url, target: work.target }).resume(exchange, work, fd);

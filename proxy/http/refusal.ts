@@ -29,6 +29,7 @@ export function refusalOfFailure({ kind, cause, absence }: Failure, target: Targ
   const message = `the instance has not answered: ${cause}; it may have processed the request`;
   if (kind === 'broken') return { status: 502, error: 'connection_terminated', message };
   if (kind === 'timeout') return { status: 504, error: 'http_response_timeout', message };
+  if (kind === 'denied') return { status: 403, error: 'http_request_denied', message: cause };
   if (kind === 'full') return { status: 503, error: 'connection_limit_reached', message: cause };
   if (kind === 'idle') return { ...badRequest('the client has not sent the rest of the request in time'), status: 408 };
   if ('service' in target) return noInstance(target, absence ?? 'unreachable', cause);

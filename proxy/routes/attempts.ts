@@ -47,6 +47,7 @@ export class Attempts implements LegOwner, TimedLoop {
   #hasReturned = false;
   /** How the latest delivery failed. */
   #failure: Failure | undefined;
+  #denial: Failure | undefined;
   #use: UseMark | undefined;
   #release: (() => void) | undefined;
   #isOver = false;
@@ -85,6 +86,8 @@ export class Attempts implements LegOwner, TimedLoop {
     this.#journey.resume(saved, leg);
     this.legs = [leg];
     this.#takeSockets(true);
+    // The protocol must have the leg before that can end.
+    queueMicrotask(() => this.askGate());
     this.#whenKnown(() => {});
     return leg;
   }
@@ -96,6 +99,7 @@ export class Attempts implements LegOwner, TimedLoop {
 
   /** Returns false if the work has been refused. */
   #takeSockets(isOpen: boolean): boolean {
+    this.#context.gate?.passed.add(this);
     const taken = this.#context.shares?.take(this.#plan, isOpen);
     if (typeof taken === 'string') this.abort({ kind: 'full', cause: taken });
     else this.#release = taken;
@@ -144,7 +148,20 @@ export class Attempts implements LegOwner, TimedLoop {
     this.#use?.set(this.#plan.address);
     this.#readRules();
     this.#unaskedMs += ms;
-    if (this.#unaskedMs >= askAgainMs) void this.#ask();
+    if (this.#unaskedMs < askAgainMs) return;
+    void this.#ask();
+    this.askGate();
+  }
+
+  /** Ends the work if an intention denies it now. */
+  askGate(): void {
+    for (const leg of this.legs) if (this.legs.includes(leg) && this.#isDenied(leg)) this.abort(this.#denial!);
+  }
+
+  #isDenied(leg: Leg): boolean {
+    const cause = this.#context.gate?.refusalOf(this.#plan.sender, leg, leg.attempt?.instance);
+    if (cause !== undefined) this.#denial = { kind: 'denied', cause };
+    return cause !== undefined;
   }
 
   openAnother(): boolean {
@@ -192,6 +209,7 @@ export class Attempts implements LegOwner, TimedLoop {
     this.#isOver = true;
     this.#deadlines.stop();
     this.#release?.();
+    this.#context.gate?.passed.delete(this);
     this.#abandon(this.legs);
     for (const leg of this.legs) {
       if (leg.silentMs > 0 && (this.#isDue || this.#work.isOwed?.(leg))) leg.attempt?.unserved();
@@ -220,8 +238,23 @@ export class Attempts implements LegOwner, TimedLoop {
     else return false;
     this.#journey.opened(leg);
     this.legs = [...this.legs, leg];
-    this.#work.open(leg);
+    const resolving = this.#context.gate?.addressFor(leg);
+    if (resolving === undefined) return this.#openAdmitted(leg) || this.#openNext(priorityMax, replaced);
+    void resolving.then((address) => {
+      if (address === undefined) return this.lost(leg, 'broken', `${leg.host} has no address`);
+      leg.host = address;
+      if (this.legs.includes(leg) && !this.#openAdmitted(leg) && this.legs.length === 0 && !this.#openNext())
+        this.#giveUp('');
+    });
     return true;
+  }
+
+  /** A refusal is no evidence against the instance, and another one may be at a port that is open. */
+  #openAdmitted(leg: Leg): boolean {
+    const isDenied = this.#isDenied(leg);
+    if (isDenied) this.#end(leg);
+    else this.#work.open(leg);
+    return !isDenied;
   }
 
   /** No instance is left of the tag that the header names, so the work is balanced as usual. */
@@ -271,7 +304,7 @@ export class Attempts implements LegOwner, TimedLoop {
   #giveUp(cause: string): void {
     const { target } = this.#plan;
     const absence = 'service' in target ? this.#context.balancer.absence(target) : undefined;
-    this.abort(this.#failure ?? { kind: 'no instance', cause, absence });
+    this.abort(this.#failure ?? this.#denial ?? { kind: 'no instance', cause, absence });
   }
 
   abort(failure: Failure): void {

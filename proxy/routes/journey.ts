@@ -10,7 +10,7 @@ import { type SavedInstance, savedInstance } from './saved-instance.ts';
 import type { Plan } from './work.ts';
 
 /** Work at an instance, as the next process gets it. Later releases read it, so fields may only be added. */
-export interface SavedWork extends Pick<Plan, 'address' | 'limits' | 'target'> {
+export interface SavedWork extends Pick<Plan, 'address' | 'limits' | 'sender' | 'target'> {
   readonly place: Place;
   /** Absent for a host that is no instance. */
   readonly instance?: SavedInstance | undefined;
@@ -63,13 +63,14 @@ export class Journey {
 
   /** `record`: the fields of the protocol. */
   save(record: AccessRecord, leg = this.latest!): SavedWork {
-    const { address, limits, target } = this.#plan;
+    const { address, limits, sender, target } = this.#plan;
     const { attempt, bytesReceived, bytesSent, host, port } = leg;
     this.isSaved = true;
     return {
       target,
       limits,
       address,
+      sender,
       place: { host, port },
       instance: attempt && savedInstance(attempt.instance),
       record,

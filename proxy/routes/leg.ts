@@ -26,7 +26,8 @@ export interface Link {
 }
 
 export class Leg {
-  readonly host: string;
+  /** Before the leg is opened, a name may be replaced by its address. */
+  host: string;
   readonly port: number;
   /** Undefined for a host that is no instance. */
   readonly attempt: Attempt | undefined;

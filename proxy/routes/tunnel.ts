@@ -30,7 +30,7 @@ export interface TunnelParts extends Plan, Source {
 }
 
 /** A client that no instance has accepted yet, as the next process gets it. Later releases read it, so fields may only be added. */
-export interface SavedTunnel extends Pick<TunnelParts, 'address' | 'isVirtual' | 'limits' | 'target'> {
+export interface SavedTunnel extends Pick<TunnelParts, 'address' | 'isVirtual' | 'limits' | 'sender' | 'target'> {
   readonly record: AccessRecord;
 }
 
@@ -69,9 +69,9 @@ export class Tunnel implements Work {
 
   /** Ends it in this process, except for the client's socket. Only for one in `connecting`. */
   depart(): { readonly writers: readonly SocketWriter[]; readonly tunnel: SavedTunnel } {
-    const { address, isVirtual, limits, target } = this.#parts;
+    const { address, isVirtual, limits, sender, target } = this.#parts;
     this.#attempts.finish('left to the next process');
-    const tunnel = { address, isVirtual, limits, target, record: this.record() };
+    const tunnel = { address, isVirtual, limits, sender, target, record: this.record() };
     return { writers: [this.#client], tunnel };
   }
 

@@ -1,6 +1,8 @@
 // What a protocol and the loop of attempts (attempts.ts) know about each other.
 
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Gate } from '../../registry/intentions/gate.ts';
+import type { Sender } from '../../registry/intentions/plan.ts';
 import type { AccessLog, AccessRecord } from '../access-log.ts';
 import type { Absence, Balancer, Destination } from './balancer.ts';
 import type { BulkTurns } from './bulk-turns.ts';
@@ -41,7 +43,7 @@ export interface Work {
 }
 
 export interface Failure {
-  readonly kind: 'no instance' | 'broken' | 'timeout' | 'idle' | 'full';
+  readonly kind: 'no instance' | 'broken' | 'timeout' | 'idle' | 'full' | 'denied';
   /** For `no instance`: why the last one could not be reached, or empty. For `full`: the limit. */
   readonly cause: string;
   readonly absence?: Absence | undefined;
@@ -57,6 +59,8 @@ export interface AttemptsContext {
   readonly connecting?: Set<Tunnel> | undefined;
   /** Without them, bulk transfers take all the time that they can. */
   readonly turns?: BulkTurns | undefined;
+  /** Without it, no intention applies. */
+  readonly gate?: Gate | undefined;
   /** Without them, no work is refused. */
   readonly shares?: SocketShares | undefined;
 }
@@ -64,6 +68,8 @@ export interface AttemptsContext {
 export interface Plan extends SocketUser, Client {
   /** Those that apply unless the service has rules. */
   readonly limits: Limits;
+  /** The user or container that has dialed a virtual address. Other clients count as the whole machine. */
+  readonly sender?: Sender | undefined;
   /** The instance that this client should stay with. */
   readonly preferred?: InstanceLoad | undefined;
   /** A health check of Rollcall, which counts as no use. */

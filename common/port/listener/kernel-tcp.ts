@@ -23,10 +23,13 @@ const options = {
   reuseAddress: [1, 2],
   keepAlive: [1, 9],
   linger: [1, 13],
+  peerCredentials: [1, 17],
   keepIdle: [6, 4],
   keepInterval: [6, 5],
   keepCount: [6, 6],
   info: [6, 11],
+  saveSyn: [6, 27],
+  savedSyn: [6, 28],
 } as const;
 /** Offsets in `struct tcp_info`. */
 const infoAt = { retransmits: 2, probes: 3, sinceAckMs: 56, bytesAcked: 120, end: 128 } as const;
@@ -114,6 +117,24 @@ export function sequenceTaken(fd: number): number | undefined {
 export function dialedPlace(socket: Socket): HostPort | undefined {
   if (!read(descriptorOf(socket), options.originalDestination, 16)) return undefined;
   return { host: value.subarray(4, 8).join('.'), port: value.readUInt16BE(2) };
+}
+
+/** Has the kernel keep the SYN of each connection to this IPv4 listener, for `stampedUser`. */
+export function saveSyns(server: Server): void {
+  set(descriptorOf(server), options.saveSyn, 1);
+}
+
+/** The user id that the guard's rules have written into the SYN of a local client. It can be read once. */
+export function stampedUser(socket: Socket): number | undefined {
+  read(descriptorOf(socket), options.savedSyn, value.fill(0).length);
+  const tcp = value.subarray(4 * (value[0]! & 15));
+  const [acknowledgment, urgentPointer] = [tcp.readUInt32BE(8), tcp.readUInt16BE(18)];
+  return urgentPointer === 1 ? acknowledgment : undefined;
+}
+
+/** The user who has opened the other end of a Unix socket. */
+export function peerUser(socket: Socket): number | undefined {
+  return read(descriptorOf(socket), options.peerCredentials, 12) ? value.readUInt32LE(4) : undefined;
 }
 
 /** The descriptor of a connection that waits to be accepted, if there is one. */
