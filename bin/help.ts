@@ -13,6 +13,7 @@ export interface CommandSummary {
 
 export const devSummary = 'a server and a host in one process, to try things out';
 export const validateSummary = 'checks definition files, routes and settings, without a cluster';
+export const guardSummary = 'applies intentions in the kernel of this machine; needs root';
 export const runSummary = 'wraps one process: registers it, passes signals on, deregisters it';
 
 const syncSummary = { name: 'sync', summary: 'registers the services of another system: sync kubernetes, sync consul' };
@@ -48,6 +49,7 @@ export function overview(verbs: readonly CommandSummary[]): string {
     '',
     'Roles:',
     ...roleNames.map((name) => line({ name, summary: roles[name].summary })),
+    line({ name: 'guard', summary: guardSummary }),
     line(syncSummary),
     line({ name: 'dev', summary: devSummary }),
     line({ name: 'run', summary: runSummary }),

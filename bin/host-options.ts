@@ -16,6 +16,7 @@ import { options as dnsOptions } from '../dns/options.ts';
 import { options as proxyOptions } from '../proxy/options.ts';
 import { aclOptions } from '../registry/acl/acl-options.ts';
 import { registryOptions } from '../registry/catalog/registry-options.ts';
+import { defaultGuardSocket } from '../registry/intentions/plan.ts';
 import { roles } from './roles.ts';
 
 const tables = { agent: agentOptions, dns: dnsOptions, proxy: proxyOptions } as const;
@@ -58,6 +59,22 @@ const shared = defineOptions({
     placeholder: 'RANGE',
     section: 'Parts',
     help: 'addresses for names such as db.virtual.rollcall.internal, as given to "rollcall virtual setup": 198.18.0.0/16',
+  },
+  callers: {
+    kind: 'list',
+    default: '',
+    repeatable: true,
+    placeholder: 'NAME[=USER]',
+    section: 'Intentions',
+    help: 'the callers on this machine: billing=alice is a user, batch=172.17.0.2 an address behind a bridge, and report the whole machine',
+  },
+  'guard-socket': {
+    kind: 'string',
+    default: defaultGuardSocket,
+    env: ['ROLLCALL_GUARD_SOCKET'],
+    placeholder: 'PATH',
+    section: 'Intentions',
+    help: 'where "rollcall guard" listens, if it runs',
   },
   agent: part('run the agent; --agent=false turns it off'),
   dns: part('run the DNS responder'),

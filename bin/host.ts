@@ -17,6 +17,8 @@ import * as dns from '../dns/main.ts';
 import { Handover } from '../proxy/handover/handover.ts';
 import * as proxy from '../proxy/main.ts';
 import { withSlash } from '../registry/catalog/registry-options.ts';
+import { parseCallers } from '../registry/intentions/callers.ts';
+import { resolveCallers } from '../registry/intentions/real-machine.ts';
 import { JoinedHost } from '../registry/join/joined-host.ts';
 import { defaultPrefix } from '../registry/model/key-kinds.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
@@ -24,6 +26,7 @@ import { type PreparedRole, type SharedParts, startRoles } from '../registry/sta
 import type { VirtualRange } from '../registry/virtual/range.ts';
 import { parseRange } from '../registry/virtual/range.ts';
 import { withFounderToken } from './founder-token.ts';
+import { intentionsOpener } from './host-intentions.ts';
 import { type HostValues, type PartName, valuesOf, withHostFlags } from './host-options.ts';
 
 export { environmentWarnings, options } from './host-options.ts';
@@ -77,6 +80,7 @@ export function adapt(
 export function check(values: HostValues): void {
   checkJoinValues(values);
   virtualRangeOf(values);
+  if (parseCallers(values.callers).length > 0 && !values.agent) throw new UsageError('--callers needs the agent');
   if (partsOf(values).length === 0) throw new UsageError('--agent, --dns and --proxy are all false: nothing would run');
   if (values.agent && withSlash(values.prefix) !== defaultPrefix) {
     throw new UsageError(`--prefix needs --agent=false, because the agent registers below ${defaultPrefix}`);
@@ -114,6 +118,7 @@ export async function start(
   onStarted: (name: PartName, role: RunningRole) => void = () => {},
 ): Promise<RunningRole> {
   check(given);
+  const callers = await resolveCallers(parseCallers(given.callers));
   const handover = given.proxy ? await Handover.open(environment) : undefined;
   const node = valuesOf('agent', given).node || ownNodeName();
   const joined = await JoinedHost.open({ ...environment, values: await withFounderToken(given, environment), node });
@@ -142,7 +147,13 @@ export async function start(
   });
   // `--drop-expired` is the agent's: it is about the services of this host.
   const edge = { values: { ...values, dropExpired: false }, roles, joined, virtualRange: virtualRangeOf(values) };
-  const running = await startRoles({ ...environment, ...edge, dnsPlace: valuesOf('dns', values).listen.join() });
+  const openIntentions = intentionsOpener(values, { ...environment, node, joined, callers });
+  const running = await startRoles({
+    ...environment,
+    ...edge,
+    openIntentions,
+    dnsPlace: valuesOf('dns', values).listen.join(),
+  });
   let stopping: Promise<void> | undefined;
   const stop = async (signal?: StopSignal): Promise<void> => {
     await running.stop(signal);

@@ -23,7 +23,7 @@ import { verbEnvironment } from './verb-environment.ts';
 const context: RunContext = { shell: processShell, clock: realClock, random: systemRandom };
 
 /** Commands that are neither a role nor a client verb. */
-const ownCommands = ['sync', 'dev', 'run', 'validate', 'help'] as const;
+const ownCommands = ['guard', 'sync', 'dev', 'run', 'validate', 'help'] as const;
 
 async function dispatch(argv: readonly string[]): Promise<number> {
   const [word, ...rest] = argv;
@@ -35,6 +35,7 @@ async function dispatch(argv: readonly string[]): Promise<number> {
     return runConsulMode(rest.slice(1), verbEnvironment(context, []), registeredRecords);
   }
   if (word === 'sync') return dispatchSync(rest);
+  if (word === 'guard') return (await import('./guard.ts')).runGuard(rest, context);
   if (word === 'dev') return (await import('./dev.ts')).runDev(rest, context);
   if (word === 'run') return (await import('./run-wrapped.ts')).runWrapped(rest, context);
   if (word === 'validate') return (await import('./validate.ts')).runValidate(rest, context);
@@ -74,7 +75,7 @@ function isConsulMode([word, source, ...flags]: readonly string[]): boolean {
 
 /** Whether the command runs until it is stopped, and prints only its log. */
 function serves(argv: readonly string[]): boolean {
-  return !isConsulMode(argv) && ([...roleNames, 'sync', 'dev', 'run'] as readonly unknown[]).includes(argv[0]);
+  return !isConsulMode(argv) && ([...roleNames, 'guard', 'sync', 'dev', 'run'] as readonly unknown[]).includes(argv[0]);
 }
 
 /** The beginning of error messages: `rollcall server`. */

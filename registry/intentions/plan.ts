@@ -8,6 +8,8 @@ import { canonicalAddress, parseNetwork } from '../model/network.ts';
 import { fieldsOf } from '../model/stored-json.ts';
 
 export const defaultGuardSocket = '/run/rollcall-guard/guard.sock';
+/** The file beside the socket that says that an operator has opened the machine. */
+export const openMark = 'open';
 export const sshPort = 22;
 export const userIdMax = 2 ** 32 - 2;
 export const messageBytesMax = 16 * 1024 * 1024;
@@ -27,7 +29,7 @@ export interface Door {
   readonly users: readonly number[] | undefined;
 }
 
-/** The guard cannot close the sockets of a container, so these places may only answer these sources. */
+/** Places in containers, which may only answer these sources. That ends their side of a denied connection. */
 export type Outlet = Pick<Door, 'places' | 'sources'>;
 
 export interface Plan {

@@ -22,17 +22,21 @@ export interface Command {
 
 /** Ordinary users often lack them in their PATH. */
 const systemPath = '/usr/sbin:/sbin:/usr/bin:/bin';
-const packages: Readonly<Record<string, string>> = { ip: 'iproute2', nft: 'nftables' };
+const packages: Readonly<Record<string, string>> = { ip: 'iproute2', nft: 'nftables', ss: 'iproute2' };
 const commandMsMax = 10_000;
 const outputBytesMax = 64 * 1024 * 1024;
 const ledgerFile = 'addresses.log';
 const claimBytesMax = 8 * 1024;
 
-/** Resolves with the output. Rejects with a message for users, whose code is ENOENT if the program is missing. */
-export function runTool({ argv: [program = '', ...args], input }: Command): Promise<string> {
+export function toolEnvironment(): Readonly<Record<string, string>> {
   // npm adds the programs of its packages to PATH, and one of them is called nft too.
   const paths = (process.env.PATH ?? systemPath).split(':').filter((path) => !path.includes('node_modules'));
-  const env = { PATH: [...paths, ...(process.getuid?.() === 0 ? [] : [systemPath])].join(':'), LC_ALL: 'C' };
+  return { PATH: [...paths, ...(process.getuid?.() === 0 ? [] : [systemPath])].join(':'), LC_ALL: 'C' };
+}
+
+/** Resolves with the output. Rejects with a message for users, whose code is ENOENT if the program is missing. */
+export function runTool({ argv: [program = '', ...args], input }: Command): Promise<string> {
+  const env = toolEnvironment();
   return new Promise((resolve, reject) => {
     const child = execFile(
       program,

@@ -21,7 +21,7 @@ export type OpenMark = (mark: Server, path: string) => Promise<void>;
 /** Marks the port of a listening server until the server and its last connection have closed. */
 export async function markPort(server: Server, open: OpenMark): Promise<void> {
   const { address, port } = server.address() as AddressInfo;
-  const name = nameOf({ host: address, port });
+  const name = markName({ host: address, port });
   let mark: Server | undefined;
   ownMarks.set(name, server);
   server.once('close', () => {
@@ -46,12 +46,12 @@ export async function markPort(server: Server, open: OpenMark): Promise<void> {
 
 /** Whether this process has marked a listener there. `host` is an IP address, or `0.0.0.0` or `::`. */
 export function isMarkedHere(place: HostPort): boolean {
-  return ownMarks.has(nameOf(place));
+  return ownMarks.has(markName(place));
 }
 
 /** Whether any process has marked the port. Rejects if the system does not say. */
 export async function isMarked(place: HostPort): Promise<boolean> {
-  return isMarkedHere(place) || (hasAbstractSockets && exists(nameOf(place)));
+  return isMarkedHere(place) || (hasAbstractSockets && exists(markName(place)));
 }
 
 /** An address that a socket reports, without a zone, and not mapped to IPv6. */
@@ -63,7 +63,7 @@ export function plainAddress(address: string): string {
  * Other releases look for the same name. It fills the whole address of the socket, because releases
  * of Node.js differ in how they pad a shorter one.
  */
-function nameOf({ host, port }: HostPort): string {
+export function markName({ host, port }: HostPort): string {
   return `\0rollcall port ${plainAddress(host)} ${port} `.padEnd(108, '.');
 }
 

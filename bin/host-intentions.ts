@@ -1,0 +1,43 @@
+// Gives the intentions of a joined host their real machine, disk and guard.
+
+import { realDisk } from '../common/runtime/real-disk.ts';
+import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
+import { GuardClient } from '../registry/intentions/guard-socket.ts';
+import { HostIntentions } from '../registry/intentions/host-intentions.ts';
+import { RealMachine } from '../registry/intentions/real-machine.ts';
+import type { JoinedHost } from '../registry/join/joined-host.ts';
+import type { DeclaredCaller } from '../registry/model/guard-records.ts';
+import type { EdgeProcess } from '../registry/start-roles.ts';
+import type { HostValues } from './host-options.ts';
+
+interface HostParts extends RoleEnvironment {
+  readonly node: string;
+  readonly joined: JoinedHost | undefined;
+  readonly callers: readonly DeclaredCaller[];
+}
+
+/** Throws a UsageError if the host declares callers, and cannot have any. */
+export function intentionsOpener(values: HostValues, { joined, ...parts }: HostParts): EdgeProcess['openIntentions'] {
+  if (joined === undefined && parts.callers.length > 0) {
+    throw new UsageError(
+      '--callers needs a host that has joined its cluster with --join, because its token must allow the names',
+    );
+  }
+  if (joined === undefined || !values.agent) return undefined;
+  return async (service, registry) => {
+    const machine = await RealMachine.open();
+    return HostIntentions.open({
+      ...parts,
+      service,
+      registry,
+      machine,
+      guard: new GuardClient(values.guardSocket),
+      dataDir: values.dataDir,
+      disk: realDisk,
+      trusted: machine.trusted,
+      stamped: values.virtualRange === '' ? [] : [values.virtualRange],
+      allows: (name) => joined.allows(name),
+      askForRights: (names) => joined.askForGuardRights(names),
+    });
+  };
+}

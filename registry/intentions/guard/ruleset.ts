@@ -1,0 +1,198 @@
+// Translates a plan into the sets and chains of one nftables table. ../verdict.ts says what they mean,
+// and ../DESIGN.md why they track no connections. Operators save their firewall with `nft list ruleset`,
+// so use only what nft can print and read again. Pure.
+
+import type { Place } from '../../model/guard-records.ts';
+import { contains, parseNetwork } from '../../model/network.ts';
+import { type Door, digestOf, type Outlet, type Plan } from '../plan.ts';
+
+export const table = 'inet rollcall_guard';
+/** The kernel notes this many senders of each kind at a door, for this long. */
+export const sendersMax = 128;
+export const notedSeconds = 3_600;
+
+export interface Ruleset {
+  /** Definitions by name. A name always has the same definition, so a set can stay when the rules change. */
+  readonly sets: ReadonlyMap<string, string>;
+  readonly chains: ReadonlyMap<string, readonly string[]>;
+}
+
+const families = [
+  { ip: 'ip', type: 'ipv4_addr', has: (address: string): boolean => !address.includes(':') },
+  { ip: 'ip6', type: 'ipv6_addr', has: (address: string): boolean => address.includes(':') },
+] as const;
+
+/** -300 is before connection tracking and NAT, and 300 after them. */
+const hooks: Readonly<Record<string, number>> = { prerouting: -300, output: -300, forward: -300, postrouting: 300 };
+const transports = 'meta l4proto { tcp, udp }';
+const syn = 'tcp flags & (syn | ack) == syn';
+const reset = 'meta l4proto tcp reject with tcp reset';
+/** Linux takes the ports of outgoing connections from here on. */
+const ephemeralPortMin = 32_768;
+
+/** The sets in which the kernel notes the refused senders of a door. */
+export function notesOf(id: number): readonly string[] {
+  return ['ip', 'ip6', 'user'].map((kind) => `seen_${kind}_${id}`);
+}
+
+export function rulesetOf(plan: Plan): Ruleset {
+  const rules = new Rules();
+  if (plan.doors.length > 0) {
+    addCommon(rules, plan);
+    addDispatch(rules, plan, { hook: 'prerouting', chain: 'packets', condition: 'iif != "lo" ' });
+    addDispatch(rules, plan, { hook: 'output', chain: 'programs', condition: '' });
+    for (const [at, door] of plan.doors.entries()) addDoor(rules, plan, door, at);
+    const remote = plan.doors.filter(({ isEnforced, isRemote }) => isEnforced && isRemote);
+    for (const [at, outlet] of [...plan.outlets, ...remote].entries()) addOutlet(rules, outlet, at);
+  }
+  addStamp(rules, plan.stamped);
+  if (rules.chains.size > 0) rules.add('version', `return comment "${digestOf([...rules.chains])}"`);
+  return rules;
+}
+
+/**
+ * The input of `nft -f`, which applies it in one step. With the names that the kernel has, the table stays,
+ * and so does what its sets have noted.
+ */
+export function scriptOf({ chains, sets }: Ruleset, present?: Record<'chains' | 'sets', readonly string[]>): string {
+  const start = (verb: string): string => `add table ${table}\n${verb} table ${table}\n`;
+  if (chains.size === 0) return start('delete');
+  const head = (name: string): string[] => (name in hooks ? [`type filter hook ${name} priority ${hooks[name]}`] : []);
+  return [
+    `${start(present === undefined ? 'delete' : 'flush')}table ${table} {`,
+    ...Array.from(sets, ([name, definition]) => `set ${name} { ${definition} }`),
+    ...Array.from(chains, ([name, rules]) => `chain ${name} {\n${[...head(name), ...rules].join('\n')}\n}`),
+    '}',
+    ...(present?.chains ?? []).flatMap((name) => (chains.has(name) ? [] : `delete chain ${table} ${name}`)),
+    ...(present?.sets ?? []).flatMap((name) => (sets.has(name) ? [] : `delete set ${table} ${name}`)),
+    '',
+  ].join('\n');
+}
+
+class Rules implements Ruleset {
+  readonly sets = new Map<string, string>();
+  readonly chains = new Map<string, string[]>();
+
+  add(chain: string, ...rules: readonly string[]): void {
+    if (rules.length > 0) this.chains.set(chain, [...(this.chains.get(chain) ?? []), ...rules]);
+  }
+
+  /** A set that rules fill. When it is full, a rule that would add to it ends there. */
+  notes(name: string, type: string, { seconds = notedSeconds, size = sendersMax } = {}): void {
+    this.sets.set(name, `type ${type}; flags dynamic, timeout; timeout ${seconds}s; size ${size};`);
+  }
+
+  /** One condition for each kind of source. Single addresses are in a hash table, whose size costs no time. */
+  matches(field: 'saddr' | 'daddr', sources: readonly string[]): string[] {
+    return families.flatMap(({ has, ip, type }) => {
+      const single = sources.filter((source) => has(source) && !source.includes('/'));
+      const ranges = [...new Set(sources)].flatMap((it) => (has(it) && it.includes('/') ? parseNetwork(it)! : []));
+      // nft refuses intervals that overlap.
+      const widest = ranges.filter((range) => !ranges.some((other) => other !== range && contains(other, range)));
+      const name = `${ip}_${digestOf(single)}`;
+      if (single.length > 0) this.sets.set(name, `type ${type}; elements = ${listOf(single)};`);
+      return [...(single.length > 0 ? [`@${name}`] : []), ...widest.map(({ text }) => text)].map(
+        (it) => `${ip} ${field} ${it}`,
+      );
+    });
+  }
+}
+
+function addCommon(rules: Rules, plan: Plan): void {
+  rules.notes('knocked', 'inet_service', { size: 65_535 });
+  const high = portsOf(plan.doors.filter(({ isRemote }) => !isRemote)).filter((port) => port >= ephemeralPortMin);
+  rules.add('harmless', 'tcp flags & rst == rst accept');
+  for (const { ip, type } of families) {
+    const [pair, answer] = [`${type} . inet_service . inet_service`, `${ip} saddr . tcp sport . tcp dport`];
+    rules.notes(`answers_${ip}`, pair, { seconds: 86_400, size: 4_096 });
+    rules.notes(`queries_${ip}`, pair, { seconds: 30, size: 4_096 });
+    rules.add(
+      'harmless',
+      `tcp flags & (syn | ack) == syn | ack update @answers_${ip} { ${answer} } accept`,
+      `tcp flags & syn == 0 ${answer} @answers_${ip} update @answers_${ip} { ${answer} } accept`,
+      `${ip} saddr . udp sport . udp dport @queries_${ip} accept`,
+    );
+    // Only a datagram to a server's port is certainly a query, and no answer to a client.
+    const query = `udp dport < 1024 update @queries_${ip} { ${ip} daddr . udp dport . udp sport }`;
+    if (high.length > 0) rules.add('postrouting', `udp sport ${listOf(high)} ${query}`);
+  }
+  rules.add('refuse', `${syn} drop`, reset, 'drop');
+}
+
+/** Sends each packet to the chain of its door. Other ports cost one lookup. */
+function addDispatch(rules: Rules, { doors, spared }: Plan, way: Record<'chain' | 'condition' | 'hook', string>): void {
+  const { chain, condition, hook } = way;
+  rules.add(hook, `${transports} th dport ${listOf(portsOf(doors))} ${condition}jump ${chain}`);
+  rules.add(chain, ...atPlaces(spared).map((match) => `${match} accept`));
+  for (const [at, { places }] of doors.entries()) {
+    rules.add(chain, ...atPlaces(places).map((match) => `${match} goto ${chain}_${at}`));
+  }
+  for (const [at, { ports }] of doors.entries()) {
+    const own = 'fib daddr type { local, broadcast, multicast, anycast }';
+    if (ports.length > 0) rules.add(chain, `th dport ${listOf(ports)} ${own} goto ${chain}_${at}`);
+  }
+}
+
+function addDoor(rules: Rules, { probers, trusted }: Plan, door: Door, at: number): void {
+  const { id, isEnforced, isRemote, sources, users } = door;
+  const notes = notesOf(id);
+  for (const [index, type] of ['ipv4_addr', 'ipv6_addr', 'uid'].entries()) rules.notes(notes[index]!, type);
+  // In the mode log, a SYN alone is no caller: it may be a probe, or one that the firewall stops.
+  const exceptions = ['jump harmless', ...(isEnforced ? [] : [`${syn} accept`])];
+  const knock = 'update @knocked { th dport }';
+  rules.add(
+    `packets_${at}`,
+    ...rules.matches('saddr', sources).map((match) => `${match} accept`),
+    ...exceptions,
+    // With TCP Fast Open, a SYN can carry data.
+    ...rules.matches('saddr', isRemote ? [] : probers).map((match) => `${match} ${syn} tcp option 34 missing accept`),
+    ...families.map(({ ip }, index) => `update @${notes[index]} { ${ip} saddr }`),
+    knock,
+    isEnforced ? 'goto refuse' : 'accept',
+  );
+  // A packet without a user matches no comparison. It ends a closed connection, or is the kernel's own.
+  rules.add(
+    `programs_${at}`,
+    users === undefined ? 'accept' : `meta skuid != ${listOf([0, ...trusted, ...users])} goto user_${at}`,
+  );
+  if (users === undefined) return;
+  // An open connection is left to the guard, which resets both of its ends.
+  const verdict = isEnforced ? [`${syn} reject with tcp reset`, 'drop'] : ['accept'];
+  rules.add(`user_${at}`, ...exceptions, `update @${notes[2]} { meta skuid }`, knock, ...verdict);
+}
+
+/** Ends a forwarded connection that is now denied when its server speaks first. */
+function addOutlet(rules: Rules, { places, sources }: Outlet, at: number): void {
+  const fromServer = atPlaces(places, 'saddr . tcp sport');
+  rules.add('forward', ...fromServer.map((match) => `${match} tcp flags & (syn | rst) == 0 goto outlet_${at}`));
+  rules.add(
+    `outlet_${at}`,
+    ...rules.matches('daddr', sources).map((match) => `${match} accept`),
+    ...families.map(({ ip }) => `${ip} daddr . tcp dport . tcp sport @answers_${ip} accept`),
+    'goto refuse',
+  );
+}
+
+/** nft cannot copy a user id into a packet, except bit by bit. The urgent pointer says that it has. */
+function addStamp(rules: Rules, networks: readonly string[]): void {
+  if (networks.length === 0) return;
+  rules.add('output', ...rules.matches('daddr', networks).map((match) => `${match} ${syn} goto stamp`));
+  const bits = Array.from({ length: 32 }, (_, at) => 2 ** at);
+  rules.add('stamp', ...bits.map((bit) => `meta skuid & ${bit} != 0 tcp ackseq set tcp ackseq | ${bit}`));
+  rules.add('stamp', 'meta skuid != 4294967295 tcp urgptr set 1');
+}
+
+function atPlaces(places: readonly Place[], fields = 'daddr . th dport'): string[] {
+  return families.flatMap(({ has, ip }) => {
+    const pairs = places.flatMap(({ address, port }) => (has(address) ? `${address} . ${port}` : []));
+    return pairs.length === 0 ? [] : `${ip} ${fields} ${listOf(pairs)}`;
+  });
+}
+
+export function portsOf(doors: readonly Door[]): number[] {
+  return [...new Set(doors.flatMap(({ places, ports }) => [...ports, ...places.map(({ port }) => port)]))];
+}
+
+function listOf(values: readonly (number | string)[]): string {
+  return `{ ${[...new Set(values)].join(', ')} }`;
+}

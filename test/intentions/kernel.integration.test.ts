@@ -1,0 +1,301 @@
+// The real guard and the real kernel, with plans that the test sends in the place of a host.
+
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { messagesOf } from '../../registry/intentions/guard-socket.ts';
+import { digestOf, emptyPlan } from '../../registry/intentions/plan.ts';
+import { Verdicts } from '../../registry/intentions/verdict.ts';
+import { eventually } from '../harness/eventually.ts';
+import fc from '../harness/fast-check.ts';
+import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
+import { rollcallBin, temporaryDirectory } from '../harness/rollcall.ts';
+import { testUnless } from '../harness/tools.ts';
+import { echo, isAlive, session, surprises } from './programs.ts';
+
+const test = testUnless(missingIsolation('ss'));
+const own = ['10.1.0.1', '10.2.0.1', 'fd00::1'];
+const db = { host: '10.1.0.1', port: 5432 };
+const door = (fields) => ({
+  id: 1,
+  isEnforced: true,
+  isRemote: false,
+  places: [],
+  ports: [5432],
+  sources: [],
+  users: [],
+  ...fields,
+});
+const planOf = (...doors) => ({ ...emptyPlan, trusted: [0], doors: doors.map(door) });
+
+/** A guarded machine between a neighbor and a container. */
+async function arrange(t) {
+  const machine = await IsolatedMachine.create(t);
+  const [neighbor, container] = [await machine.attach('lan', '10.1.0'), await machine.attach('inner', '10.2.0')];
+  await machine.shell('echo 1 > /proc/sys/net/ipv4/ip_forward; ip address add fd00::1/64 dev lan nodad');
+  await neighbor.shell('ip address add 10.1.0.130/24 dev eth0; ip address add fd00::2/64 dev eth0 nodad');
+  const directory = temporaryDirectory(t);
+  const [data, socket] = [join(directory, 'data'), join(directory, 'run/guard.sock')];
+  const argv = [process.execPath, rollcallBin, 'guard', `--data-dir=${data}`, `--socket=${socket}`];
+  const kernelId = (
+    await machine.shell('echo $(cat /proc/sys/kernel/random/boot_id) $(readlink /proc/self/ns/net)')
+  ).trim();
+  const link = () => {
+    const connection = connect(socket).on('error', () => {});
+    const answers = messagesOf(connection);
+    t.teardown(() => connection.destroy());
+    return async (plan?, fields = {}) => {
+      connection.write(`${JSON.stringify({ kernelId, plan, ...fields })}\n`);
+      return JSON.parse((await answers.next()).value);
+    };
+  };
+  const start = async () => {
+    const guard = machine.start(['setpriv', '--bounding-set=-all,+net_admin', ...argv, '--host-user=0']);
+    await guard.waitFor('ready');
+    const ask = link();
+    const apply = async (plan) => t.like(await ask(plan), { digest: digestOf(plan), problem: undefined });
+    return { guard, ask, apply };
+  };
+  const command = (word, env?) => machine.run([...argv, word], env);
+  const expect = async (passes) => t.deepEqual(await surprises(neighbor, [{ ...db, passes }]), []);
+  return { machine, neighbor, container, directory, data, argv, command, expect, link, start, ...(await start()) };
+}
+
+test.serial('the kernel does with generated plans what their verdicts say', async (t) => {
+  const { apply, container, machine, neighbor } = await arrange(t);
+  const [ports, local] = [
+    [5432, 7000],
+    [...own, '127.0.0.1', '::1'],
+  ];
+  await Promise.all([echo(machine, ports, local), echo(neighbor, ports), echo(container, ports)]);
+  const placesAt = (addresses) => addresses.flatMap((address) => ports.map((port) => ({ address, port })));
+  const admitted = {
+    id: fc.nat(3),
+    isEnforced: fc.constantFrom(true, true, true, false),
+    sources: fc.subarray(['10.1.0.2', '10.1.0.128/25', '10.1.0.128/26', '10.2.0.2', 'fd00::/64', 'fd00::9']),
+    users: fc.option(fc.subarray([1001, 70_002]), { nil: undefined }),
+  };
+  const near = fc.record({
+    ...admitted,
+    places: fc.subarray(placesAt([...local, '10.2.0.2']), { maxLength: 5 }),
+    ports: fc.subarray(ports),
+  });
+  const remote = fc.record({ ...admitted, places: fc.subarray(placesAt(['10.1.0.2'])) });
+  const plans = fc
+    .tuple(
+      fc.array(near, { minLength: 1, maxLength: 3 }),
+      remote,
+      fc.subarray(placesAt(local), { maxLength: 2 }),
+      fc.subarray(['10.1.0.2']),
+    )
+    .map(([doors, far, spared, probers]) => ({
+      ...planOf(...doors, { ...far, ports: [], isRemote: true }),
+      spared,
+      probers,
+    }));
+  const ofUsers = [0, 1001, 70_002].map((user) => [machine, user, [...local, '10.1.0.2', '10.2.0.2']]);
+  const clients = [
+    ...ofUsers,
+    ...['10.1.0.2', '10.1.0.130'].map((from) => [neighbor, from, ['10.1.0.1', '10.2.0.1', '10.2.0.2']]),
+    [neighbor, 'fd00::2', ['fd00::1']],
+    [container, '10.2.0.2', ['10.1.0.1', '10.2.0.1', '10.1.0.2']],
+  ];
+  let refused = 0;
+  for (const plan of fc.sample(plans, Number(process.env.PLANS ?? 6))) {
+    await apply(plan);
+    const verdicts = new Verdicts(plan, own);
+    const found = clients.map(([client, sender, addresses]) => {
+      const [from, user] = typeof sender === 'string' ? [sender] : [undefined, sender];
+      const calls = placesAt(addresses).flatMap((place) => {
+        const passes = !verdicts.refusal(sender, place)?.isEnforced;
+        refused += Number(!passes);
+        return [false, true].map((isUdp) => ({ host: place.address, port: place.port, from, isUdp, passes }));
+      });
+      return surprises(client, calls, user);
+    });
+    t.deepEqual((await Promise.all(found)).flat(), [], JSON.stringify(plan));
+  }
+  t.true(refused > 50);
+});
+
+test('a revocation closes both ends of exactly the denied connections, and the mode log names them', async (t) => {
+  const { apply, ask, machine, neighbor } = await arrange(t);
+  const [server, far] = [await echo(machine, [5432]), await echo(neighbor, [5432])];
+  const out = { host: '10.1.0.2', port: 5432 };
+  const kept = [
+    await session(neighbor, 'listed', { ...db, localAddress: '10.1.0.130' }),
+    await session(machine, 'alice', db, 1001),
+    await session(machine, 'alice', out, 1001),
+  ];
+  const cut = [
+    await session(neighbor, 'stranger', db),
+    await session(neighbor, 'six', { ...db, host: 'fd00::1' }),
+    await session(machine, 'bob', db, 1002),
+    await session(machine, 'bob', out, 1002),
+  ];
+  const remote = { id: 2, isRemote: true, ports: [], places: [{ address: out.host, port: 5432 }] };
+  const plan = (isEnforced) =>
+    planOf(...[{ sources: ['10.1.0.130'] }, remote].map((it) => ({ ...it, users: [1001], isEnforced })));
+  const { knocks } = await ask(plan(false));
+  t.deepEqual(knocks.map((it) => `${it.door} ${it.sender}`).sort(), ['1 10.1.0.2', '1 1002', '1 fd00::2', '2 1002']);
+  for (const each of cut) t.true(await isAlive(each));
+  await apply(plan(true));
+  await Promise.all([
+    ...cut.map(({ ended }) => ended),
+    far.waitFor('ended bob'),
+    ...['stranger', 'six', 'bob'].map((name) => server.waitFor(`ended ${name}`)),
+  ]);
+  for (const each of kept) t.true(await isAlive(each));
+});
+
+test('a revocation ends the idle connections from and to a container on both sides', async (t) => {
+  const { apply, container, machine, neighbor } = await arrange(t);
+  await machine.shell(`nft 'table ip nat { chain a { type nat hook prerouting priority -100; ip daddr 10.1.0.1 tcp dport 5432 dnat to 10.2.0.2:80; }
+    chain b { type nat hook postrouting priority 100; ip saddr 10.2.0.2 masquerade; }; }'`);
+  const [inner, far] = [await echo(container, [80]), await echo(neighbor, [6000])];
+  const open = async (name) => [
+    await session(neighbor, name, db),
+    await session(container, name, { host: '10.1.0.2', port: 6000 }),
+  ];
+  const [cut, sources] = [await open('denied'), ['10.1.0.130']];
+  const kept = await session(neighbor, 'listed', { ...db, localAddress: sources[0] });
+  const places = [{ address: '10.2.0.2', port: 80 }];
+  const remote = { isRemote: true, ports: [], places: [{ address: '10.1.0.2', port: 6000 }] };
+  await apply({ ...planOf({ places, sources }, remote), outlets: [{ places, sources }] });
+  await Promise.all([...cut.map(({ ended }) => ended), inner.waitFor('ended denied'), far.waitFor('ended denied')]);
+  t.true(await isAlive(kept));
+});
+
+test('an outgoing connection from the number of a guarded port works, also through a change of the plan', async (t) => {
+  const { apply, ask, machine, neighbor } = await arrange(t);
+  await echo(neighbor, [53]);
+  await apply(planOf({ ports: [40_000] }));
+  const open = await session(machine, 'out', { host: '10.1.0.2', port: 53, localPort: 40_000 });
+  t.deepEqual(
+    await surprises(machine, [{ host: '10.1.0.2', port: 53, fromPort: 40_000, isUdp: true, passes: true }]),
+    [],
+  );
+  t.deepEqual((await ask(planOf({ ports: [40_000, 5432] }))).knocks, []);
+  t.true(await isAlive(open));
+});
+
+test('the plan outlives a reload of the firewall, an old saved ruleset, the guard and a reboot', async (t) => {
+  const { apply, directory, expect, guard, machine, neighbor, start } = await arrange(t);
+  await echo(machine, [5432]);
+  await apply({
+    ...planOf({ sources: ['10.1.0.2'], ports: [5432, 40_000] }),
+    probers: ['10.1.0.9'],
+    stamped: ['198.18.0.0/16'],
+  });
+  await surprises(neighbor, [{ ...db, from: '10.1.0.130', passes: false }]);
+  const saved = join(directory, 'saved.nft');
+  await machine.shell(`nft list ruleset > ${saved}`);
+  await apply(planOf({}));
+  for (const reload of [
+    'nft flush ruleset',
+    `nft flush ruleset; nft -f ${saved}`,
+    'nft flush table inet rollcall_guard',
+  ]) {
+    guard.child.kill('SIGSTOP');
+    await machine.shell(reload);
+    const intruder = await session(neighbor, 'intruder', db).finally(() => guard.child.kill('SIGCONT'));
+    await intruder.ended;
+    await expect(false);
+  }
+  await guard.end('SIGTERM');
+  await expect(false);
+  rmSync(join(directory, 'run'), { recursive: true });
+  await machine.shell('nft flush ruleset');
+  await expect(true);
+  await start();
+  await expect(false);
+});
+
+test('one command opens the machine, with or without a guard, until another closes it', async (t) => {
+  const { apply, ask, command, expect, guard, machine, start } = await arrange(t);
+  await echo(machine, [5432]);
+  await apply(planOf({}));
+  t.regex((await command('open')).stdout, /is open/);
+  t.like(await ask(planOf({ id: 2 })), { isOpen: true });
+  await expect(true);
+  t.regex((await command('close')).stdout, /The guard runs.*\n {2}enforced ports of this machine: 5432/);
+  t.like(await ask(), { isOpen: false });
+  await expect(false);
+  await guard.end('SIGTERM');
+  await command('open');
+  await expect(true);
+  await start();
+  await expect(true);
+});
+
+test('the guard takes only numbers and addresses, from one host, and never closes SSH', async (t) => {
+  const { apply, argv, ask, directory, expect, link, machine, neighbor } = await arrange(t);
+  await echo(machine, [22, 2222, 5432]);
+  writeFileSync(join(directory, 'sshd_config'), '#Port 5432\nListenAddress [::]:2222\n');
+  await machine.shell(`mkdir -p /dev/shm/up/ssh /dev/shm/work; cp ${directory}/sshd_config /dev/shm/up/ssh
+    mount -t overlay overlay -o lowerdir=/etc,upperdir=/dev/shm/up,workdir=/dev/shm/work /etc`);
+  await apply(planOf({ ports: [22, 2222, 5432] }));
+  t.deepEqual(
+    await surprises(
+      neighbor,
+      [22, 2222].map((port) => ({ ...db, port, passes: true })),
+    ),
+    [],
+  );
+  const text = '1 }; flush ruleset';
+  for (const wrong of [
+    { id: text },
+    { ports: [text] },
+    { users: [text] },
+    { sources: [text] },
+    { places: [{ address: `fe80::1%${text}`, port: 1 }] },
+  ]) {
+    t.regex((await ask(planOf(wrong))).error, /numbers and addresses/);
+  }
+  t.regex((await link()(emptyPlan)).error, /another host/);
+  t.regex((await ask(emptyPlan, { kernelId: 'other' })).error, /another network namespace/);
+  t.regex((await machine.run(argv)).stderr, /another guard listens/);
+  t.regex(
+    (await machine.run(['env', 'PATH=/none', ...argv])).stderr,
+    /nft is not in PATH; install the package nftables/,
+  );
+  t.regex((await machine.run(['setpriv', '--bounding-set=-all', ...argv])).stderr, /needs CAP_NET_ADMIN/);
+  await expect(false);
+});
+
+test('a plan that cannot be saved applies, says so, and outlives the guard', async (t) => {
+  const { apply, ask, data, expect, guard, machine, start } = await arrange(t);
+  await echo(machine, [5432]);
+  await apply(planOf({ sources: ['10.1.0.2'] }));
+  mkdirSync(join(data, 'plan.json.tmp'));
+  t.regex((await ask(planOf({}))).problem, /cannot save the plan/);
+  await guard.end('SIGTERM');
+  const next = await start();
+  await expect(false);
+  rmSync(join(data, 'plan.json.tmp'), { recursive: true });
+  await eventually('it is saved', async () => (await next.ask()).problem === undefined);
+});
+
+test('a flood from many addresses fills only the notes of its own door, and writes no log', async (t) => {
+  const { apply, ask, guard, neighbor } = await arrange(t);
+  await apply(planOf({}, { id: 2, ports: [7000] }));
+  await neighbor.shell('ip route add local 10.7.0.0/16 dev lo');
+  const log = guard.output();
+  const flood = Array.from({ length: 600 }, (_, at) => ({
+    ...db,
+    from: `10.7.${at >> 7}.${(at & 127) + 1}`,
+    passes: false,
+  }));
+  await surprises(neighbor, [...flood, { ...db, port: 7000, passes: false }]);
+  const { knocks } = await ask();
+  t.is(knocks.length, 130);
+  t.like(
+    knocks.find(({ sender }) => sender === undefined),
+    { door: 1 },
+  );
+  t.like(
+    knocks.find((knock) => knock.door === 2),
+    { sender: '10.1.0.2' },
+  );
+  t.is(guard.output(), log);
+});
