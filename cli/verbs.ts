@@ -11,6 +11,9 @@ import { aclDisable, aclEnable } from './acl/mode.ts';
 import { aclStatus } from './acl/status.ts';
 import { aclTokens } from './acl/tokens.ts';
 import { corednsAdd, corednsRemove } from './coredns/coredns.ts';
+import { intentionAllow, intentionMode, intentionRemove, intentionRevoke } from './intentions/changes.ts';
+import { intentionList } from './intentions/list.ts';
+import { intentionShow } from './intentions/show.ts';
 import { authPasswords } from './join/auth-passwords.ts';
 import { certRotate } from './join/cert-rotate.ts';
 import { joinTokenCreate, joinTokenList, joinTokenRevoke } from './join/join-token.ts';
@@ -95,6 +98,12 @@ export const registryVerbs: readonly Verb[] = [
   servicePolicy,
   serviceRules,
   serviceSplit,
+  intentionAllow,
+  intentionRevoke,
+  intentionMode,
+  intentionShow,
+  intentionList,
+  intentionRemove,
   datacenterAdd,
   datacenterList,
   datacenterRemove,
@@ -121,6 +130,8 @@ export const readingVerbs: readonly Verb[] = [
   serviceCallers,
   serviceHistory,
   nodeList,
+  intentionShow,
+  intentionList,
   explain,
 ];
 
@@ -210,6 +221,7 @@ export function groupNames(): readonly string[] {
 export const groupSummaries: Readonly<Record<string, string>> = {
   service: 'registers, lists and resolves services',
   node: 'lists the nodes, and drains them',
+  intention: 'who may call a service',
   datacenter: 'the other datacenters that this cluster knows',
   'earlier-values': 'which replaced values of keys are kept for 30 days; purges them',
   acl: "Consul's ACLs: imports, enables and explains them",

@@ -69,7 +69,7 @@ const order: Readonly<Record<string, string>> = {
   dns: 'recursion threads',
   proxy: 'routes http|front handover',
   sync: 'consul|kubernetes',
-  cli: 'format printers reads sites coredns concurrency completion check virtual join service rules consul acl access restore doctor certificates verbs',
+  cli: 'format printers reads sites coredns concurrency completion check virtual join service rules intentions consul acl access restore doctor certificates verbs',
   ui: 'model browser views',
   server:
     'storage raft commands peer mvcc lease watch cluster bootstrap snapshot-file auth apply replica concurrency service audit node options dashboard proxy-mode metrics join',

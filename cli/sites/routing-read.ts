@@ -51,7 +51,7 @@ export async function readRoutingRows(
   }
 }
 
-function routingOf(rows: readonly KeyValue[]): Routing {
+export function routingOf(rows: readonly KeyValue[]): Routing {
   const table = new RoutingTable(defaultPrefix);
   const unreadable = rows.flatMap((row) => {
     const reading = table.put(row);

@@ -11,7 +11,7 @@ import {
   sightingKeptMs,
 } from '../model/guard-records.ts';
 import type { Intention, StoredIntention } from '../model/intention.ts';
-import { guardCallersPrefix, guardPlacesPrefix, guardReportsPrefix } from '../model/key-kinds.ts';
+import { defaultPrefix, guardCallersPrefix, guardPlacesPrefix, guardReportsPrefix } from '../model/key-kinds.ts';
 import { memberTest } from '../model/network.ts';
 
 interface Stored {
@@ -30,6 +30,13 @@ export interface RefusedCaller extends Sighting {
   /** The host that has seen it. */
   readonly node: string;
 }
+
+/** Somebody who calls a service, as one host sees them. */
+export type Visitor = Pick<RefusedCaller, 'callers' | 'kind' | 'name' | 'node' | 'who'>;
+
+export const guardPrefix = `${defaultPrefix}guard/`;
+/** Stands for the report of a host that takes no part. */
+export const noReport = parseGuardReport(undefined);
 
 /** `kvs` are the keys below `guard/`, read at one revision. */
 export function guardRecordsOf(kvs: readonly KeyValue[]): GuardRecords {
@@ -72,9 +79,22 @@ export function unconfirmedNodes(records: GuardRecords, service: string, intenti
 
 /** Those who were seen within a day, and whom the intention does not admit as things are now. */
 export function refusedCallers(
-  { callers, places, reports }: GuardRecords,
+  records: GuardRecords,
   { intention, nowMs, service }: { readonly service: string; readonly intention: Intention; readonly nowMs: number },
 ): RefusedCaller[] {
+  const passes = admissionTest(records, service, intention);
+  return [...records.reports].flatMap(([node, report]) => {
+    const recent = report.seen.filter((seen) => seen.service === service && nowMs - seen.lastMs < sightingKeptMs);
+    return recent.map((seen) => ({ ...seen, node })).filter((seen) => !passes(seen));
+  });
+}
+
+/** Returns a test for whether the intention admits somebody at the host that sees them. */
+export function admissionTest(
+  { callers, places, reports }: GuardRecords,
+  service: string,
+  intention: Intention,
+): (seen: Visitor) => boolean {
   const isAllowed = (name: string): boolean => intention.callers.includes(name);
   const isListed = memberTest(intention.networks);
   const admitted = callers.filter((caller) => isAllowed(caller.name) && isAdmittedAt(caller, service, 0));
@@ -83,20 +103,16 @@ export function refusedCallers(
     aside: new Set(admitted.flatMap(({ addresses, isWhole }) => (isWhole ? addresses : []))),
   };
   const receivers = new Set(places.flatMap((place) => (place.service === service ? place.node : [])));
-  return [...reports].flatMap(([node, report]) => {
+  return (seen) => {
+    const { kind, node, who } = seen;
+    const report = reports.get(node) ?? noReport;
     const own = report.callers.filter(({ name }) => isAllowed(name));
+    if (report.guard !== 'none' && [...seen.callers, ...callersOf(own, seen)].some(isAllowed)) return true;
+    if (kind === 'address' || kind === 'aside') return isListed(who) || machines[kind].has(who);
     const isWhole = own.some((caller) => caller.isWhole) || report.addresses.some(isListed);
-    const passes = (seen: Sighting): boolean => {
-      const { kind, who } = seen;
-      const isDeclared = report.guard !== 'none' && [...seen.callers, ...callersOf(own, seen)].some(isAllowed);
-      if (isDeclared) return true;
-      if (kind === 'address' || kind === 'aside') return isListed(who) || machines[kind].has(who);
-      if (kind === 'container') return isWhole || isListed(who);
-      return kind !== 'overflow' && (isWhole || (receivers.has(node) && isListed('127.0.0.1')));
-    };
-    const recent = report.seen.filter((seen) => seen.service === service && nowMs - seen.lastMs < sightingKeptMs);
-    return recent.flatMap((seen) => (passes(seen) ? [] : { ...seen, node }));
-  });
+    if (kind === 'container') return isWhole || isListed(who);
+    return kind !== 'overflow' && (isWhole || (receivers.has(node) && isListed('127.0.0.1')));
+  };
 }
 
 /** The names of the callers that list this user or container. */

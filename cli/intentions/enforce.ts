@@ -1,0 +1,79 @@
+// Sets the mode `enforce`, after checking that it cuts nobody (registry/intentions/DESIGN.md, rule 10).
+
+import { sleep } from '../../common/runtime/wait.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { timeText } from '../format/wall-time.ts';
+import { readGuardRecords } from '../reads/guard-read.ts';
+import { placeOf } from '../service/place.ts';
+import type { Session } from '../session.ts';
+import { awaitConfirmations, confirmChange, type Wait } from './confirmation.ts';
+import { firstLines, unguardedCause } from './guard-state.ts';
+import { changeIntention, failure, noIntention, readIntention } from './intention-record.ts';
+import { instanceReader, readStanding, type Standing } from './standing.ts';
+
+/** For hosts to guard their instances, if the intention is new. */
+const guardingMs = 3_000;
+const pollMs = 200;
+
+export async function enforce(session: Session, wait: Wait, isForced: boolean): Promise<number> {
+  const { service } = wait;
+  const intention = await readIntention(session, service);
+  if (intention === undefined) throw noIntention(service);
+  if (intention.mode === 'enforce') {
+    const { revision: _, ...same } = intention;
+    return confirmChange(session, { ...wait, change: { before: same, after: same } });
+  }
+  const readInstances = await instanceReader(session, service);
+  const standing = isForced
+    ? await readStanding(session, {
+        service,
+        intention,
+        records: await readGuardRecords(session),
+        instances: await readInstances(),
+      })
+    : await checkedStanding(session, wait, readInstances);
+  const change = await changeIntention(session, { service, isForced }, (current) => {
+    if (current?.revision === standing.intention.revision) return { mode: 'enforce' };
+    throw failure(`somebody has written the intention of ${service} during the check; run this command again`);
+  });
+  const unguarded = standing.instances.filter(({ isGuarded }) => !isGuarded);
+  const skipped = unguarded.map(
+    (it) => `readers now skip ${it.id} at ${placeOf(it)}, which is not guarded (${unguardedCause(standing, it)})`,
+  );
+  return confirmChange(session, { ...wait, change }, () => [
+    ...cutTexts(standing, 'this cuts'),
+    ...firstLines(skipped),
+  ]);
+}
+
+/** Rejects if anything speaks against enforcing the intention. */
+async function checkedStanding(
+  session: Session,
+  wait: Wait,
+  readInstances: () => Promise<Instance[]>,
+): Promise<Standing> {
+  const { clock, out, printer } = session;
+  const { service } = wait;
+  const untilMs = clock.monotonicMs() + Math.min(guardingMs, wait.timeoutMs);
+  while ((await readInstances()).some(({ isGuarded }) => !isGuarded) && clock.monotonicMs() < untilMs)
+    await sleep(clock, pollMs);
+  // The confirmations of a new revision carry everything that the guards have seen until now.
+  await changeIntention(session, { service, isAlwaysWritten: true }, (current) => {
+    if (current === undefined) throw noIntention(service);
+    return {};
+  });
+  const { intention, records } = await awaitConfirmations(session, wait);
+  if (intention === undefined) throw noIntention(service);
+  const standing = await readStanding(session, { service, intention, records, instances: await readInstances() });
+  const { problems, refused, unconfirmed } = standing;
+  if (problems.length + refused.length === 0) return standing;
+  if (printer.format === 'json') out.write(`${JSON.stringify({ service, unconfirmed, refused, problems })}\n`);
+  const reasons = [...problems, ...cutTexts(standing, 'it would cut')];
+  throw failure(`${service} stays in the mode ${intention.mode} for these reasons, which --force overrides:`, reasons);
+}
+
+function cutTexts({ refused }: Standing, verb: string): readonly string[] {
+  return firstLines(
+    refused.map(({ advice, lastMs, who }) => `${verb} ${who}, last seen at ${timeText(lastMs)}: ${advice}`),
+  );
+}

@@ -1,0 +1,65 @@
+// Where allowing or revoking one entry does less than an operator expects. Pure.
+
+import { guardAdvice } from '../../dashboard/intention-refusals.ts';
+import { type GuardRecords, noReport } from '../../registry/intentions/review.ts';
+import type { GuardReport } from '../../registry/model/guard-records.ts';
+import type { Intention } from '../../registry/model/intention.ts';
+import { contains, memberTest, parseNetwork } from '../../registry/model/network.ts';
+import { listed } from '../format/columns.ts';
+import { guardOf } from './guard-state.ts';
+import type { Entry } from './input-checks.ts';
+
+/** The other entries by which a caller or network that is not listed passes nevertheless. */
+export function stillPassingNotes({ list, text }: Entry, records: GuardRecords, intention: Intention): string[] {
+  const allowed = records.callers.filter(({ name }) => intention.callers.includes(name));
+  if (list === 'callers') {
+    const nodes = records.callers.filter(({ name }) => name === text).map(({ node }) => node);
+    const ways = nodes.flatMap((node) =>
+      otherWays(text, records.reports.get(node) ?? noReport, intention).map((way) => ({ node, way })),
+    );
+    return [...new Set(ways.map(({ way }) => way))].map(
+      (way) => `${text} on ${listed(ways.filter((it) => it.way === way).map(({ node }) => node))} still passes ${way}`,
+    );
+  }
+  const [network, isWithin] = [parseNetwork(text)!, memberTest([text])];
+  const others = intention.networks.map((other) => parseNetwork(other)!);
+  const callers = new Set(allowed.filter(({ addresses }) => addresses.some(isWithin)).map(({ name }) => name));
+  return [
+    ...others
+      .filter((other) => contains(other, network))
+      .map((other) => `${text} still passes by the network ${other.text}`),
+    ...others
+      .filter((other) => contains(network, other))
+      .map((other) => `${other.text} is listed itself, so it still passes`),
+    ...[...callers].map((name) => `the caller ${name} still passes from ${text}`),
+  ];
+}
+
+function otherWays(caller: string, { addresses, callers }: GuardReport, intention: Intention): string[] {
+  const { containers = [], users = [] } = callers.find(({ name }) => name === caller) ?? {};
+  const sharing = callers.filter(
+    (it) =>
+      it.isWhole ||
+      it.users.some((user) => users.includes(user)) ||
+      it.containers.some((each) => containers.includes(each)),
+  );
+  const networksOf = (sources: readonly string[]) => intention.networks.filter((it) => sources.some(memberTest([it])));
+  return [
+    ...sharing
+      .filter(({ name }) => intention.callers.includes(name))
+      .map(({ isWhole, name }) => `as ${name}${isWhole ? ', which is the whole machine' : ''}`),
+    ...networksOf([...addresses, ...containers]).map((network) => `by the network ${network}`),
+    ...networksOf(['127.0.0.1']).map((network) => `by ${network}, at instances on its own machine`),
+  ];
+}
+
+/** The hosts on which an allowed caller is not admitted, because nothing there tells programs apart. */
+export function unfilteredNotes(caller: string, records: GuardRecords): string[] {
+  const bare = records.callers.filter(
+    ({ isWhole, name, node }) => name === caller && !isWhole && guardOf(records, node) === 'none',
+  );
+  const hosts = listed(bare.map(({ node }) => node));
+  return bare.length === 0
+    ? []
+    : [`${caller} on ${hosts} is a user or a container, so it passes only with a guard; run ${guardAdvice} there`];
+}

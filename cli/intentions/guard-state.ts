@@ -1,0 +1,72 @@
+// What keeps hosts from enforcing an intention, in words: missing confirmations, guards that are open or
+// away, and instances without a guard. Pure.
+
+import { shellWord } from '../../common/shell-word.ts';
+import { guardAdvice, type ReviewedIntention } from '../../dashboard/intention-refusals.ts';
+import { type GuardRecords, noReport } from '../../registry/intentions/review.ts';
+import type { GuardReport } from '../../registry/model/guard-records.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { isSyncNode } from '../../registry/model/node-name.ts';
+import { placeOf } from '../service/place.ts';
+
+type Subject = Pick<ReviewedIntention, 'intention' | 'records' | 'service'>;
+
+/** Further lines of one kind are only counted. */
+const linesMax = 20;
+
+export function firstLines(lines: readonly string[]): readonly string[] {
+  return lines.length > linesMax ? [...lines.slice(0, linesMax), `and ${lines.length - linesMax} more`] : lines;
+}
+
+export const guardTroubles = {
+  away: { text: 'its guard does not answer, so the kernel keeps its last plan', advice: `run ${guardAdvice} there` },
+  open: { text: 'it is open, so it enforces nothing', advice: 'run "rollcall guard close" there' },
+  none: { text: 'it has no guard, or runs an older release', advice: `run ${guardAdvice} there` },
+} as const;
+
+export function guardOf({ reports }: GuardRecords, node: string): GuardReport['guard'] {
+  return (reports.get(node) ?? noReport).guard;
+}
+
+/** `registered`: the names of the nodes that run. */
+export function unconfirmedText(records: GuardRecords, node: string, registered: ReadonlySet<string>): string {
+  const cause = registered.has(node)
+    ? (troubleOf(records, node) ?? 'it is slow, or cannot reach the cluster; look at "rollcall doctor" and at its log')
+    : `it is not registered; start it, or run "rollcall node forget ${shellWord(node)}" if it is gone for good`;
+  return `${node} has not confirmed: ${cause}`;
+}
+
+/** About the hosts that guard an instance, or filter for an allowed caller, other than those that are `named` already. */
+export function weakGuardTexts({ intention, records, service }: Subject, named: readonly string[]): string[] {
+  const filters = records.callers.filter(({ isWhole, name }) => !isWhole && intention.callers.includes(name));
+  const nodes = new Set([...records.places.filter((it) => it.service === service), ...filters].map(({ node }) => node));
+  const weak = [...nodes].filter((node) => ['open', 'away'].includes(guardOf(records, node)) && !named.includes(node));
+  return weak.map((node) => `${node}: ${troubleOf(records, node)}`);
+}
+
+export function gapsOn({ records, service }: Subject, node: string): readonly string[] {
+  return records.reports.get(node)?.confirmed.find((it) => it.service === service)?.gaps ?? [];
+}
+
+/** Why an instance does not report its guard. */
+export function unguardedCause(subject: Subject, { node }: Instance): string {
+  if (node === '' || isSyncNode(node)) return 'no host has registered it; register it with the host on its machine';
+  const otherwise = 'it has not guarded this port yet, or did not register the instance itself';
+  return `${node}: ${troubleOf(subject.records, node) ?? (gapsOn(subject, node).join('; ') || otherwise)}`;
+}
+
+/** The instances without a guard, and the ports that guarded instances leave open. */
+export function unguardedTexts(subject: Subject, instances: readonly Instance[]): string[] {
+  const unguarded = instances.filter(({ isGuarded }) => !isGuarded);
+  const named = new Set(unguarded.map(({ node }) => node));
+  const others = [...subject.records.reports.keys()].filter((node) => !named.has(node));
+  return [
+    ...unguarded.map((it) => `${it.id} at ${placeOf(it)} is not guarded (${unguardedCause(subject, it)})`),
+    ...others.flatMap((node) => gapsOn(subject, node).map((gap) => `${node}: ${gap}`)),
+  ];
+}
+
+function troubleOf(records: GuardRecords, node: string): string | undefined {
+  const guard = guardOf(records, node);
+  return guard === 'running' ? undefined : `${guardTroubles[guard].text}; ${guardTroubles[guard].advice}`;
+}

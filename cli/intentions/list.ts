@@ -1,0 +1,48 @@
+// `intention list`: one row for each service that has an intention.
+
+import { printableLine } from '../../common/printable-text.ts';
+import { nodesByAddress, refusalsOf } from '../../dashboard/intention-refusals.ts';
+import { unconfirmedNodes } from '../../registry/intentions/review.ts';
+import { entriesOf } from '../../registry/model/intention-change.ts';
+import { intentionsPrefix } from '../../registry/model/key-kinds.ts';
+import { listed } from '../format/columns.ts';
+import { readGuardRecords } from '../reads/guard-read.ts';
+import { readRows } from '../reads/registry-read.ts';
+import { usageError } from '../service-arguments.ts';
+import { printService } from '../service-output.ts';
+import { routingOf } from '../sites/routing-read.ts';
+import { defineVerb, noOptions } from '../verb.ts';
+import { withRightsAdvice } from './intention-record.ts';
+
+export const intentionList = defineVerb({
+  name: 'intention list',
+  usage: '',
+  summary: 'lists the services that have an intention',
+  details: 'REFUSED counts the callers of the last day that are refused, or would be in the mode enforce.',
+  options: noOptions,
+  run({ args, session }) {
+    if (args.length > 0)
+      throw usageError('intention list takes no arguments; "rollcall intention show SERVICE" shows one');
+    return withRightsAdvice(async () => {
+      const { table, unreadable } = routingOf((await readRows(session, intentionsPrefix())).rows);
+      const records = await readGuardRecords(session);
+      const owners = nodesByAddress(records, []);
+      const json = [...table.intentions.byLabel].map(([service, intention]) => ({
+        service,
+        ...intention,
+        refusedCount: refusalsOf({ service, intention, records, owners }, session.clock.wallMs()).length,
+        unconfirmed: unconfirmedNodes(records, service, intention),
+      }));
+      const rows = json.map((it) => [
+        it.service,
+        it.mode,
+        listed(entriesOf(it)) || 'nobody',
+        String(it.refusedCount),
+        listed(it.unconfirmed) || '-',
+      ]);
+      printService(session, { header: ['SERVICE', 'MODE', 'ALLOWED', 'REFUSED', 'UNCONFIRMED'], rows, json });
+      for (const { key, problem } of unreadable) session.out.complain(printableLine(`unreadable: ${key}: ${problem}`));
+      return 0;
+    });
+  },
+});

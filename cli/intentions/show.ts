@@ -1,0 +1,102 @@
+// `intention show`: whom the intention of a service allows and refuses, and how well it is enforced.
+
+import { printableLine } from '../../common/printable-text.ts';
+import type { DeclaredCaller } from '../../registry/model/guard-records.ts';
+import { columns, listed } from '../format/columns.ts';
+import { ageText } from '../format/wall-time.ts';
+import { readGuardRecords } from '../reads/guard-read.ts';
+import { placeOf } from '../service/place.ts';
+import { defineVerb, noOptions } from '../verb.ts';
+import { unfilteredNotes } from './entry-notes.ts';
+import { guardOf } from './guard-state.ts';
+import { serviceOf } from './input-checks.ts';
+import { noIntention, readIntention, withRightsAdvice } from './intention-record.ts';
+import { instanceReader, readStanding, type Standing } from './standing.ts';
+
+export const intentionShow = defineVerb({
+  name: 'intention show',
+  usage: 'SERVICE',
+  summary: 'shows who may call a service, who is or would be refused, and what admits them',
+  options: noOptions,
+  run({ args, session }) {
+    const service = serviceOf(args, 'intention show');
+    return withRightsAdvice(async () => {
+      const intention = await readIntention(session, service);
+      if (intention === undefined) throw noIntention(service);
+      const [records, readInstances] = await Promise.all([readGuardRecords(session), instanceReader(session, service)]);
+      const shown = shownOf(
+        await readStanding(session, { service, intention, records, instances: await readInstances() }),
+      );
+      session.out.write(
+        session.printer.format === 'json' ? `${JSON.stringify(shown)}\n` : textOf(shown, session.clock.wallMs()),
+      );
+      return 0;
+    });
+  },
+});
+
+function shownOf({ instances, intention, problems, records, refused, service, unconfirmed }: Standing) {
+  const hostsOf = (caller: string) =>
+    records.callers
+      .filter(({ name }) => name === caller)
+      .map(({ isWhole, node }) => {
+        const { containers = [], users = [] } =
+          records.reports.get(node)?.callers.find(({ name }) => name === caller) ?? {};
+        return { node, isWhole, users, containers };
+      });
+  return {
+    service,
+    ...intention,
+    allowed: intention.callers.map((caller) => ({ caller, hosts: hostsOf(caller) })),
+    instances: instances.map(({ address, id, isGuarded = false, node, port }) => ({
+      id,
+      node,
+      address,
+      port,
+      isGuarded,
+      guard: guardOf(records, node),
+    })),
+    refused,
+    unconfirmed,
+    problems: [...problems, ...intention.callers.flatMap((caller) => unfilteredNotes(caller, records))],
+  };
+}
+
+function textOf(
+  { allowed, instances, mode, networks, problems, refused, service }: ReturnType<typeof shownOf>,
+  nowMs: number,
+): string {
+  const isEnforced = mode === 'enforce';
+  const entries = [
+    ...allowed.map(({ caller, hosts }) => [caller, listed(hosts.map(hostText)) || 'no host']),
+    ...networks.map((network) => [network, '-']),
+  ];
+  const unguarded = isEnforced ? 'NOT GUARDED, so readers skip it' : 'NOT GUARDED';
+  const guards = instances.map((it) => [it.id, placeOf(it), it.node, it.isGuarded ? it.guard : unguarded]);
+  const refusals = refused.flatMap(({ advice, lastMs, seenBy, who }) => [
+    `${who}, seen ${ageText(lastMs, nowMs) || 'now'} by ${listed(seenBy)}`,
+    `  to admit it: ${advice}`,
+  ]);
+  const title = `callers of the last day that ${isEnforced ? 'are' : 'would be'} refused:`;
+  return [
+    `${service}: mode ${mode}, which refuses ${isEnforced ? 'all who are not allowed' : 'nobody'}\n`,
+    entries.length === 0 ? 'nobody is allowed\n' : columns(['ALLOWED', 'DECLARED BY'], entries),
+    guards.length === 0 ? 'no instance is registered\n' : columns(['INSTANCE', 'ADDRESS', 'NODE', 'GUARD'], guards),
+    refusals.length === 0 ? `${title} none has been reported\n` : section(title, refusals),
+    ...(problems.length === 0 ? [] : [section('problems:', problems)]),
+  ].join('\n');
+}
+
+function hostText({
+  containers,
+  isWhole,
+  node,
+  users,
+}: Omit<DeclaredCaller, 'name'> & { readonly node: string }): string {
+  const programs = isWhole ? ['whole machine'] : [...users.map((id) => `user ${id}`), ...containers];
+  return programs.length === 0 ? node : `${node} (${listed(programs)})`;
+}
+
+function section(title: string, lines: readonly string[]): string {
+  return `${[title, ...lines.map(printableLine)].join('\n  ')}\n`;
+}

@@ -1,0 +1,50 @@
+// How an intention stands in the cluster: whom it refuses, and what keeps hosts from enforcing it.
+// `intention show` prints that, and `intention mode … enforce` is decided by it.
+
+import { nodesByAddress, type Refusal, refusalsOf } from '../../dashboard/intention-refusals.ts';
+import { type GuardRecords, unconfirmedNodes } from '../../registry/intentions/review.ts';
+import { labelOfService } from '../../registry/model/dns-label.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import type { StoredIntention } from '../../registry/model/intention.ts';
+import { recordedNodes } from '../reads/node-read.ts';
+import { readServiceNames } from '../reads/registry-read.ts';
+import { readAllLayouts } from '../service/all-layouts.ts';
+import type { Session } from '../session.ts';
+import { firstLines, unconfirmedText, unguardedTexts, weakGuardTexts } from './guard-state.ts';
+
+interface Facts {
+  readonly service: string;
+  readonly intention: StoredIntention;
+  readonly records: GuardRecords;
+  readonly instances: readonly Instance[];
+}
+
+export interface Standing extends Facts {
+  readonly unconfirmed: readonly string[];
+  readonly refused: readonly Refusal[];
+  /** Sentences about hosts and instances. */
+  readonly problems: readonly string[];
+}
+
+export async function readStanding(session: Session, facts: Facts): Promise<Standing> {
+  const { instances, intention, records, service } = facts;
+  const nodes = await recordedNodes(session);
+  const registered = new Set(nodes.map(({ name }) => name));
+  const unconfirmed = unconfirmedNodes(records, service, intention);
+  const problems = [
+    unconfirmed.map((node) => unconfirmedText(records, node, registered)),
+    weakGuardTexts(facts, unconfirmed),
+    unguardedTexts(facts, instances),
+  ].flatMap(firstLines);
+  const refused = refusalsOf({ ...facts, owners: nodesByAddress(records, nodes) }, session.clock.wallMs());
+  return { ...facts, unconfirmed, refused, problems };
+}
+
+/** Returns a function that reads the instances of all services with this label, because one intention covers them. */
+export async function instanceReader(session: Session, label: string): Promise<() => Promise<Instance[]>> {
+  const names = new Set([label, ...(await readServiceNames(session)).filter((name) => labelOfService(name) === label)]);
+  return async () => {
+    const contents = await Promise.all([...names].map((name) => readAllLayouts(session, name)));
+    return [...new Map(contents.flatMap(({ instances }) => instances).map((it) => [it.key, it.instance])).values()];
+  };
+}
