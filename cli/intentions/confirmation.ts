@@ -10,7 +10,7 @@ import { awaitGuardRecords } from '../reads/guard-read.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import type { Session } from '../session.ts';
 import { firstLines, unconfirmedText, weakGuardTexts } from './guard-state.ts';
-import { failure, readIntention } from './intention-record.ts';
+import { failureFor, readIntention } from './intention-record.ts';
 
 export interface Wait {
   readonly service: string;
@@ -56,8 +56,9 @@ export async function confirmChange(
   for (const warning of warnings) out.complain(`Warning: ${printableLine(warning)}`);
   if (unconfirmed.length === 0) return 0;
   const registered = new Set((await recordedNodes(session)).map(({ name }) => name));
-  throw failure(
-    `the change is stored, but after ${formatDuration(timeoutMs)} these hosts may still act as before:`,
+  throw failureFor(
+    session,
+    `the change is stored, but after ${formatDuration(timeoutMs)} these hosts may still act as before`,
     firstLines(unconfirmed.map((node) => unconfirmedText(records, node, registered))),
   );
 }

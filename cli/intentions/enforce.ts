@@ -8,7 +8,7 @@ import { placeOf } from '../service/place.ts';
 import type { Session } from '../session.ts';
 import { awaitConfirmations, confirmChange, type Wait } from './confirmation.ts';
 import { firstLines, unguardedCause } from './guard-state.ts';
-import { changeIntention, failure, noIntention, readIntention } from './intention-record.ts';
+import { changeIntention, failure, failureFor, noIntention, readIntention } from './intention-record.ts';
 import { instanceReader, readStanding, type Standing } from './standing.ts';
 
 /** For hosts to guard their instances, if the intention is new. */
@@ -68,8 +68,12 @@ async function checkedStanding(
   const { problems, refused, unconfirmed } = standing;
   if (problems.length + refused.length === 0) return standing;
   if (printer.format === 'json') out.write(`${JSON.stringify({ service, unconfirmed, refused, problems })}\n`);
-  const reasons = [...problems, ...cutTexts(standing, 'it would cut')];
-  throw failure(`${service} stays in the mode ${intention.mode} for these reasons, which --force overrides:`, reasons);
+  const reasons = [...problems, ...cutTexts(standing, 'this would cut')];
+  throw failureFor(
+    session,
+    `${service} stays in the mode ${intention.mode} for these reasons, which --force overrides`,
+    reasons,
+  );
 }
 
 function cutTexts({ refused }: Standing, verb: string): readonly string[] {

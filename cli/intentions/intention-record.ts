@@ -59,9 +59,14 @@ export function noIntention(service: string): ExitError {
   );
 }
 
-/** Each of the `details` gets a line. */
-export function failure(message: string, details: readonly string[] = []): ExitError {
-  return new ExitError(exitCodes.error, [message, ...details].map(printableLine).join('\n  '));
+export function failure(message: string): ExitError {
+  return new ExitError(exitCodes.error, message);
+}
+
+/** Prints a line for each reason, because the message of an error has only one. */
+export function failureFor({ out }: Session, message: string, reasons: readonly string[]): ExitError {
+  for (const reason of reasons) out.complain(printableLine(reason));
+  return failure(message);
 }
 
 /** Adds the missing grant to a refusal. `changed`: the service whose intention the command changes. */

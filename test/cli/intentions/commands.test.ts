@@ -25,7 +25,7 @@ test('allow and revoke keep unknown fields, and the last revocation opens nothin
   });
   t.deepEqual(await stored(), { mode: 'enforce', callers: [], networks: [], later: 1 });
   t.regex((await run('intention remove db')).stderr, /is enforced.*--force/);
-  t.regex((await run('intention remove db --force --timeout=0s')).stderr, /is stored.*db-1 has not confirmed/s);
+  t.regex((await run('intention remove db --force --timeout=0s')).stderr, /db-1 has not confirmed.*is stored/s);
   t.is(await stored(), null);
 });
 
@@ -71,7 +71,7 @@ test('a change waits for the hosts, and names those that do not confirm it', asy
   await core.run('del', '/rollcall/nodes/app-1');
   const late = await run('intention allow billing db --timeout=100ms');
   t.is(late.exitCode, 1);
-  t.regex(late.stderr, /is stored.*\n.*node forget app-1.*\n.*db-1 has not confirmed: its guard does not answer/);
+  t.regex(late.stderr, /node forget app-1.*\n.*db-1 has not confirmed: its guard does not answer.*\n.*is stored/);
   t.deepEqual(JSON.parse((await run('intention show db -w json')).stdout).unconfirmed, ['app-1', 'db-1']);
 
   const waiting = run('intention allow report db --timeout=1m');
