@@ -11,7 +11,13 @@ import { ChangeReader, withoutLists } from '../../registry/journal/change-reader
 import { parseBatch } from '../../registry/journal/journal-batch.ts';
 import { isReported, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import { registryPrefix } from '../../registry/model/keeper-keys.ts';
-import { journalPrefix, nodesPrefix, rulesPrefix, servicesPrefix } from '../../registry/model/key-kinds.ts';
+import {
+  intentionsPrefix,
+  journalPrefix,
+  nodesPrefix,
+  rulesPrefix,
+  servicesPrefix,
+} from '../../registry/model/key-kinds.ts';
 import { registryRange } from '../../registry/model/key-layout.ts';
 import { routingPrefix } from '../../registry/model/routing-keys.ts';
 import { orExit } from '../exit-error.ts';
@@ -31,9 +37,13 @@ export async function followChanges(
   onRefused: (error: Error) => void,
 ): Promise<() => void> {
   const { client, clock, out, random } = session;
-  const probe = RangeRequest.create({ ...prefixRange(routingPrefix()), countOnly: true });
-  const mayReadAll = await orExit(unless(['permissionDenied'], () => client.range(probe, session.call())));
-  const ranges = mayReadAll ? [registryRange()] : viewersRanges;
+  const mayRead = (prefix: string) => {
+    const probe = RangeRequest.create({ ...prefixRange(prefix), countOnly: true });
+    return orExit(unless(['permissionDenied'], () => client.range(probe, session.call())));
+  };
+  const mayReadAll = await mayRead(routingPrefix());
+  const ranges = mayReadAll ? [registryRange()] : [...viewersRanges];
+  if (!mayReadAll && (await mayRead(intentionsPrefix()))) ranges.push(prefixRange(intentionsPrefix()));
   let watchers: readonly Watcher[] = [];
   const close = (): void => {
     for (const watcher of watchers) watcher.close();

@@ -86,6 +86,10 @@ export const recordRules: ReadonlyMap<string, Rule> = new Map([
   [kinds.retiredPrefix(), onlyIf(seesService)],
   [kinds.policiesPrefix(), onlyIf(seesRouting)],
   [kinds.rulesPrefix(), onlyIf(seesRouting)],
+  [kinds.intentionsPrefix(), rewritten(intentionRecord)],
+  [kinds.guardCallersPrefix, rewritten(guardCaller)],
+  [kinds.guardPlacesPrefix, onlyIf(seesGuardKey)],
+  [kinds.guardReportsPrefix, rewritten(guardReport)],
   [kinds.datacentersPrefix(), rewritten(() => ({}))],
   [kinds.keeperKey(), rewritten((sees, { name }) => ({ name: seesNode(sees) ? name : 'a host' }))],
   [kinds.progressKey(), always],
@@ -209,6 +213,8 @@ function journalEntry(sees: Sees, packed: Fields): Fields | undefined {
   }
   if (kind === 'traffic') return seesPlace(sees, { ...entry }) ? concluded() : undefined;
   if (kind === 'service') return seesService(sees, name) ? concluded() : undefined;
+  // Its cause names callers.
+  if (entry.event === 'intention-changed') return seesRouting(sees, name) ? concluded() : undefined;
   if (kind === 'rules') return seesRouting(sees, name) ? shown() : undefined;
   return (kind === 'node' || kind === 'member') && seesNode(sees, name) ? shown() : undefined;
 }
@@ -243,6 +249,41 @@ function usageRecord(sees: Sees, { missing, scanners, uses }: Fields, rest: stri
 function trafficReport(sees: Sees, { instances, services }: Fields, rest: string): Fields | undefined {
   if (!seesNode(sees, rest.split('~')[0])) return undefined;
   return { services: serviceNames(sees, services), instances: instanceRows(sees, instances) };
+}
+
+/** The name of a caller counts as that of a service. */
+function intentionRecord(sees: Sees, { callers }: Fields, label: string): Fields | undefined {
+  if (!seesRouting(sees, label)) return undefined;
+  return seesService(sees) ? {} : { callers: serviceNames(sees, callers) };
+}
+
+/** `rest` begins with `SERVICE/NODE`. */
+function seesGuardKey(sees: Sees, rest: string): boolean {
+  const [service, node] = rest.split(/[/~]/);
+  return seesService(sees, service) && seesNode(sees, node);
+}
+
+function guardCaller(sees: Sees, { filters }: Fields, rest: string): Fields | undefined {
+  return seesGuardKey(sees, rest) ? { filters: serviceRows(sees, filters) } : undefined;
+}
+
+function guardReport(sees: Sees, { callers, confirmed, owns, seen }: Fields, node: string): Fields | undefined {
+  if (!seesNode(sees, node)) return undefined;
+  // An address may be that of any node, and the id of a check or the text of a gap may name any service.
+  const isShown = ({ kind }: Fields): boolean =>
+    kind === 'check' ? seesService(sees) : kind === 'user' || kind === 'proxy' || seesNode(sees);
+  return {
+    callers: rowsOf(callers, (row) => (seesService(sees, textOf(row.name)) ? row : undefined)),
+    confirmed: serviceRows(sees, confirmed)?.map((row) => (seesService(sees) ? row : { ...row, gaps: undefined })),
+    seen: serviceRows(sees, seen)
+      ?.filter(isShown)
+      .map((row) => ({ ...row, callers: serviceNames(sees, row.callers) })),
+    owns: seesService(sees) ? owns : undefined,
+  };
+}
+
+function serviceRows(sees: Sees, list: unknown): Fields[] | undefined {
+  return rowsOf(list, (row) => (seesService(sees, textOf(row.service)) ? row : undefined));
 }
 
 function labelRecord(sees: Sees, fields: Fields): Fields | undefined {

@@ -3,6 +3,7 @@
 //
 //     viewer   operator   operator:web   editor:app/   editor:/config/   editor:*
 
+import { guardPrefix } from '../intentions/review.ts';
 import { treeOf } from '../kv/kept-records.ts';
 import { drainedPrefix } from '../model/drained-instances.ts';
 import * as kinds from '../model/key-kinds.ts';
@@ -15,7 +16,7 @@ const rolePrefix = 'rollcall-';
 const roleCharsMax = 300;
 
 /**
- * Whole areas, so that a new kind of key needs no new grant. Of `routing/`, only these two kinds: the others
+ * Whole areas, so that a new kind of key needs no new grant. Of `routing/`, only single kinds: some
  * have secrets, and etcd cannot hide a field.
  */
 export const viewedPrefixes: readonly string[] = [
@@ -24,9 +25,15 @@ export const viewedPrefixes: readonly string[] = [
   kinds.rulesPrefix(),
 ];
 
+/** A role that was stored by an earlier release lacks these, and its user is a viewer nevertheless. */
+const laterPrefixes = [kinds.intentionsPrefix(), guardPrefix];
+
 /** `foreignPrefixes` are those of other systems' layouts. */
 export function permissionsOfRole(role: string, foreignPrefixes: readonly string[] = []): Parsed<WantedPermission[]> {
-  const viewer = [...[...viewedPrefixes, ...foreignPrefixes].map(readBelow), below(kinds.looksPrefix())];
+  const viewer = [
+    ...[...viewedPrefixes, ...laterPrefixes, ...foreignPrefixes].map(readBelow),
+    below(kinds.looksPrefix()),
+  ];
   const operator = [...viewer, below(`${kinds.notesPrefix()}cli-`)];
   if (role === 'viewer') return { value: viewer };
   if (role === 'operator') {

@@ -29,7 +29,6 @@ import {
   leasesPrefix,
   namesPrefix,
   notesPrefix,
-  rulesPrefix,
 } from '../model/key-kinds.ts';
 import { instanceKey, parseKey } from '../model/key-layout.ts';
 import { type LeaseRecord, parseLeaseRecord } from '../model/lease-record.ts';
@@ -127,8 +126,7 @@ export class ChangeReader {
       if (key.startsWith(heldPrefix(undefined, this.#prefix))) {
         marked.push(...this.#heldEntries(key, event, time).map((entry) => withNote(entry, note)));
       }
-      const ruled = rulesPrefix(this.#prefix);
-      const rules = key.startsWith(ruled) ? rulesFacts(key.slice(ruled.length), event, note) : undefined;
+      const rules = rulesFacts({ key, prefix: this.#prefix }, event, note);
       if (rules !== undefined) marked.push(journalEntry({ ...time, ...rules, revision: kv.modRevision }));
       const drained = keyOfDrained(key, this.#prefix);
       if (drained === undefined) continue;

@@ -17,7 +17,8 @@ import { isInMaintenance } from './verdict.ts';
  * agent is back (then it has a state afterwards), or because the hold has ended. `errors` and
  * `errors-ended`: proxies began and ceased to report that its requests fail. `no-instance` and
  * `no-instance-ended`: a service began and ceased to have callers but no instance. `rules-changed`: the
- * traffic rules of a service, or of `*`, have changed; the cause says how.
+ * traffic rules of a service, or of `*`, have changed; the cause says how. `intention-changed`: the same for
+ * its intention, also with the kind `rules`.
  */
 export const journalEvents = [
   'registered',
@@ -33,6 +34,7 @@ export const journalEvents = [
   'no-instance',
   'no-instance-ended',
   'rules-changed',
+  'intention-changed',
 ] as const;
 export type JournalEvent = (typeof journalEvents)[number];
 

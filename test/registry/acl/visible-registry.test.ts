@@ -70,6 +70,29 @@ const records: Record<string, unknown> = {
   'usage/vacant/old': { name: 'old', alarmMs: 1 },
   'usage/vacant/secret': { name: 'secret', alarmMs: 1 },
   'routing/policies/secret': {},
+  'routing/intentions/secret': { mode: 'log' },
+  'routing/intentions/web': { mode: 'log', callers: ['web', 'secret'] },
+  ...Object.fromEntries(
+    places.flatMap(({ node, service }) => [
+      [`guard/callers/${service}/${node}`, { filters: [{ service: 'secret' }] }],
+      [`guard/places/${service}/${node}~10.0.0.1~80`, ''],
+    ]),
+  ),
+  'guard/reports/secret': {},
+  'guard/reports/open': {
+    callers: [{ name: 'secret' }],
+    confirmed: [{ service: 'secret' }, { service: 'web', gaps: ['the port belongs to secret'] }],
+    seen: [
+      { service: 'secret', kind: 'user' },
+      { service: 'web', kind: 'user', callers: ['secret'] },
+      ...['check', 'address'].map((kind) => ({ service: 'web', kind, who: 'secret' })),
+    ],
+    owns: ['secret'],
+  },
+  'journal/00000000000003': {
+    through: 3,
+    entries: [{ at: 5, event: 'intention-changed', kind: 'rules', name: 'web', cause: 'allowed secret' }],
+  },
 };
 const credentials = {
   '/rollcall/routing/datacenters/dc2': '{"urls":["http://127.0.0.1:1"],"link":{"secret":"password"}}',
@@ -223,7 +246,7 @@ test("the dashboard's readers follow the view", async (t) => {
   ]);
   t.deepEqual(
     journal.entries().map(({ name }) => name),
-    ['a', 'old'],
+    ['a', 'old', 'web'],
   );
   t.deepEqual([...vacancies.current.keys()], ['old']);
   t.deepEqual([...troubles.current.get('web')!.bySlot.keys(), troubles.current.size], ['open~a~m', 1]);
