@@ -11,7 +11,7 @@ import { keyChangesOf } from '../../common/snapshot/key-changes.ts';
 import { storageRefusal } from '../../common/snapshot/storage-version.ts';
 import type { AclMode } from '../../registry/model/acl-report.ts';
 import { formatRefusal } from '../../registry/model/key-format.ts';
-import { aclModeKey, aclPrefix, formatKey, hostsPrefix } from '../../registry/model/key-kinds.ts';
+import { aclModeKey, aclPrefix, formatKey, hostsPrefix, intentionsPrefix } from '../../registry/model/key-kinds.ts';
 import { modeIn } from './acl-mode.ts';
 import type { KeyBudget } from './key-budget.ts';
 import { digestOf, isRestored, type Saved, savedState } from './key-rules.ts';
@@ -31,13 +31,15 @@ export interface BackupOptions {
   readonly onProgress: (changes: number) => void;
 }
 
-type Contents = Pick<BackupKeys, 'keys' | 'aclMode' | 'hasAcls' | 'hosts'>;
+type Contents = Pick<BackupKeys, 'keys' | 'aclMode' | 'hasAcls' | 'hasIntentions' | 'hosts'>;
 
 export class BackupKeys {
   /** The keys with the prefix, except those that are not restored. */
   readonly keys: ReadonlyMap<string, BackupKey>;
   /** Whether the prefix covers keys of ACLs in the file, restored or not. */
   readonly hasAcls: boolean;
+  /** The same for intentions. */
+  readonly hasIntentions: boolean;
   readonly aclMode: AclMode | undefined;
   /** The keys of joined hosts in the file that the prefix covers, restored or not. */
   readonly hosts: ReadonlySet<string>;
@@ -54,10 +56,11 @@ export class BackupKeys {
     return new BackupKeys(file, await newestKeys(file, options));
   }
 
-  private constructor(file: RandomAccess, { aclMode, hasAcls, hosts, keys }: Contents) {
+  private constructor(file: RandomAccess, { aclMode, hasAcls, hasIntentions, hosts, keys }: Contents) {
     this.#file = file;
     this.keys = keys;
     this.hasAcls = hasAcls;
+    this.hasIntentions = hasIntentions;
     this.aclMode = aclMode;
     this.hosts = hosts;
   }
@@ -96,11 +99,13 @@ async function newestKeys(file: RandomAccess, options: BackupOptions): Promise<C
   const keyOfFormat = formatKey();
   let hasNewerFormat = false;
   let hasAcls = false;
+  let hasIntentions = false;
   let aclMode: AclMode | undefined;
   const hosts = new Set<string>();
   for await (const { key, kv, isDeletion, position } of keyChangesOf(file)) {
     onProgress(position);
     if (key === keyOfFormat) hasNewerFormat = !isDeletion && formatRefusal(kv) !== undefined;
+    hasIntentions ||= key.startsWith(intentionsPrefix()) && key.startsWith(prefix);
     hasAcls ||= key.startsWith(aclPrefix) && key.startsWith(prefix);
     if (key === aclModeKey) aclMode = isDeletion ? undefined : modeIn(kv.value);
     if (key.startsWith(hostsPrefix) && key.startsWith(prefix)) hosts[isDeletion ? 'delete' : 'add'](key);
@@ -111,5 +116,5 @@ async function newestKeys(file: RandomAccess, options: BackupOptions): Promise<C
     keys.set(key, { saved: savedState(key, kv), position, valueBytes: kv.value.length });
   }
   if (hasNewerFormat) throw new Error(`the keys in ${file.name} have a newer format: restore it with a newer rollcall`);
-  return { keys, aclMode, hasAcls, hosts };
+  return { keys, aclMode, hasAcls, hasIntentions, hosts };
 }

@@ -23,7 +23,14 @@ import { hasOnlyCoordination, registrationPrefixes } from './key-rules.ts';
 import { PlanWriter } from './plan-writer.ts';
 import { ProgressReport } from './progress-report.ts';
 import { planRestore, type RestorePlan } from './restore-plan.ts';
-import { aclWarning, hostsWarning, outcomeLines, outcomeProblem, planLines } from './restore-text.ts';
+import {
+  aclWarning,
+  hostsWarning,
+  intentionsWarning,
+  outcomeLines,
+  outcomeProblem,
+  planLines,
+} from './restore-text.ts';
 
 export interface OnlineRestore {
   readonly file: string;
@@ -80,6 +87,7 @@ async function compare(session: Session, file: RandomAccess, prefix: string): Pr
     session.out.complain(`Warning: ${file.name} has no keys to restore${prefix === '' ? '' : ' with this prefix'}`);
   }
   if (backup.hasAcls) session.out.complain(aclWarning(prefix));
+  if (backup.hasIntentions) session.out.complain(intentionsWarning(prefix));
   const client = withFormatGuard(session.client, { clock: session.clock, log: silentLogger });
   const cluster = new ClusterKeys(client, session);
   const refusedHosts = await countMissing(backup.hosts, cluster, prefix.startsWith(hostsPrefix) ? prefix : hostsPrefix);

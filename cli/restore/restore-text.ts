@@ -1,7 +1,7 @@
 // What an online restore prints: its plan before the first write, and its outcome. Keys are quoted,
 // because they can be any bytes. Pure.
 
-import { aclPrefix, hostsPrefix } from '../../registry/model/key-kinds.ts';
+import { aclPrefix, hostsPrefix, intentionsPrefix } from '../../registry/model/key-kinds.ts';
 import { goQuote } from '../format/go-quote.ts';
 import type { Write } from './key-rules.ts';
 import type { Outcome } from './plan-writer.ts';
@@ -33,6 +33,13 @@ export function aclWarning(prefix: string): string {
   return prefix.startsWith(aclPrefix)
     ? `Warning: this brings back tokens and rights that were removed after the backup; ${mode}`
     : `Warning: the ACLs of the backup are left out, unless you give --prefix ${aclPrefix}; ${mode}`;
+}
+
+/** For a backup with intentions. Without it, a service could stay open unnoticed. */
+export function intentionsWarning(prefix: string): string {
+  return prefix.startsWith(intentionsPrefix())
+    ? 'Warning: this brings back the callers and modes of the backup without any check, and removes newer intentions'
+    : `Warning: the intentions of the backup are left out, unless you give --prefix ${intentionsPrefix()}`;
 }
 
 /** For hosts that had joined at the time of the backup, and that the cluster refuses now. */

@@ -37,7 +37,7 @@ export const snapshotRestore = defineVerb({
   details: [
     'With --online, keys get the values that they have in the snapshot, and keys that it lacks are deleted.',
     'Keys with a lease, locks, newer registrations, members and users stay as they are.',
-    'So do ACLs, except with --prefix /rollcall/acl/.',
+    'So do ACLs, except with --prefix /rollcall/acl/, and intentions, except with --prefix /rollcall/routing/intentions/.',
   ].join('\n'),
   options: { ...onlineOptions, ...offlineOptions },
   async run({ args, values, given, session }) {
