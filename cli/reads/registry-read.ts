@@ -1,5 +1,5 @@
 // Reads the registry: the instances of one service or of all, page by page at one revision, and the
-// entries that cannot be parsed. A catalog applies holds and drains, as it does on a host.
+// entries that cannot be parsed. A catalog applies holds, drains and intentions, as on a host.
 
 import { isDenied } from '../../common/client/is-denied.ts';
 import { eachKey, type ReadPage } from '../../common/client/pages.ts';
@@ -10,7 +10,12 @@ import { Catalog } from '../../registry/catalog/catalog.ts';
 import { drainedPrefix } from '../../registry/model/drained-instances.ts';
 import { heldKey, heldPrefix } from '../../registry/model/held-record.ts';
 import type { Instance } from '../../registry/model/instance.ts';
-import { drainedNodesPrefix, policiesPrefix, servicesPrefix } from '../../registry/model/key-kinds.ts';
+import {
+  drainedNodesPrefix,
+  intentionsPrefix,
+  policiesPrefix,
+  servicesPrefix,
+} from '../../registry/model/key-kinds.ts';
 import { instanceKey, parseKey, rollcallLayout, servicePrefix } from '../../registry/model/key-layout.ts';
 import { asAnswered } from '../../registry/resolve/selector.ts';
 import { orExit } from '../exit-error.ts';
@@ -47,9 +52,11 @@ export interface Rows {
 export async function readRegistry(session: Session, service?: string): Promise<RegistryContent> {
   const layout = rollcallLayout();
   const { rows, revision } = await readServiceRows(session, service);
-  const policies = await readRowsIfAllowed(session, policiesPrefix(), revision);
+  const routing = await Promise.all(
+    [policiesPrefix(), intentionsPrefix()].map((prefix) => readRowsIfAllowed(session, prefix, revision)),
+  );
   const catalog = new Catalog([layout]);
-  catalog.load(layout, [...rows, ...policies], revision);
+  catalog.load(layout, [...routing.flat(), ...rows], revision);
   const leases = new Map(rows.map(({ key, lease }) => [key.toString(), lease]));
   const answered = [...catalog.services()].flatMap((entry) => [
     ...asAnswered(entry, catalog.routing.policyOf(entry.label)).members(),

@@ -28,6 +28,7 @@ import { foundElsewhere } from './elsewhere.ts';
 import { explanationText } from './explanation-text.ts';
 import { readJournalIfPossible } from './journal-read.ts';
 import { suggestion } from './known-names.ts';
+import { admissionText, readOwnAdmission } from './own-admission.ts';
 import { probePorts } from './port-probes.ts';
 import { judgedServices } from './service-rows.ts';
 import { syncNotes } from './sync-notes.ts';
@@ -85,17 +86,20 @@ async function explainOne(session: Session, service: string, id: string | undefi
       labelOfService(trouble.service) === labelOfService(service) && (id === undefined || !trouble.datacenter),
   );
   const virtualAddresses = id === undefined ? await addressesOf(session, service) : undefined;
+  const intention = routing.table.intentions.byLabel.get(label);
+  const admission = intention && (await readOwnAdmission(session, { service: label, intention, instances: explained }));
   if (printer.format === 'json') {
     const placement = policy && placementJson(placed, explanation);
     const rules = applied.length === 0 ? undefined : applied;
     const slots = [...refusing].map(({ slot }) => slot);
     out.write(
-      `${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement, rules, troubles, virtualAddresses })}\n`,
+      `${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement, rules, troubles, virtualAddresses, intention: admission })}\n`,
     );
   } else if (isFound) {
     if (policy !== undefined) out.write(`${placementText({ ...placed, policy }, explanation, words)}\n`);
     out.write(explanationText(explanation, { id, nowMs, refusing, troubles, words }));
     if (applied.length > 0) out.write(`\nrules: ${printableLine(appliedRulesText(applied))}\n`);
+    if (admission !== undefined) out.write(`\n${admissionText(label, admission)}`);
     if (virtualAddresses !== undefined) out.write(`\n${addressesText(service, virtualAddresses)}`);
   }
   for (const { key, problem } of routing.unreadable) out.complain(`unreadable: ${key}: ${problem}`);

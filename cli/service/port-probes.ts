@@ -19,7 +19,7 @@ export interface PortProbes {
   readonly skipped: number;
 }
 
-/** Tries at most `probesMax`. */
+/** Tries at most `probesMax`. A guard would report the probe as a caller, so guarded instances are skipped. */
 export async function probePorts(instances: readonly Instance[], probesMax: number): Promise<PortProbes> {
   const withPort = instances.filter(
     (instance) => isServing(instance) && instance.port !== 0 && instance.protocol !== 'udp',
@@ -31,7 +31,7 @@ export async function probePorts(instances: readonly Instance[], probesMax: numb
   };
   await runBounded(
     withPort
-      .filter(({ address }) => !serviceName.test(address))
+      .filter(({ address, isGuarded }) => !isGuarded && !serviceName.test(address))
       .slice(0, probesMax)
       .map(probe),
     probesRunningMax,

@@ -5,7 +5,13 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { RoutingTable } from '../../registry/catalog/routing-table.ts';
 import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
-import { defaultPrefix, nodesPrefix, policiesPrefix, rulesPrefix } from '../../registry/model/key-kinds.ts';
+import {
+  defaultPrefix,
+  intentionsPrefix,
+  nodesPrefix,
+  policiesPrefix,
+  rulesPrefix,
+} from '../../registry/model/key-kinds.ts';
 import { type Node, parseNodeValue } from '../../registry/model/node.ts';
 import { routingPrefix } from '../../registry/model/routing-keys.ts';
 import { orExit } from '../exit-error.ts';
@@ -47,7 +53,8 @@ export async function readRoutingRows(
   } catch (error) {
     if (!isDenied((error as Error).cause)) throw error;
     onPart?.();
-    return (await Promise.all([policiesPrefix(), rulesPrefix()].map((prefix) => readPart(prefix)))).flat();
+    const intentions = readRowsIfAllowed(session, intentionsPrefix(), revision);
+    return (await Promise.all([readPart(policiesPrefix()), readPart(rulesPrefix()), intentions])).flat();
   }
 }
 

@@ -7,6 +7,7 @@ import { labelOfService, quoted } from './dns-label.ts';
 import type { Instance, InstanceCheck } from './instance.ts';
 import { parseNetwork } from './network.ts';
 import { isTextList, type Parsed, parseFields } from './routing-value.ts';
+import { unguardedCheckId } from './verdict-advice.ts';
 
 export const intentionModes = ['log', 'enforce'] as const;
 
@@ -27,7 +28,7 @@ const entriesMax = 256;
 const bitsMin = { 4: 8, 6: 7 } as const;
 
 export const unguardedCheck: InstanceCheck = {
-  id: '_intention',
+  id: unguardedCheckId,
   name: 'Intention',
   status: 'critical',
   output: 'the intention of this service is enforced, but no guard protects this instance',

@@ -6,6 +6,8 @@ import type { Instance, InstanceCheck } from './instance.ts';
 
 /** The type of the check that repeats what Kubernetes says, as in consul-k8s. */
 export const readinessCheckType = 'kubernetes-readiness';
+/** The check that readers add to an instance without a guard, while its intention is enforced. */
+export const unguardedCheckId = '_intention';
 
 const refusedAdvice = 'nothing listens there: start the service, or correct its address or port';
 
@@ -29,6 +31,8 @@ const causes: readonly (readonly [RegExp, string])[] = [
 
 /** `check` is not passing. */
 export function checkAdvice({ type, output, id }: InstanceCheck): string {
+  if (id === unguardedCheckId)
+    return 'start "rollcall guard" on its machine; "rollcall intention show SERVICE" says what is missing';
   if (type === readinessCheckType) return 'Kubernetes decides this: look at the pods with "kubectl describe"';
   // The agent names the result of a container's HEALTHCHECK so.
   if (type === 'ttl' && id.endsWith(':healthcheck')) {
