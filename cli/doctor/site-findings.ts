@@ -3,7 +3,7 @@
 import type { RoutingTable } from '../../registry/catalog/routing-table.ts';
 import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
-import { rulesPrefix } from '../../registry/model/key-kinds.ts';
+import { intentionsPrefix, rulesPrefix } from '../../registry/model/key-kinds.ts';
 import type { Node } from '../../registry/model/node.ts';
 import { everyService, policyName } from '../../registry/model/routing-keys.ts';
 import { accessPath } from '../../registry/sites/remote-access.ts';
@@ -28,7 +28,7 @@ export async function siteFindings(
   return [
     ...shortened(
       unreadable
-        .filter(({ key }) => !key.startsWith(rulesPrefix()))
+        .filter(({ key }) => !key.startsWith(rulesPrefix()) && !key.startsWith(intentionsPrefix()))
         .map(({ key, problem: why }) => problem('policies', `${key} cannot be read: ${why}`, advice)),
     ),
     ...(await linkFindings(session, table)),

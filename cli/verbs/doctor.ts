@@ -41,6 +41,7 @@ import {
 import { consulFindings } from '../doctor/consul-findings.ts';
 import { etcdHistoryFinding, etcdVersionFindings, historyRevisionsMax } from '../doctor/etcd-findings.ts';
 import { type Finding, problem, warning } from '../doctor/finding.ts';
+import { intentionFindings } from '../doctor/intention-findings.ts';
 import { limitFindings, memberLimitFindings } from '../doctor/limit-findings.ts';
 import { loadFindings } from '../doctor/load-findings.ts';
 import { nodeFindings, serviceFindings, vacancyFindings } from '../doctor/loss-findings.ts';
@@ -300,6 +301,7 @@ async function registryFindings(
       ...namesakeFindings(leases, clock.wallMs()),
       ...(await siteFindings(session, { instances: all, nodes })),
       ...(await rulesFindings(session, { instances: all, readers })),
+      ...(await intentionFindings(session, { instances: all, nodes })),
       ...(await keeperFindings(session, refusesKeeper)),
       ...portFindings(await probePorts(serving, probesMax), session.words),
       ...(await resolverCheck(nodes, resolvable, domain)),

@@ -1,0 +1,100 @@
+// What keeps intentions from being enforced. Running hosts report the problems of their own guards and
+// ports, so those are not repeated here. A cluster without intentions and open machines has no findings.
+
+import { guardAdvice } from '../../dashboard/intention-refusals.ts';
+import { KnownRecords } from '../../registry/identity/known-records.ts';
+import type { GuardRecords } from '../../registry/intentions/review.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import type { Intention } from '../../registry/model/intention.ts';
+import { type HostRights, tokenState } from '../../registry/model/join-records.ts';
+import { intentionsPrefix, joinPrefix } from '../../registry/model/key-kinds.ts';
+import type { Node } from '../../registry/model/node.ts';
+import { isSyncNode } from '../../registry/model/node-name.ts';
+import { listed } from '../format/columns.ts';
+import { guardTroubles } from '../intentions/guard-state.ts';
+import { repairAdvice } from '../intentions/intention-record.ts';
+import { readGuardRecordsIfAllowed } from '../reads/guard-read.ts';
+import { readRowsIfAllowed } from '../reads/registry-read.ts';
+import { byService } from '../service/split-parts.ts';
+import type { Session } from '../session.ts';
+import { routingOf } from '../sites/routing-read.ts';
+import { type Finding, ok, problem, shortened, warning } from './finding.ts';
+import { isAboutIntentions } from './registry-findings.ts';
+
+const subject = 'intentions';
+
+interface Registry {
+  readonly instances: readonly Instance[];
+  readonly nodes: readonly Node[];
+}
+
+export async function intentionFindings(session: Session, { instances, nodes }: Registry): Promise<Finding[]> {
+  const { table, unreadable } = routingOf(await readRowsIfAllowed(session, intentionsPrefix()));
+  const records = await readGuardRecordsIfAllowed(session);
+  if (records === undefined) return [];
+  const [intentions, services] = [table.intentions.byLabel, byService(instances)];
+  const findings = [
+    unreadable.map(({ key, problem: why }) =>
+      problem(subject, `${key} cannot be read: ${why}`, repairAdvice(key.slice(intentionsPrefix().length))),
+    ),
+    guardFindings(records, nodes),
+    [...intentions].flatMap(([service, intention]) =>
+      unguardedFindings(service, intention, services.get(service) ?? []),
+    ),
+  ].flatMap(shortened);
+  if (intentions.size === 0) return findings;
+  const tokens = tokenFindings(new KnownRecords(await readRowsIfAllowed(session, joinPrefix)), session.clock.wallMs());
+  return [
+    ...(findings.length > 0 ? findings : [ok(subject, 'every instance of a service with an intention is guarded')]),
+    ...tokens,
+  ];
+}
+
+function guardFindings({ reports }: GuardRecords, nodes: readonly Node[]): Finding[] {
+  const complaining = new Set(
+    nodes.filter(({ problems }) => problems?.some(isAboutIntentions)).map(({ name }) => name),
+  );
+  return [...reports].flatMap(([node, { guard }]) => {
+    if (guard !== 'open' && (guard !== 'away' || complaining.has(node))) return [];
+    return problem(subject, `${node}: ${guardTroubles[guard].text}`, guardTroubles[guard].advice);
+  });
+}
+
+function unguardedFindings(service: string, { mode }: Intention, instances: readonly Instance[]): Finding[] {
+  const names = instances
+    .filter(({ isGuarded }) => !isGuarded)
+    .map(({ id, node }) => (node === '' ? id : `${id} on ${node}`));
+  if (names.length === 0) return [];
+  const text = `no guard protects these instances of ${service}: ${listed(names)}`;
+  const advice = `run ${guardAdvice} on their machines; "rollcall intention show ${service}" has the cause for each`;
+  return [
+    mode === 'enforce'
+      ? problem(subject, `${text}; readers skip them, but their ports are open`, advice)
+      : warning(subject, text, advice),
+  ];
+}
+
+/** Only root may read these records. The host of a core node does not count, because that machine has root's key. */
+function tokenFindings({ cores, hosts, tokens }: KnownRecords, nowMs: number): Finding[] {
+  const isUnlimited = ({ services }: HostRights): boolean => services.includes('*');
+  const ids = [...tokens].flatMap(([id, token]) =>
+    token.kind === 'host' && token.sync === undefined && tokenState(token, nowMs) === 'valid' && isUnlimited(token)
+      ? id
+      : [],
+  );
+  const names = [...hosts].flatMap(([node, host]) =>
+    isUnlimited(host) && !isSyncNode(node) && !cores.has(node) ? node : [],
+  );
+  const limited = 'a token from "rollcall join-token create --services NAME,…"';
+  const cases = [
+    [
+      ids,
+      'these join tokens have no --services, so their hosts',
+      `run "rollcall join-token revoke ID", and use ${limited}`,
+    ],
+    [names, 'these hosts have joined without --services, so they', `restart each with ${limited}`],
+  ] as const;
+  return cases.flatMap(([found, who, advice]) =>
+    found.length === 0 ? [] : warning(subject, `${who} may claim any caller: ${listed(found)}`, advice),
+  );
+}
