@@ -1,8 +1,14 @@
 // The use of services for the pages of one process. It reads the reports of hosts only on request,
 // and keeps what it has derived from them for as long as the cache keeps the reports.
 
+import { outgoingCall } from '../common/client/outgoing-call.ts';
+import { eachKey } from '../common/client/pages.ts';
+import { prefixRange } from '../common/client/prefix-range.ts';
 import { inSteps } from '../common/runtime/steps.ts';
+import type { KeyValue } from '../common/wire/api/generated/messages.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
+import { type GuardRecords, guardPrefix, guardRecordsOf } from '../registry/intentions/review.ts';
 import { type ClusterUsage, proxyingHosts } from '../registry/usage/cluster-usage.ts';
 import type { UsageCache } from '../registry/usage/usage-cache.ts';
 import type { RegistryView } from './dashboard.ts';
@@ -10,8 +16,11 @@ import { type ClientRights, TrafficLooks, type TrafficLooksOptions } from './tra
 import type { ServiceTraffic } from './usage-messages.ts';
 import { UsageView } from './usage-view.ts';
 
+const timeoutMs = 5_000;
+
 export interface DashboardUsageOptions extends TrafficLooksOptions {
   readonly registry: Pick<RegistryView, 'catalog' | 'freshness'>;
+  readonly service: Pick<Service, 'range'>;
   readonly reports: UsageCache;
 }
 
@@ -32,9 +41,24 @@ export class DashboardUsage {
     const usage = await reports.read();
     // Without the registry, every name would be missing.
     if (registry.freshness === 'loading') throw new ApiError(Status.UNAVAILABLE, 'the registry has not been read yet');
-    const view = this.#views.get(usage) ?? inSteps(UsageView.build(usage, registry.catalog), clock);
+    const view =
+      this.#views.get(usage) ??
+      this.#readGuards().then((guards) => inSteps(UsageView.build(usage, registry.catalog, guards), clock));
     this.#views.set(usage, view);
     return view;
+  }
+
+  /** Without intentions, nothing is read. */
+  async #readGuards(): Promise<GuardRecords | undefined> {
+    const { registry, service } = this.#options;
+    if (registry.catalog.routing.intentions.byLabel.size === 0) return undefined;
+    const rows: KeyValue[] = [];
+    await eachKey(
+      (page) => service.range(page, outgoingCall({ timeoutMs })),
+      prefixRange(guardPrefix),
+      (kv) => rows.push(kv),
+    );
+    return guardRecordsOf(rows);
   }
 
   /** Rejects if the reports cannot be read. */

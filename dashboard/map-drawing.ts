@@ -74,7 +74,8 @@ interface Step {
 }
 
 function evidenceFirst(edges: readonly MapEdge[]): MapEdge[] {
-  return [...edges.filter(({ kind }) => kind === 'calls'), ...edges.filter(({ kind }) => kind !== 'calls')];
+  const hasEvidence = ({ kind }: MapEdge): boolean => kind === 'calls' || kind === 'intention';
+  return [...edges.filter(hasEvidence), ...edges.filter((edge) => !hasEvidence(edge))];
 }
 
 /** Sorted, so that the same graph always gets the same layout. */

@@ -22,10 +22,16 @@ export function neighborhoodOf(
     return caller?.kind === 'hosts' ? caller : [];
   });
   const drawing = drawingAround(graph, id);
-  const related = new Set([...groups, ...[...dependents, ...uses].map((each) => each.node)].map((each) => each.id));
+  const related = new Set(
+    [...groups, ...[...dependents, ...uses, ...(graph.judged?.get(id) ?? [])].map((each) => each.node)].map(
+      (each) => each.id,
+    ),
+  );
   for (const drawn of drawing.nodes) related.delete(drawn.id);
+  const judged = graph.judged?.get(id);
   const neighborhood = {
     node,
+    ...(judged && { judged: listed(judged, relationsMax) }),
     callingHosts: listed(groups, groupsMax),
     direct: certainFirst(byName(dependents.filter(({ through }) => through === undefined))),
     indirect: certainFirst(dependents.filter(({ through }) => through !== undefined)),
@@ -49,7 +55,7 @@ function reachedFrom(graph: UseGraph, id: string, isCertain: boolean): Map<strin
   const visit = (target: string, through: string | undefined): void => {
     const callers: MapNode[] = [];
     for (const { from, kind } of graph.to(target)) {
-      if (seen.has(from) || (isCertain && kind === 'asks')) continue;
+      if (seen.has(from) || kind === 'intention' || (isCertain && kind === 'asks')) continue;
       seen.add(from);
       const node = graph.node(from);
       if (node !== undefined) callers.push(node);
@@ -72,6 +78,7 @@ function reachedFrom(graph: UseGraph, id: string, isCertain: boolean): Map<strin
 function usesOf(graph: UseGraph, id: string): Relation[] {
   const certainty = new Map<string, boolean>();
   for (const { kind, to } of graph.from(id)) {
+    if (kind === 'intention') continue;
     if (kind !== 'runs') certainty.set(to, true);
     else for (const asked of graph.from(to)) if (!certainty.has(asked.to)) certainty.set(asked.to, false);
   }

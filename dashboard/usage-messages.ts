@@ -74,8 +74,8 @@ export interface ServiceTraffic {
 /** A name that is asked for, or the name of a caller. The id of a service is its label. */
 export interface NameNode {
   readonly id: string;
-  /** `missing`: asked for, but not registered. `remote`: in another datacenter. */
-  readonly kind: 'service' | 'missing' | 'remote';
+  /** `missing`: asked for, but not registered. `remote`: in another datacenter. `source`: a network, an address or a program. */
+  readonly kind: 'service' | 'missing' | 'remote' | 'source';
   readonly name: string;
   /** For a missing name: the nearest one that exists. */
   readonly nearest?: string | undefined;
@@ -92,14 +92,25 @@ export interface HostsNode {
 
 export type MapNode = NameNode | HostsNode;
 
+/** What an intention says about a caller. `unused`: it is allowed, but no host that declares it reports a use. */
+export type Admission = 'allowed' | 'unused' | 'refused' | 'would-be-refused';
+
+export interface JudgedCaller {
+  readonly node: NameNode;
+  readonly admission: Admission;
+  /** What admits a caller that is refused. */
+  readonly advice?: string;
+}
+
 /**
  * `calls`: a service uses a name, on evidence. `asks`: something on these hosts uses a name. `runs`:
- * a service runs on these hosts, so it may be that something.
+ * a service runs on these hosts, so it may be that something. `intention`: the arrow has only an admission, and is no dependency.
  */
 export interface MapEdge {
   readonly from: string;
   readonly to: string;
-  readonly kind: 'calls' | 'asks' | 'runs';
+  readonly kind: 'calls' | 'asks' | 'runs' | 'intention';
+  readonly admission?: Admission;
   /** For `runs`: whether its hosts use anything now. */
   readonly isInUse: boolean;
 }
@@ -122,6 +133,8 @@ export interface Relation {
 
 export interface Neighborhood {
   readonly node: MapNode;
+  /** By its intention; the refused come first. Absent if it has none. */
+  readonly judged?: Listed<JudgedCaller>;
   readonly callingHosts: Listed<HostsNode>;
   readonly direct: Listed<Relation>;
   readonly indirect: Listed<Relation>;

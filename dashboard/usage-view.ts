@@ -3,8 +3,10 @@
 
 import type { Steps } from '../common/runtime/steps.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
+import type { GuardRecords } from '../registry/intentions/review.ts';
 import { type Caller, UsageIndex } from '../registry/usage/callers.ts';
 import type { ClusterUsage } from '../registry/usage/cluster-usage.ts';
+import { judgedCallers } from './judged-callers.ts';
 import { wholeDrawing } from './map-drawing.ts';
 import { neighborhoodOf } from './neighborhood.ts';
 import { type CallerRow, listed, type ServiceCallers, type ServiceMap, type UsageLimits } from './usage-messages.ts';
@@ -33,7 +35,7 @@ export class UsageView {
   }
 
   /** The catalog may change between two steps. */
-  static *build(usage: ClusterUsage, catalog: Catalog): Steps<UsageView> {
+  static *build(usage: ClusterUsage, catalog: Catalog, guards?: GuardRecords): Steps<UsageView> {
     const index = new UsageIndex({ usage, instances: [] });
     const services = new Map<string, string>();
     for (const entry of [...catalog.services()]) {
@@ -43,7 +45,14 @@ export class UsageView {
     }
     const missing = listed(index.missing(), missingMax);
     const servicesOn = (node: string): readonly string[] => index.servicesOn(node);
-    const graph = yield* UseGraph.build({ records: usage.records, services, servicesOn, missing: missing.first });
+    const judged = guards && (yield* judgedCallers(catalog, usage, guards));
+    const graph = yield* UseGraph.build({
+      records: usage.records,
+      services,
+      servicesOn,
+      missing: missing.first,
+      judged,
+    });
     return new UsageView({
       index,
       graph,

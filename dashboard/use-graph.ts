@@ -12,10 +12,19 @@ import { labelOfService, nameMark } from '../registry/model/dns-label.ts';
 import type { Use } from '../registry/model/usage-record.ts';
 import type { MissingName } from '../registry/usage/callers.ts';
 import type { HostReport } from '../registry/usage/cluster-usage.ts';
-import { listed, type MapEdge, type MapNode, type NameNode } from './usage-messages.ts';
+import {
+  type Admission,
+  type JudgedCaller,
+  listed,
+  type MapEdge,
+  type MapNode,
+  type NameNode,
+} from './usage-messages.ts';
 
 /** Further arrows are left out. Ten thousand hosts with 20 services and 20 uses each need 400,000. */
 const edgesMax = 500_000;
+/** For each service, so that a scan of its port does not fill the map. */
+const refusedDrawnMax = 5;
 const hostsNamedMax = 12;
 const servicesNamedMax = 12;
 
@@ -27,10 +36,13 @@ export interface UseGraphFacts {
   readonly servicesOn: (node: string) => readonly string[];
   /** The missing names to show. */
   readonly missing: readonly MissingName[];
+  /** By the label of each service with an intention. */
+  readonly judged?: ReadonlyMap<string, readonly JudgedCaller[]> | undefined;
 }
 
 interface Edge extends MapEdge {
   isInUse: boolean;
+  admission?: Admission;
 }
 
 interface Group {
@@ -48,9 +60,11 @@ export class UseGraph {
   /** By id: how many hosts use it. */
   readonly #users = new Map<string, number>();
   readonly missing: readonly NameNode[];
+  readonly judged: UseGraphFacts['judged'];
   #edgeCount = 0;
 
-  private constructor({ missing, services }: UseGraphFacts) {
+  private constructor({ judged, missing, services }: UseGraphFacts) {
+    this.judged = judged;
     for (const [id, name] of services) this.#nodes.set(id, { id, kind: 'service', name });
     this.missing = missing.map(({ datacenter, name, nearest, service, tag }) => {
       const id = idOf({ name: service, tag, datacenter });
@@ -62,6 +76,7 @@ export class UseGraph {
   static *build(facts: UseGraphFacts): Steps<UseGraph> {
     const graph = new UseGraph(facts);
     for (const [id, group] of yield* groupsOf(facts)) yield* graph.#addGroup(id, group);
+    for (const [id, callers] of facts.judged ?? []) graph.#addJudged(id, callers);
     return graph;
   }
 
@@ -114,6 +129,19 @@ export class UseGraph {
     this.#nodes.set(id, { id, kind: 'hosts', hosts: names, services: listed(services, servicesNamedMax) });
     const isInUse = [...asks.values()].some((edge) => edge.isInUse);
     for (const from of new Set(services.map(labelOfService))) this.#add({ from, to: id, kind: 'runs', isInUse });
+  }
+
+  /** A caller that has an arrow to the service already gets no second one. */
+  #addJudged(to: string, callers: readonly JudgedCaller[]): void {
+    if (!this.#nodes.has(to)) this.#nodes.set(to, { id: to, kind: 'service', name: to });
+    for (const [at, { admission, advice, node }] of callers.entries()) {
+      const from = node.id;
+      if (!this.#nodes.has(from)) this.#nodes.set(from, node);
+      const known = this.#calls.get(`${from}\n${to}`);
+      if (known !== undefined) known.admission = admission;
+      else if (from !== to && (advice === undefined || at < refusedDrawnMax))
+        this.#add({ from, to, kind: 'intention', admission, isInUse: true });
+    }
   }
 
   /** Undefined for a name that is neither registered nor among the missing ones. */

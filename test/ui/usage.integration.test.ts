@@ -121,3 +121,32 @@ test.serial('on a core node, a look is written with the rights of the user who a
   t.is((await traffic(root)).problem, undefined);
   t.is(await looks(root), 1);
 });
+
+withChromium('the map shows whom intentions allow and refuse, and which callers are unused', async (t) => {
+  const { ask, url } = await startShop(t);
+  const seen = (service: string, who: string) => ({ service, kind: 'address', who, lastMs: realClock.wallMs() });
+  const records = {
+    'routing/intentions/db': { mode: 'log', callers: ['payments', 'wiki'], networks: ['127.9.0.0/24'] },
+    'routing/intentions/sessions': { mode: 'enforce' },
+    'guard/callers/payments/pay-1': { isWhole: true },
+    'guard/reports/data-1': { guard: 'running', seen: [seen('db', '127.0.0.7'), seen('sessions', '127.0.0.8')] },
+  };
+  for (const [key, value] of Object.entries(records))
+    await ask('/v3/kv/put', '', { key: btoa(`/rollcall/${key}`), value: btoa(JSON.stringify(value)) });
+  const { page, complaints } = await openPage(t, `${url}/ui/#/map`);
+  await page.getByRole('list', { name: 'Legend' }).getByText('would be refused').waitFor();
+  // No guard protects the instances of `sessions`, so readers skip them.
+  await page.locator('.map-node.bad[data-node=sessions]').waitFor();
+  const counts = ['allowed', 'unused', 'would-be-refused', 'refused'].map((it) =>
+    page.locator(`.map-drawing .${it} .sign`).count(),
+  );
+  t.deepEqual(await Promise.all(counts), [2, 1, 1, 1]);
+  await page.locator('[data-node=db]').click();
+  t.regex(
+    (await page.getByRole('list', { name: 'Its intention' }).textContent())!,
+    /intention allow 127.0.0.7 db.*wiki\s+allowed, but no use/s,
+  );
+  t.notRegex((await page.getByRole('list', { name: 'Depends on it directly' }).textContent())!, /wiki/);
+  t.deepEqual(await axeViolations(page), []);
+  t.deepEqual(complaints, []);
+});

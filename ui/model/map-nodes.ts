@@ -2,7 +2,7 @@
 // depends only on its names, so that a change of its state moves nothing.
 
 import { conditionRank } from '../../dashboard/condition.ts';
-import type { Drawing, MapNode, NameNode, ServiceMap } from '../../dashboard/usage-messages.ts';
+import type { Admission, Drawing, MapNode, NameNode, ServiceMap } from '../../dashboard/usage-messages.ts';
 import { type Listed, listed } from '../../dashboard/usage-messages.ts';
 import type { Filter } from './filter.ts';
 import type { Size } from './map-layout.ts';
@@ -13,6 +13,13 @@ import { short } from './shown-text.ts';
 import { groupServicesMax, hostsText, nodeText, servicesText } from './usage-text.ts';
 
 export const tilesMax = 60;
+
+export const admissionWords: Readonly<Record<Admission, string>> = {
+  allowed: 'allowed',
+  unused: 'allowed, but no use is reported',
+  'would-be-refused': 'would be refused',
+  refused: 'refused',
+};
 
 export interface NodeFace {
   readonly title: string;
@@ -29,6 +36,7 @@ export function faceOf(node: MapNode, services: Overview['services']): NodeFace 
   }
   const title = node.kind === 'remote' ? short(node.name, 64) : nodeText(node);
   if (node.kind === 'remote') return { title, text: `in ${short(node.datacenter ?? '', 64)}`, look: 'plain' };
+  if (node.kind === 'source') return { title, text: 'caller', look: 'plain' };
   // A name whose instances have all expired is missing, but its row says more.
   const row = services.get(node.id);
   if (row === undefined && node.kind === 'missing')

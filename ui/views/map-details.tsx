@@ -5,7 +5,7 @@ import type { ComponentChildren, JSX } from 'preact';
 import type { Listed, MapNode, Neighborhood, Relation } from '../../dashboard/usage-messages.ts';
 import { services } from '../browser/state.ts';
 import { errorsSentence } from '../model/errors-text.ts';
-import { faceOf } from '../model/map-nodes.ts';
+import { admissionWords, faceOf } from '../model/map-nodes.ts';
 import { hashOf } from '../model/place.ts';
 import { line, short } from '../model/shown-text.ts';
 import { counted, namesText, nodeText, servicesText } from '../model/usage-text.ts';
@@ -73,7 +73,7 @@ function Summary({ node }: { readonly node: MapNode }) {
 }
 
 function Relations({ neighborhood }: { readonly neighborhood: Neighborhood }) {
-  const { callingHosts, direct, indirect, node, uses } = neighborhood;
+  const { callingHosts, direct, indirect, judged, node, uses } = neighborhood;
   const dependent = ({ isCertain, node: other, through }: Relation) => (
     <Related key={other.id} node={other}>
       {isCertain ? 'depends' : 'may depend'}
@@ -83,7 +83,19 @@ function Relations({ neighborhood }: { readonly neighborhood: Neighborhood }) {
   const isGuessed = [direct, indirect, uses].some(({ first }) => first.some(({ isCertain }) => !isCertain));
   return (
     <>
-      {node.kind === 'hosts' ? null : (
+      {judged === undefined ? null : (
+        <Part
+          title="Its intention"
+          list={judged}
+          empty="It allows nobody."
+          item={({ admission, advice, node: caller }) => (
+            <Related key={caller.id} node={caller} advice={advice}>
+              {admissionWords[admission]}
+            </Related>
+          )}
+        />
+      )}
+      {node.kind === 'hosts' || node.kind === 'source' ? null : (
         <>
           <Part title="Depends on it directly" list={direct} item={dependent} empty="No service is known to." />
           <Part title="Depends on it indirectly" list={indirect} item={dependent} />
@@ -145,7 +157,13 @@ function Part<T>({ empty, item, list: { first, total }, title }: PartProps<T>) {
   );
 }
 
-function Related({ children, node }: { readonly node: MapNode; readonly children?: ComponentChildren }) {
+interface RelatedProps {
+  readonly node: MapNode;
+  readonly advice?: string | undefined;
+  readonly children?: ComponentChildren;
+}
+
+function Related({ advice, children, node }: RelatedProps) {
   const { look, mark, text } = faceOf(node, services.value);
   return (
     <li>
@@ -156,6 +174,7 @@ function Related({ children, node }: { readonly node: MapNode; readonly children
       <small>
         <bdi>{children}</bdi>
       </small>
+      {advice === undefined ? null : <p>To admit it: {line(advice)}</p>}
     </li>
   );
 }

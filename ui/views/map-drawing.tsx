@@ -4,11 +4,11 @@
 import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import type { Drawing } from '../../dashboard/usage-messages.ts';
+import type { Admission, Drawing } from '../../dashboard/usage-messages.ts';
 import { useHeld } from '../browser/held.ts';
 import { services } from '../browser/state.ts';
 import type { layOut, MapLayout } from '../model/map-layout.ts';
-import { shapeKey, sizeOf, worstOf } from '../model/map-nodes.ts';
+import { admissionWords, shapeKey, sizeOf, worstOf } from '../model/map-nodes.ts';
 import { MapLink } from './map-node.tsx';
 
 /** A drawing that is too wide shrinks this far, and is scrolled beyond that. */
@@ -101,16 +101,35 @@ function Edges({ active, edges, layout }: EdgesProps) {
     .sort((a, b) => Number(b.kind === 'runs') - Number(a.kind === 'runs'));
   return (
     <svg aria-hidden="true" width={layout.width} height={layout.height}>
-      {tiesFirst.map(({ from, head, isInUse, kind, line, to }) => (
+      {tiesFirst.map(({ admission, from, head, isInUse, kind, line, to }) => (
         <g
           key={`${from} ${to}`}
-          class={`edge ${kind} ${isInUse ? '' : 'idle'} ${[from, to].includes(active) ? 'active' : ''}`}
+          class={`edge ${kind} ${admission ?? ''} ${isInUse || admission ? '' : 'idle'} ${[from, to].includes(active) ? 'active' : ''}`}
         >
           <path d={line} />
           {kind === 'runs' ? null : <path class="head" d={head} />}
+          {admission === undefined ? null : <Badge admission={admission} line={line} />}
         </g>
       ))}
     </svg>
+  );
+}
+
+/** A tick, a dash, an exclamation mark and a cross, so that no color has to be told from another. */
+const badgeSigns: Readonly<Record<Admission, string>> = {
+  allowed: 'M-3.5 0l2.5 3l4.5-5.5',
+  unused: 'M-3.5 0h7',
+  'would-be-refused': 'M0-4v5m0 1.5v1.8',
+  refused: 'M-3-3l6 6m0-6l-6 6',
+};
+
+/** It lies in the middle of the path `line`, because arrows share their ends. */
+function Badge({ admission, line }: { readonly admission: Admission; readonly line: string }) {
+  return (
+    <g class="sign" style={{ offsetPath: `path("${line}")` }}>
+      <circle r="7" />
+      <path d={badgeSigns[admission]} />
+    </g>
   );
 }
 
@@ -121,7 +140,8 @@ const legend = [
   ['calls idle', 'not in use now'],
 ] as const;
 
-export function Legend(): JSX.Element {
+export function Legend({ edges }: Pick<Drawing, 'edges'>): JSX.Element {
+  const admissions = edges.some(({ admission }) => admission) ? (Object.keys(badgeSigns) as Admission[]) : [];
   return (
     <ul class="legend" aria-label="Legend">
       {legend.map(([kind, text]) => (
@@ -131,6 +151,15 @@ export function Legend(): JSX.Element {
             {kind === 'runs' ? null : <path class="head" d="M30 4l-7-3.5v7z" />}
           </svg>
           {text}
+        </li>
+      ))}
+      {admissions.map((admission) => (
+        <li key={admission}>
+          <svg aria-hidden="true" width="36" height="16" class={`edge ${admission}`}>
+            <path d="M0 8H36" />
+            <Badge admission={admission} line="M0 8H36" />
+          </svg>
+          {admissionWords[admission]}
         </li>
       ))}
     </ul>

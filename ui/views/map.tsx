@@ -69,7 +69,7 @@ export function UseMap(): JSX.Element {
               onDrawn={choose}
             />
             <LeftOut nodes={neighborhood?.nodesLeftOut ?? 0} edges={drawing.edgesLeftOut} />
-            {drawing.edges.length === 0 ? null : <Legend />}
+            {drawing.edges.length === 0 ? null : <Legend edges={drawing.edges} />}
           </>
         ) : null}
         {tiles !== undefined && !search && focus === '' && tiles.total > 0 ? (
