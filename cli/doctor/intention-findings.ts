@@ -1,5 +1,5 @@
-// What keeps intentions from being enforced. Running hosts report the problems of their own guards and
-// ports, so those are not repeated here. A cluster without intentions and open machines has no findings.
+// What keeps intentions from being enforced. What a host reports about its own guard and
+// ports is not repeated here. A cluster without intentions and open machines has no findings.
 
 import { guardAdvice } from '../../dashboard/intention-refusals.ts';
 import { KnownRecords } from '../../registry/identity/known-records.ts';
@@ -19,7 +19,6 @@ import { byService } from '../service/split-parts.ts';
 import type { Session } from '../session.ts';
 import { routingOf } from '../sites/routing-read.ts';
 import { type Finding, ok, problem, shortened, warning } from './finding.ts';
-import { isAboutIntentions } from './registry-findings.ts';
 
 const subject = 'intentions';
 
@@ -52,7 +51,7 @@ export async function intentionFindings(session: Session, { instances, nodes }: 
 
 function guardFindings({ reports }: GuardRecords, nodes: readonly Node[]): Finding[] {
   const complaining = new Set(
-    nodes.filter(({ problems }) => problems?.some(isAboutIntentions)).map(({ name }) => name),
+    nodes.filter(({ problems }) => problems?.some((text) => text.includes('its guard'))).map(({ name }) => name),
   );
   return [...reports].flatMap(([node, { guard }]) => {
     if (guard !== 'open' && (guard !== 'away' || complaining.has(node))) return [];

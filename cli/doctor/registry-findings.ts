@@ -1,6 +1,7 @@
 // What is wrong with the registry: entries that cannot be read, ports on which nothing listens,
 // clocks of agents, and names that this host cannot resolve. Pure.
 
+import { guardAdvice } from '../../dashboard/intention-refusals.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { parseLimitProblem } from '../../registry/model/limit-problems.ts';
 import { deniedServices, type Node } from '../../registry/model/node.ts';
@@ -62,11 +63,6 @@ export function agentFindings(nodes: readonly Node[]): Finding[] {
   return found.length === 0 ? [ok('agents', 'no agent reports a problem')] : shortened(found);
 }
 
-/** `text` is one of the problems of a node. */
-export function isAboutIntentions(text: string): boolean {
-  return /\b(?:guard|guarded|intentions?)\b/.test(text);
-}
-
 function adviceFor(text: string, node: string): string {
   const denied = deniedServices(text);
   if (denied.length > 0) return `rollcall auth setup --agent ${node} --services ${denied.join(',')}`;
@@ -78,7 +74,10 @@ function adviceFor(text: string, node: string): string {
     return 'delete the unused ones with "consul acl token delete" on that host, or set MaxTokenTTL';
   if (text.startsWith('container engine:')) return 'start the engine on that host, or correct --docker of the agent';
   if (text.startsWith('container')) return 'correct the labels or variables of the container';
-  if (isAboutIntentions(text)) return 'run "sudo rollcall guard status" on that host, and see docs/intentions.md';
+  if (text.startsWith('its join token')) return 'restart that host with a token whose --services has these names';
+  if (/^(?:no guard runs|its guard does not answer)/.test(text)) return `run ${guardAdvice} on that host`;
+  if (/\b(?:guard|intentions)\b/.test(text))
+    return 'run "sudo rollcall guard status" on that host, and see docs/intentions.md';
   return /clock/.test(text) ? 'synchronize it with NTP' : 'correct the file on that host';
 }
 
