@@ -161,7 +161,7 @@ test('a revocation ends the idle connections from and to a container on both sid
   const kept = await session(neighbor, 'listed', { ...db, localAddress: sources[0] });
   const places = [{ address: '10.2.0.2', port: 80 }];
   const remote = { isRemote: true, ports: [], places: [{ address: '10.1.0.2', port: 6000 }] };
-  await apply({ ...planOf({ places, sources }, remote), outlets: [{ places, sources }] });
+  await apply(planOf({ places, sources }, remote));
   await Promise.all([...cut.map(({ ended }) => ended), inner.waitFor('ended denied'), far.waitFor('ended denied')]);
   t.true(await isAlive(kept));
 });

@@ -1,6 +1,6 @@
 // Adapter: ends the denied connections of containers, whose sockets `ss` cannot reach without the rights
-// of root. An end that gets a SYN from its peer answers with an ACK (RFC 5961 section 4), and the rules answer
-// that with a reset. So the rules decide, and a connection that they admit would survive.
+// of root. An end that gets a SYN from its peer answers with an ACK (RFC 5961 section 4). The rules answer that
+// of the client with a reset, and the client then resets the server. A connection that the rules admit would survive.
 
 import { existsSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
@@ -31,7 +31,8 @@ interface End {
 export interface Forwarded {
   readonly door: Door;
   readonly sender: string;
-  readonly ends: readonly End[];
+  readonly client: End;
+  readonly server: End;
 }
 
 /** Those that the plan does not admit. NAT tracks them, whatever our rules do. */
@@ -46,14 +47,18 @@ export async function findForwarded(plan: Plan): Promise<Forwarded[]> {
       continue;
     const door = verdicts.refusal(client.place.address, client.peer);
     if (door !== undefined && found.length < connectionsMax)
-      found.push({ door, sender: client.place.address, ends: [client, server] });
+      found.push({ door, sender: client.place.address, client, server });
   }
   return found;
 }
 
+export async function resetForwarded(connections: readonly Forwarded[]): Promise<void> {
+  await provoke(connections.map(({ client }) => client));
+  await provoke(connections.map(({ server }) => server));
+}
+
 /** Sends each end a SYN in the name of its peer. A table that exists only meanwhile changes their sources. */
-export async function provoke(connections: readonly Forwarded[]): Promise<void> {
-  const all = connections.flatMap(({ ends }) => ends);
+async function provoke(all: readonly End[]): Promise<void> {
   const replace = (content: string): Promise<string> =>
     runTool({ argv: ['nft', '-f', '-'], input: `add table ${table}\ndelete table ${table}\n${content}` });
   for (let start = 0; start < all.length; start += synsPerRound) {

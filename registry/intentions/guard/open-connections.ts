@@ -7,7 +7,7 @@ import { canonicalAddress } from '../../model/network.ts';
 import { runTool } from '../../virtual/network-tools.ts';
 import type { Door, Knock, Plan, Sender } from '../plan.ts';
 import { ownAddressTest, Verdicts } from '../verdict.ts';
-import { findForwarded, provoke } from './forwarded-connections.ts';
+import { findForwarded, resetForwarded } from './forwarded-connections.ts';
 import { readAnswered } from './kernel-table.ts';
 import { portsOf, sendersMax } from './ruleset.ts';
 
@@ -41,7 +41,7 @@ export async function closeDenied(plan: Plan): Promise<{ knocks: Knock[]; closed
   // `ss` says nothing if the kernel cannot close sockets.
   const left = due.length === 0 ? 0 : (await findDenied(plan)).filter(({ door }) => door.isEnforced).length;
   const forwarded = await findForwarded(plan);
-  await provoke(forwarded.filter(({ door }) => door.isEnforced));
+  await resetForwarded(forwarded.filter(({ door }) => door.isEnforced));
   const senders = new Map<number, Set<Sender>>();
   for (const { door, sender } of [...denied, ...forwarded])
     senders.set(door.id, (senders.get(door.id) ?? new Set<Sender>()).add(sender));

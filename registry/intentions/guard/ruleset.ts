@@ -4,7 +4,7 @@
 
 import type { Place } from '../../model/guard-records.ts';
 import { contains, parseNetwork } from '../../model/network.ts';
-import { type Door, digestOf, type Outlet, type Plan } from '../plan.ts';
+import { type Door, digestOf, type Plan } from '../plan.ts';
 
 export const table = 'inet rollcall_guard';
 /** The kernel notes this many senders of each kind at a door, for this long. */
@@ -23,7 +23,7 @@ const families = [
 ] as const;
 
 /** -300 is before connection tracking and NAT, and 300 after them. */
-const hooks: Readonly<Record<string, number>> = { prerouting: -300, output: -300, forward: -300, postrouting: 300 };
+const hooks: Readonly<Record<string, number>> = { prerouting: -300, output: -300, postrouting: 300 };
 const transports = 'meta l4proto { tcp, udp }';
 const syn = 'tcp flags & (syn | ack) == syn';
 const reset = 'meta l4proto tcp reject with tcp reset';
@@ -42,8 +42,6 @@ export function rulesetOf(plan: Plan): Ruleset {
     addDispatch(rules, plan, { hook: 'prerouting', chain: 'packets', condition: 'iif != "lo" ' });
     addDispatch(rules, plan, { hook: 'output', chain: 'programs', condition: '' });
     for (const [at, door] of plan.doors.entries()) addDoor(rules, plan, door, at);
-    const remote = plan.doors.filter(({ isEnforced, isRemote }) => isEnforced && isRemote);
-    for (const [at, outlet] of [...plan.outlets, ...remote].entries()) addOutlet(rules, outlet, at);
   }
   addStamp(rules, plan.stamped);
   if (rules.chains.size > 0) rules.add('version', `return comment "${digestOf([...rules.chains])}"`);
@@ -161,18 +159,6 @@ function addDoor(rules: Rules, { probers, trusted }: Plan, door: Door, at: numbe
   rules.add(`user_${at}`, ...exceptions, `update @${notes[2]} { meta skuid }`, knock, ...verdict);
 }
 
-/** Ends a forwarded connection that is now denied when its server speaks first. */
-function addOutlet(rules: Rules, { places, sources }: Outlet, at: number): void {
-  const fromServer = atPlaces(places, 'saddr . tcp sport');
-  rules.add('forward', ...fromServer.map((match) => `${match} tcp flags & (syn | rst) == 0 goto outlet_${at}`));
-  rules.add(
-    `outlet_${at}`,
-    ...rules.matches('daddr', sources).map((match) => `${match} accept`),
-    ...families.map(({ ip }) => `${ip} daddr . tcp dport . tcp sport @answers_${ip} accept`),
-    'goto refuse',
-  );
-}
-
 /** nft cannot copy a user id into a packet, except bit by bit. The urgent pointer says that it has. */
 function addStamp(rules: Rules, networks: readonly string[]): void {
   if (networks.length === 0) return;
@@ -182,10 +168,10 @@ function addStamp(rules: Rules, networks: readonly string[]): void {
   rules.add('stamp', 'meta skuid != 4294967295 tcp urgptr set 1');
 }
 
-function atPlaces(places: readonly Place[], fields = 'daddr . th dport'): string[] {
+function atPlaces(places: readonly Place[]): string[] {
   return families.flatMap(({ has, ip }) => {
     const pairs = places.flatMap(({ address, port }) => (has(address) ? `${address} . ${port}` : []));
-    return pairs.length === 0 ? [] : `${ip} ${fields} ${listOf(pairs)}`;
+    return pairs.length === 0 ? [] : `${ip} daddr . th dport ${listOf(pairs)}`;
   });
 }
 

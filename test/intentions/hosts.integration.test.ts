@@ -1,0 +1,168 @@
+// Intentions from the command to the packet: real hosts, guards and kernels in a secured cluster.
+
+import { startFakeEngine } from '../agent/docker/fake-engine.ts';
+import { eventually } from '../harness/eventually.ts';
+import { missingIsolation } from '../harness/isolated-machine.ts';
+import { testUnless } from '../harness/tools.ts';
+import { GuardedWorld } from './guarded-world.ts';
+import { echo, isAlive, session, surprises } from './programs.ts';
+
+const test = testUnless(missingIsolation('ss', 'curl', 'setpriv')).serial;
+const [alice, bob, carol] = [1001, 70_002, 1003];
+const [plain, virtual] = ['service', 'virtual'].map((kind) => ({ host: `db.${kind}.rollcall.internal`, port: 5432 }));
+const everyWay = (passes) => [plain, { ...plain, isUdp: true }, virtual].map((call) => ({ ...call, passes }));
+const keys = 'get --prefix --keys-only /rollcall/guard/';
+const change = (world, words) => world.run(`intention ${words} --timeout=60s`);
+
+test('users and containers pass by plain and virtual name as the intention says, and a revocation cuts only its own', async (t) => {
+  const [world, engine] = [await GuardedWorld.create(t), await startFakeEngine(t)];
+  engine.run({ name: 'job', env: ['SERVICE_NAME=batch'] });
+  const flags = [`--callers=billing=${alice},report=${bob}`, `--docker=unix://${engine.path}`];
+  const [data, app] = await Promise.all([world.join('data'), world.join('app', { flags, isVirtual: true })]);
+  const [container, server] = [await app.container(), await echo(data.machine, [5432, 7000])];
+  await data.machine.shell(`nft 'table inet wall { chain input { type filter hook input priority 0; policy drop;
+    ct state established,related accept; iif lo accept; th dport { 5432, 7000 } accept; }; }'`);
+  await data.register('db', 5432, { Check: { TCP: '127.0.0.1:5432', Interval: '1s' } });
+  await Promise.all([app.sees('db', 1), world.shows(keys, /batch.*billing.*report/s)]);
+  const open = (machine, name, user?) =>
+    Promise.all([plain, virtual].map((place, at) => session(machine, name + at, place, user)));
+  const sessions = {
+    billing: await open(app.machine, 'billing', alice),
+    report: await open(app.machine, 'report', bob),
+    batch: await open(container, 'batch'),
+  };
+
+  await change(world, 'allow billing db');
+  const refusal = await world.attempt('intention mode db enforce --timeout=60s');
+  t.is(refusal.code, 1);
+  for (const name of ['report', 'batch']) {
+    t.regex(refusal.stdout + refusal.stderr, new RegExp(`intention allow ${name} db`));
+    await change(world, `allow ${name} db`);
+  }
+  await change(world, 'mode db enforce');
+  t.deepEqual(await surprises(app.machine, everyWay(true), alice), []);
+  t.deepEqual(await surprises(container, everyWay(true)), []);
+  t.deepEqual(await surprises(app.machine, [...everyWay(false), { ...plain, port: 7000, passes: true }], carol), []);
+  t.deepEqual(await surprises(world.machine, [{ host: data.address, port: 5432, passes: false }]), []);
+
+  await world.core.end('SIGKILL');
+  await Promise.all(
+    [data, app].map(async (each) => {
+      await each.guard.end('SIGKILL');
+      await each.host.restart();
+      await each.startGuard();
+    }),
+  );
+  t.deepEqual(await surprises(app.machine, everyWay(false), carol), []);
+  await world.startCore();
+  for (const each of Object.values(sessions).flat()) t.true(await isAlive(each));
+
+  for (const name of ['report', 'batch']) {
+    await change(world, `revoke ${name} db`);
+    await Promise.all(sessions[name].flatMap(({ ended }, at) => [ended, server.waitFor(`ended ${name}${at}`)]));
+  }
+  t.deepEqual(
+    [await surprises(app.machine, everyWay(false), bob), await surprises(container, everyWay(false))],
+    [[], []],
+  );
+  for (const each of sessions.billing) t.true(await isAlive(each));
+
+  await app.machine.run([...app.guardCommand, 'open']);
+  await world.shows('doctor', /app.*open|open.*app/);
+  t.deepEqual(await surprises(app.machine, everyWay(true), bob), []);
+});
+
+test('neither a registration, a check nor the proxy is a way around an intention, and holds work', async (t) => {
+  const world = await GuardedWorld.create(t);
+  const proxy = ['--proxy-http-listen=8080', '--proxy-http-allow-host=localhost:8000'];
+  const [data, app] = await Promise.all([
+    world.join('data', { flags: [...proxy, '--lease-ttl=5s'] }),
+    world.join('app', {
+      flags: [...proxy, '--callers=report,billing'],
+      tokenFlags: ['--services=report,web'],
+      hasGuard: false,
+    }),
+  ]);
+  const program = `http.createServer((_, answer) => answer.end('secret')).listen(8000, () => console.log('ready'))`;
+  await Promise.all([
+    data.machine.start([process.execPath, '-e', program]).waitFor('ready'),
+    echo(data.machine, [22, 7000]),
+  ]);
+  await data.register('web', 8000, { Check: { HTTP: `http://${data.address}:8000/`, Interval: '1s' } });
+  await data.register('cache', 7000);
+  await Promise.all([app.sees('web', 1), world.shows(keys, /callers\/report/)]);
+  await world.shows('doctor', /token does not allow these callers: billing/);
+  await change(world, 'allow report web');
+  await change(world, 'mode web enforce');
+  const get = (from, url) =>
+    from.machine.shell(`curl -s -m 20 --noproxy '' -x 127.0.0.1:8080 -w ' %{http_code}' ${url}`);
+  const named = (service) => `http://${service}.service.rollcall.internal/`;
+  t.is(await get(app, named('web')), 'secret 200');
+
+  for (const port of [22, 53, 7000]) await data.register('web', port, { ID: `web-${port}` });
+  await app.register('web', 8000);
+  await data.register('alias', 8000, { Address: 'localhost' });
+  const Checks = ['127.0.0.1', 'localhost'].map((host) => ({ HTTP: `http://${host}:8000/`, Interval: '1s' }));
+  await data.register('spy', 1, { Checks });
+  await world.shows(
+    'intention show web',
+    /port 22 belongs to SSH.*port 53 belongs to SSH or Rollcall.*port 7000 belongs to cache/s,
+  );
+  await Promise.all([app.sees('web', 1), data.sees('alias', 1)]);
+  t.deepEqual(
+    await surprises(
+      world.machine,
+      [22, 7000].map((port) => ({ host: data.address, port, passes: true })),
+    ),
+    [],
+  );
+  for (const url of [named('web'), named('alias'), 'http://localhost:8000/'])
+    t.regex(await get(data, url), /intention of web.* 403$/s);
+  await eventually(
+    'both checks are refused',
+    async () => (await data.api('agent/checks')).split('intention of web').length === 3,
+  );
+
+  data.host.process.kill('SIGSTOP');
+  await world
+    .shows('get --prefix --keys-only /rollcall/registry/held/web/', /data~web~/)
+    .finally(() => data.host.process.kill('SIGCONT'));
+  await change(world, 'revoke report web');
+  await eventually('the proxy refuses', async () => (await get(app, named('web'))).endsWith('403'));
+  t.notRegex(app.host.process.output(), /cannot reach an instance/);
+});
+
+test('a container is guarded at all its ports, and a caller loses its access with its token or its host', async (t) => {
+  const [world, engine] = [await GuardedWorld.create(t), await startFakeEngine(t)];
+  engine.run({ name: 'pg', env: ['SERVICE_NAME=db'], ports: { '80/tcp': '0.0.0.0:5432' } });
+  const [data, ...apps] = await Promise.all([
+    world.join('data', { flags: [`--docker=unix://${engine.path}`] }),
+    ...['one', 'two'].map((node) => world.join(node, { flags: ['--callers=report'], hasGuard: false })),
+  ]);
+  const server = await echo(await data.container(), [80]);
+  await data.machine.shell(
+    `nft 'table ip nat { chain in { type nat hook prerouting priority -100; tcp dport 5432 dnat to 172.17.0.2:80; }; }'`,
+  );
+  await world.machine.shell(`ip route add 172.17.0.0/24 via ${data.address}`);
+  const both = (passes) => [
+    { host: data.address, port: 5432, passes },
+    { host: '172.17.0.2', port: 80, passes },
+  ];
+  await Promise.all([world.shows(keys, /report\/one.*report\/two/s), ...apps.map((app) => app.sees('db', 1))]);
+  t.deepEqual(await surprises(world.machine, both(true)), []);
+  await change(world, 'allow report db');
+  await change(world, 'mode db enforce');
+  t.deepEqual(await surprises(world.machine, both(false)), []);
+  const [one, two] = await Promise.all(apps.map(({ machine }, at) => session(machine, `app${at}`, plain)));
+
+  const token = (await world.run('join-token create --services=web')).trim();
+  apps[0].host.argv = [...apps[0].host.argv, `--join=${token}`];
+  await apps[0].host.restart();
+  await Promise.all([one.ended, server.waitFor('ended app0')]);
+  t.true(await isAlive(two));
+  await apps[1].host.stop();
+  t.true(await isAlive(two));
+  await world.run('node forget two');
+  await Promise.all([two.ended, server.waitFor('ended app1')]);
+  t.notRegex(await world.run(keys), /two|callers\/report/);
+});
