@@ -313,7 +313,9 @@ export class Catalog implements Versioned {
 
   #followIntentions(revision: number): void {
     const { switched } = this.routing.intentions;
-    while (switched.length > 0) this.#entries.amendAgain({ label: switched.pop()! }, revision);
+    if (switched.size === 0) return;
+    for (const label of switched) this.#entries.amendAgain({ label }, revision);
+    switched.clear();
   }
 
   /** All entries of the layout have been replaced. */

@@ -4,11 +4,11 @@
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { type DatacenterRecord, parseDatacenter } from '../model/datacenter-record.ts';
 import { quoted } from '../model/dns-label.ts';
+import { IntentionTable } from '../model/intention-table.ts';
 import { datacentersPrefix, intentionsPrefix, policiesPrefix, queriesPrefix, rulesPrefix } from '../model/key-kinds.ts';
 import { hasPrefix, type Reading } from '../model/key-layout.ts';
 import { everyService, policyName, routingPrefix } from '../model/routing-keys.ts';
 import { parsePolicy, type ServicePolicy } from '../model/service-policy.ts';
-import { IntentionTable } from './intention-table.ts';
 import { QueryTable } from './query-table.ts';
 import { RulesTable } from './rules-table.ts';
 import type { Revisions } from './selection.ts';

@@ -1,9 +1,9 @@
 // Owns everything that a host knows for its plan, and gathers it from the registry, the agent and the
 // machine. Whatever cannot be read now keeps its last value, also from the last process.
 
-import type { IntentionTable } from '../catalog/intention-table.ts';
 import type { DeclaredCaller } from '../model/guard-records.ts';
 import type { StoredIntention } from '../model/intention.ts';
+import type { IntentionTable } from '../model/intention-table.ts';
 import { canonicalAddress } from '../model/network.ts';
 import { declaredCallers, distinct, type GuardedContainer } from './callers.ts';
 import { KnownServices } from './known-services.ts';

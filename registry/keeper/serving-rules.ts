@@ -1,15 +1,16 @@
 // Says which instances clients get, as far as operators decide that: by the marks of drained
-// instances and nodes, by the policies for warnings, and by splits. It reads them once in a term and
-// then follows the changes, so a decision about holds needs no reads for them.
+// instances and nodes, by the policies for warnings, by splits and by intentions. It reads them once in
+// a term and then follows the changes, so a decision about holds needs no reads for them.
 
 import { copyOfKeyValue } from '../../common/client/event-copy.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { DrainMarks } from '../model/drain-marks.ts';
 import { drainedPrefix } from '../model/drained-instances.ts';
 import type { Instance } from '../model/instance.ts';
-import { drainedNodesPrefix, policiesPrefix, rulesPrefix } from '../model/key-kinds.ts';
+import { IntentionTable } from '../model/intention-table.ts';
+import { drainedNodesPrefix, intentionsPrefix, policiesPrefix, rulesPrefix } from '../model/key-kinds.ts';
 import { instanceKey } from '../model/key-layout.ts';
-import { everyService, policyName } from '../model/routing-keys.ts';
+import { everyService, policyName, routingPrefix } from '../model/routing-keys.ts';
 import { parsePolicy, policyDefaults, type WarningRule } from '../model/service-policy.ts';
 import { noRules, parseRules, type ServiceRules } from '../model/service-rules.ts';
 import { isHiddenBy, noSplit, type Split } from '../model/split.ts';
@@ -31,6 +32,7 @@ export class ServingRules {
   /** By `policyName`. */
   readonly #warningRules = new Map<string, WarningRule>();
   readonly #trafficRules = new Map<string, ServiceRules | 'unreadable'>();
+  #intentions = new IntentionTable();
   #loadedRevision = 0;
 
   constructor(options: TermContext) {
@@ -39,7 +41,7 @@ export class ServingRules {
     this.#marks = new DrainMarks(prefix);
     this.#policies = policiesPrefix(prefix);
     this.#rules = rulesPrefix(prefix);
-    this.#prefixes = [drainedPrefix(undefined, prefix), drainedNodesPrefix(prefix), this.#policies, this.#rules];
+    this.#prefixes = [drainedPrefix(undefined, prefix), drainedNodesPrefix(prefix), routingPrefix(prefix)];
   }
 
   /** Rejects if the cluster does not answer. */
@@ -54,11 +56,12 @@ export class ServingRules {
     this.#marks.replace([]);
     this.#warningRules.clear();
     this.#trafficRules.clear();
+    this.#intentions = new IntentionTable();
     for (const row of rows) this.#set(row, true);
     this.#loadedRevision = revision;
   }
 
-  /** Returns whether a mark, a policy or a rule has changed. */
+  /** Returns whether a mark or a key of the routing has changed. */
   see(events: readonly Event[]): boolean {
     let hasChanged = false;
     for (const event of events) {
@@ -73,7 +76,7 @@ export class ServingRules {
   standingOf(instance: Instance): Standing {
     const { service, slot } = instance;
     const key = Buffer.from(instanceKey(service, slot, this.#options.prefix)).toString('latin1');
-    const { status } = this.#marks.applyTo(key, instance);
+    const { status } = this.#intentions.applyTo(this.#marks.applyTo(key, instance));
     if (status !== 'warning') return status === 'passing' ? 'always' : 'never';
     const rule = this.#warningRules.get(policyName(service)) ?? this.#warningRules.get(everyService);
     return standingOfWarnings[rule ?? policyDefaults.warning];
@@ -98,7 +101,7 @@ export class ServingRules {
 
   /** A policy that cannot be read has the defaults. */
   #set(kv: KeyValue, isSet: boolean): void {
-    const key = kv.key.toString();
+    const [key, guarded] = [kv.key.toString(), intentionsPrefix(this.#options.prefix)];
     if (key.startsWith(this.#policies)) {
       const name = key.slice(this.#policies.length);
       const policy = isSet ? parsePolicy(kv.value) : undefined;
@@ -109,6 +112,9 @@ export class ServingRules {
       const rules = isSet ? parseRules(kv.value) : undefined;
       if (rules === undefined) this.#trafficRules.delete(name);
       else this.#trafficRules.set(name, 'value' in rules ? rules.value : 'unreadable');
-    } else this.#marks.change(kv, isSet);
+    } else if (key.startsWith(guarded)) {
+      if (isSet) this.#intentions.put(key.slice(guarded.length), kv.value.toString(), kv.modRevision);
+      else this.#intentions.delete(key.slice(guarded.length));
+    } else if (this.#marks.owns(kv.key)) this.#marks.change(kv, isSet);
   }
 }

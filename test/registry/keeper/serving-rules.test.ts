@@ -2,7 +2,12 @@
 
 import test from 'ava';
 import { drainedKey, withMarkHint } from '../../../registry/model/drained-instances.ts';
-import { drainedNodesPrefix, policiesPrefix, rulesPrefix } from '../../../registry/model/key-kinds.ts';
+import {
+  drainedNodesPrefix,
+  intentionsPrefix,
+  policiesPrefix,
+  rulesPrefix,
+} from '../../../registry/model/key-kinds.ts';
 import { KeptStore } from './kept-store.ts';
 
 const warning = { status: 'warning' };
@@ -141,5 +146,17 @@ test('a hidden instance succeeds a hidden one, and any other only when the split
     store.etcd.delete(`${rulesPrefix()}web`);
     await store.settle();
     t.deepEqual(store.below('held'), []);
+  }
+});
+
+test('an instance that readers skip for lack of a guard does not prevent a hold', async (t) => {
+  for (const mode of ['log', 'enforce']) {
+    const store = await KeptStore.start(t);
+    const lease = store.lease('a');
+    store.etcd.put(`${intentionsPrefix()}web`, JSON.stringify({ mode }));
+    store.register('Web/a', lease, { isGuarded: true });
+    store.register('Web/b', store.lease('b'));
+    await store.expire(lease);
+    t.deepEqual(store.below('held'), mode === 'enforce' ? ['Web/a'] : []);
   }
 });

@@ -1,14 +1,14 @@
 // The intentions of all services. One that becomes unreadable keeps its last readable value. Pure.
 
-import { labelOfService, quoted } from '../model/dns-label.ts';
-import type { Instance } from '../model/instance.ts';
-import { parseIntention, type StoredIntention, underIntention } from '../model/intention.ts';
+import { labelOfService, quoted } from './dns-label.ts';
+import type { Instance } from './instance.ts';
+import { parseIntention, type StoredIntention, underIntention } from './intention.ts';
 
 export class IntentionTable {
   /** Increases with every change. */
   version = 0;
   /** The services whose intentions have begun or ceased to be enforced. The catalog takes them out. */
-  readonly switched: string[] = [];
+  readonly switched = new Set<string>();
   readonly #byLabel = new Map<string, StoredIntention>();
   readonly #revisions = new Map<string, number>();
 
@@ -47,6 +47,6 @@ export class IntentionTable {
     const wasEnforced = this.#byLabel.get(label)?.mode === 'enforce';
     if (intention === undefined) this.#byLabel.delete(label);
     else this.#byLabel.set(label, intention);
-    if (wasEnforced !== (intention?.mode === 'enforce')) this.switched.push(label);
+    if (wasEnforced !== (intention?.mode === 'enforce')) this.switched.add(label);
   }
 }
