@@ -80,7 +80,7 @@ export async function withRightsAdvice<T>(work: () => Promise<T>, changed?: stri
     const toWrite = `"rollcall role grant-permission ROLE readwrite ${intentionsPrefix()}${changed}"`;
     const advice =
       changed === undefined
-        ? `${toRead} allows this, and updates a role of an earlier release`
+        ? `${toRead} allows this`
         : `only root changes intentions, so run this on a core node; another user needs ${toRead}, and a role with ${toWrite}`;
     throw new ExitError(exitCodes.error, `${message}; ${advice}`, { cause });
   }

@@ -17,7 +17,7 @@ export async function readGuardRecords(session: Session): Promise<GuardRecords> 
   return guardRecordsOf((await readRows(session, guardPrefix)).rows);
 }
 
-/** Undefined for a user whose role is from an earlier release. */
+/** Undefined for a user who may not read them. */
 export function readGuardRecordsIfAllowed(session: Session): Promise<GuardRecords | undefined> {
   return readGuardRecords(session).catch((error: Error) => (isDenied(error.cause) ? undefined : Promise.reject(error)));
 }

@@ -88,7 +88,7 @@ export async function readServiceRows(session: Session, service?: string, atRevi
   return { rows: [...rows, ...held.rows, ...marks.rows, ...nodeMarks], revision };
 }
 
-/** Like `readRows`, for keys that a role for an earlier release may not cover. */
+/** Like `readRows`, for keys that a hand-made role may not cover. */
 export function readRowsIfAllowed(session: Session, prefix: string, atRevision = 0): Promise<readonly KeyValue[]> {
   return readRows(session, prefix, atRevision).then(
     ({ rows }) => rows,

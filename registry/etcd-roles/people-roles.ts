@@ -23,17 +23,13 @@ export const viewedPrefixes: readonly string[] = [
   ...['services/', 'nodes/', 'registry/', 'journal/', 'answering/', 'usage/'].map((area) => kinds.defaultPrefix + area),
   kinds.policiesPrefix(),
   kinds.rulesPrefix(),
+  kinds.intentionsPrefix(),
+  guardPrefix,
 ];
-
-/** A role that was stored by an earlier release lacks these, and its user is a viewer nevertheless. */
-const laterPrefixes = [kinds.intentionsPrefix(), guardPrefix];
 
 /** `foreignPrefixes` are those of other systems' layouts. */
 export function permissionsOfRole(role: string, foreignPrefixes: readonly string[] = []): Parsed<WantedPermission[]> {
-  const viewer = [
-    ...[...viewedPrefixes, ...laterPrefixes, ...foreignPrefixes].map(readBelow),
-    below(kinds.looksPrefix()),
-  ];
+  const viewer = [...[...viewedPrefixes, ...foreignPrefixes].map(readBelow), below(kinds.looksPrefix())];
   const operator = [...viewer, below(`${kinds.notesPrefix()}cli-`)];
   if (role === 'viewer') return { value: viewer };
   if (role === 'operator') {

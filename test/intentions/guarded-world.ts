@@ -131,7 +131,7 @@ export class GuardedWorld {
     await this.machine.shell(`ip route replace 10.0.${number}.0/24 dev lan${number} src 10.0.0.1`);
     await machine.shell('echo nameserver 127.0.0.1 > /etc/resolv.conf');
     const joined = new GuardedHost(machine, `10.0.${number}.2`, directory);
-    if (isVirtual) await machine.shell(`${rollcall.join(' ')} virtual setup --range=${range}`);
+    if (isVirtual) await machine.shell(`${rollcall.join(' ')} virtual setup --range=${range} --interface=docker0`);
     if (hasGuard) await joined.startGuard();
     const token = (await this.run(['join-token create', ...tokenFlags].join(' '))).trim();
     joined.host = await Unit.create(this.#scope, [

@@ -74,7 +74,7 @@ test('users and containers pass by plain and virtual name as the intention says,
 
 test('neither a registration, a check nor the proxy is a way around an intention, and holds work', async (t) => {
   const world = await GuardedWorld.create(t);
-  const proxy = ['--proxy-http-listen=8080', '--proxy-http-allow-host=localhost:8000'];
+  const proxy = ['--proxy-http-listen=8080', '--proxy-http-allow-host=localhost'];
   const [data, app] = await Promise.all([
     world.join('data', { flags: [...proxy, '--lease-ttl=5s'] }),
     world.join('app', {
