@@ -24,7 +24,7 @@ import { supervise } from './supervise.ts';
 
 const text = { kind: 'string', section: 'Guard' } as const;
 const options = defineOptions({
-  'data-dir': { ...text, default: '/var/lib/rollcall/guard', placeholder: 'DIR', help: 'directory for the last plan' },
+  'data-dir': { ...text, default: '/var/lib/rollcall-guard', placeholder: 'DIR', help: 'directory for the last plan' },
   socket: {
     ...text,
     default: defaultGuardSocket,
