@@ -20,9 +20,18 @@ import { zstd } from './zstd.ts';
 
 export const debianArchitecture: Readonly<Record<Architecture, string>> = { x64: 'amd64', arm64: 'arm64' };
 
+/** It is not in the unit, because it makes a cycle where nftables.service starts after sysinit.target, as on RHEL. */
+const earlyGuard = `# Every ordinary service starts after the guard, and has ended before nftables.service flushes the rules.
+[Unit]
+Before=sysinit.target
+`;
+
 export async function debianPackage(installed: FileTree, options: PackageOptions): Promise<Buffer> {
   const { version, architecture, mtime, compression } = options;
-  const tree = withSettingsAsTemplates(installed);
+  const tree = withSettingsAsTemplates(installed).file(
+    'usr/lib/systemd/system/rollcall-guard.service.d/early.conf',
+    earlyGuard,
+  );
   const sizeKiB = Math.ceil(contents(tree).reduce((sum, [, content]) => sum + content.length, 0) / 1024);
   const control = new FileTree()
     .file('control', controlText(version, debianArchitecture[architecture], sizeKiB))
@@ -58,7 +67,7 @@ Architecture: ${architecture}
 Maintainer: The Rollcall developers <rollcall@localhost>
 Installed-Size: ${sizeKiB}
 Depends: libc6 (>= 2.34), libstdc++6 (>= 12), passwd
-Suggests: etcd-client, iproute2, nftables
+Suggests: conntrack, etcd-client, iproute2, nftables
 Section: net
 Priority: optional
 Description: ${summary}

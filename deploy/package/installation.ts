@@ -61,13 +61,13 @@ before=$(started)
   echo "rollcall: on a core node, run /usr/lib/rollcall/bin/separate-users again before you restart it" >&2
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload || true
-  # One after the other, so that each is back soon. The core node is first, because the others use
-  # it. If it does not come back, for instance without a majority, they still answer, and systemctl
-  # has said what is wrong.
+  # One after the other, so that each is back soon. The guard and the core node are first, because
+  # the others use them. If the core node does not come back, for instance without a majority, they
+  # still answer, and systemctl has said what is wrong.
   if ${isUpgrade}; then
     # The rules for virtual addresses may have changed.
     systemctl try-reload-or-restart rollcall-virtual.service || true
-    for unit in ${units}; do
+    for unit in rollcall-guard.service ${units}; do
       # separate-users may have restarted the core node.
       [ "$unit" != rollcall-server.service ] || [ "$(started)" = "$before" ] || continue
       systemctl try-restart "$unit" || true
@@ -79,8 +79,23 @@ fi`;
 /** Runs before the old files go, also in an upgrade. `isRemoval` is a shell condition. */
 export function beforeRemoval(isRemoval: string): string {
   return `if ${isRemoval} && [ -d /run/systemd/system ]; then
-  systemctl --no-reload disable --now ${units} rollcall-backup.timer rollcall-virtual.service || true
+  systemctl --no-reload disable --now ${units} rollcall-backup.timer rollcall-virtual.service rollcall-guard.service || true
 fi`;
 }
 
-export const afterRemoval = 'if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi';
+/** Runs when the program is gone, or when that of another version has replaced it. */
+export const afterRemoval = `# After a removal, or a downgrade to a release without the guard, no command could open this machine.
+# A program that fails for another reason must not open it.
+lacks_guard() {
+  [ -e /usr/lib/rollcall/bin/rollcall ] || return 0
+  case $(/usr/lib/rollcall/bin/rollcall guard --help 2>&1) in *'unknown command'*) ;; *) return 1 ;; esac
+}
+if [ -d /var/lib/rollcall-guard ] && lacks_guard; then
+  [ ! -d /run/systemd/system ] || systemctl stop rollcall-guard.service 2>/dev/null || true
+  if nft delete table inet rollcall_guard 2>/dev/null; then
+    echo "rollcall: removed the guard's rules; no intention applies on this machine" >&2
+  fi
+  # The plan would be out of date at a later installation.
+  rm -rf /var/lib/rollcall-guard /run/rollcall-guard /etc/systemd/system/*.wants/rollcall-guard.service || true
+fi
+if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi`;

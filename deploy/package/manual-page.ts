@@ -1,6 +1,6 @@
 // The manual page rollcall(1), from the tables that also make the help texts.
 
-import { devSummary, runSummary } from '../../bin/help.ts';
+import { devSummary, guardSummary, runSummary } from '../../bin/help.ts';
 import { roleNames, roles, syncNames } from '../../bin/roles.ts';
 import { verbSummaries } from '../../cli/main.ts';
 import { productVersion } from '../../common/version.ts';
@@ -13,6 +13,7 @@ interface Item {
 export function manualPage(): string {
   const commands = [
     ...[...roleNames, ...syncNames].map((name) => ({ name, summary: roles[name].summary })),
+    { name: 'guard', summary: guardSummary },
     { name: 'dev', summary: devSummary },
     { name: 'run', summary: runSummary },
   ];
@@ -53,6 +54,7 @@ const files: readonly Item[] = [
   { name: '/etc/rollcall/rollcall-ROLE.env', summary: 'settings of one role, with their defaults' },
   { name: '/etc/rollcall/services/', summary: 'services of this host, read by rollcall host or the agent' },
   { name: '/var/lib/rollcall/', summary: 'data of the roles' },
+  { name: '/var/lib/rollcall-guard/', summary: 'the last plan of the guard, which "rollcall guard open" suspends' },
 ];
 
 function definition({ name, summary }: Item): string[] {

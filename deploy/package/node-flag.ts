@@ -12,3 +12,9 @@ export const nodeFlag = '--max-semi-space-size=16';
  * With the first flag alone, it would collect a small heap every second, and puts would be a seventh slower.
  */
 export const serverFlags: readonly string[] = ['--heap-growing-percent=30', '--initial-old-space-size=128'];
+
+/**
+ * For the guard; they come after `nodeFlag`. The first saves 40 MB after changes of a large plan. The second
+ * saves 8 MB, and lets the unit forbid memory that is both writable and executable.
+ */
+export const guardFlags: readonly string[] = ['--max-semi-space-size=1', '--jitless'];

@@ -62,7 +62,11 @@ testUnless(missingRpm)('an RPM makes its users, keeps changed settings, restarts
 
   root.write('etc/rollcall/rollcall.env', 'changed');
   root.write('var/lib/rollcall/server/data', 'data');
-  const restarts = ['try-reload-or-restart rollcall-virtual.service', ...units.map((unit) => `try-restart ${unit}`)];
+  const restarts = [
+    'try-reload-or-restart rollcall-virtual.service',
+    'try-restart rollcall-guard.service',
+    ...units.map((unit) => `try-restart ${unit}`),
+  ];
   t.deepEqual(await callsOf('-U', '--ignorearch', await build(t, {})), [...installation, ...restarts, 'daemon-reload']);
   t.deepEqual([root.read('usr/bin/rollcall'), ...settings()], ['1.0.0', 'changed', '1.0.0']);
   t.is(await root.rpm('--verify', '--nodeps', 'rollcall'), '');
