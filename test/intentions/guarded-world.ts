@@ -95,12 +95,16 @@ export class GuardedWorld {
     await this.core.waitFor('ready');
   }
 
+  /** The variables with which a command is root of the cluster. */
+  get admin(): Record<string, string> {
+    return readEnvironmentFile(readFileSync(join(this.#directory, 'admin.env'), 'utf8')).variables;
+  }
+
   /** Runs a command as root of the cluster. */
   attempt(words: string): Promise<Output> {
-    const { variables } = readEnvironmentFile(readFileSync(join(this.#directory, 'admin.env'), 'utf8'));
     return this.machine.run(
       [...rollcall, ...words.split(' '), '--command-timeout=30s', '--dial-timeout=20s'],
-      variables,
+      this.admin,
     );
   }
 
