@@ -56,10 +56,16 @@ export interface BootedMachine {
   readonly root: string;
   /** Runs a shell command in it, as root. */
   run(command: string): Promise<Output>;
+  /** Resolves when it has booted again, in a new network namespace. */
+  reboot(): Promise<void>;
 }
 
-/** Installs and boots a Debian with these packages. */
-export async function bootMachine(t: Scope, packages: readonly string[]): Promise<BootedMachine> {
+/** Installs and boots a Debian with these packages. At each boot, `plugIn` gets the id of its first process. */
+export async function bootMachine(
+  t: Scope,
+  packages: readonly string[],
+  plugIn?: (pid: number) => Promise<unknown>,
+): Promise<BootedMachine> {
   const root = join(temporaryDirectory(t), 'debian');
   const include = ['systemd', 'systemd-sysv', 'dbus', ...packages].join();
   const mirror = 'http://deb.debian.org/debian';
@@ -69,6 +75,20 @@ export async function bootMachine(t: Scope, packages: readonly string[]): Promis
   const isolated = ['--mount', '--propagation=private', 'debootstrap', ...args];
   const installed = await execute('unshare', isolated, { timeoutMs: installMs });
   if (installed.code !== 0) throw new Error(`debootstrap failed: ${installed.stdout.slice(-reasonCharsMax)}`);
+  let current = await boot(t, root, plugIn);
+  const reboot = async (): Promise<void> => {
+    await current.end('reboot');
+    current = await boot(t, root, plugIn);
+  };
+  return { root, run: (command) => current.run(command), reboot };
+}
+
+interface Boot extends Pick<BootedMachine, 'run'> {
+  /** With --keep-unit, systemd-nspawn exits at a reboot too. */
+  end(how: 'poweroff' | 'reboot'): Promise<void>;
+}
+
+async function boot(t: Scope, root: string, plugIn?: (pid: number) => Promise<unknown>): Promise<Boot> {
   const { name, groups } = ownCgroups(t);
   const container = spawnProgram(t, ['sh', '-c', `${enter} ${flags} --machine=${name} --boot`, root, ...groups]);
   const init = await eventually('the first process', () => firstProcess(container.pid));
@@ -79,14 +99,16 @@ export async function bootMachine(t: Scope, packages: readonly string[]): Promis
     const target = ['--all', '--root', '--wd', `--target=${init}`];
     return execute('nsenter', [...target, 'sh', '-c', command], { timeoutMs: installMs });
   };
-  t.teardown(async () => {
-    if (isRunning()) await run('systemctl poweroff');
+  const end: Boot['end'] = async (how) => {
+    if (isRunning()) await run(`systemctl ${how}`);
     await container.ended;
-  });
+  };
+  t.teardown(() => end('poweroff'));
+  await plugIn?.(init);
   await eventually('the end of booting', async () =>
     /running|degraded/.test((await run('systemctl is-system-running')).stdout),
   );
-  return { root, run };
+  return { run, end };
 }
 
 interface OwnCgroups {
@@ -96,8 +118,10 @@ interface OwnCgroups {
   readonly groups: readonly string[];
 }
 
+let containers = 0;
+
 function ownCgroups(t: Scope): OwnCgroups {
-  const name = `rollcall-${process.pid}`;
+  const name = `rollcall-${process.pid}-${containers++}`;
   const hierarchies = existsSync(join(cgroups, 'cgroup.procs'))
     ? [cgroups]
     : readdirSync(cgroups).map((hierarchy) => join(cgroups, hierarchy));
