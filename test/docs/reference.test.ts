@@ -113,12 +113,12 @@ test('every metric that the source, a page or an alert names is in the tables', 
   const page = read('docs/metrics.md');
   const named = projectFiles
     .filter((path) => !path.startsWith('test/'))
-    // Comments may have made-up examples.
+    // Comments may have made-up examples, and `inet` begins the name of a table of nftables.
     .flatMap(
       (path) =>
         read(path)
           .replace(/^ *(\/\/|\/?\*).*/gm, '')
-          .match(/\brollcall_[a-z][a-z_]+/g) ?? [],
+          .match(/(?<!inet )\brollcall_[a-z][a-z_]+/g) ?? [],
     );
   // A name may be only the beginning of one, or that of a histogram's series.
   const missing = named.filter((name) => !page.includes(`| \`${name.replace(/_(bucket|sum|count)$/, '')}`));

@@ -118,6 +118,26 @@ test.serial('the kernel does with generated plans what their verdicts say', asyn
   t.true(refused > 50);
 });
 
+test.serial('no packet gets a wrong verdict while the plan changes', async (t) => {
+  const { apply, machine, neighbor } = await arrange(t);
+  await echo(machine, [5432]);
+  const other = (at) => ({ id: 2, ports: [7000 + at] });
+  const plan = (at) =>
+    planOf(...(at % 2 ? [other(at)] : []), {
+      places: [{ address: db.host, port: 5432 }],
+      sources: ['10.1.0.130', `10.9.${at >> 8}.${at & 255}`],
+    });
+  await apply(plan(0));
+  const program = `const stranger = dgram.createSocket('udp4', () => console.log('got in'));
+    const knock = () => stranger.send('x', 5432, '${db.host}', () => setImmediate(knock));
+    const listed = net.connect({ host: '${db.host}', port: 5432, localAddress: '10.1.0.130' }, () => (console.log('ready'), knock()));
+    listed.on('error', () => console.log('reset')).pipe(listed).write('x')`;
+  const client = neighbor.start([process.execPath, '-e', program]);
+  await client.waitFor('ready');
+  for (let at = 1; at <= Number(process.env.PLANS ?? 20); at++) await apply(plan(at));
+  t.is(client.output(), 'ready\n');
+});
+
 test('a revocation closes both ends of exactly the denied connections, and the mode log names them', async (t) => {
   const { apply, ask, machine, neighbor } = await arrange(t);
   const [server, far] = [await echo(machine, [5432]), await echo(neighbor, [5432])];
