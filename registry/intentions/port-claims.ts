@@ -24,8 +24,9 @@ export interface Offer {
 export interface Claim extends Offer, Place {
   /** The address is that of a container. */
   readonly isInner: boolean;
+  /** It arrived while another service was using the port, and waits until nobody else has a right to it. */
+  readonly isLate?: boolean;
   /** On the wall clock. */
-  readonly sinceMs: number;
   readonly goneMs?: number | undefined;
 }
 
@@ -47,7 +48,7 @@ export function hasExpired({ goneMs }: Claim, nowMs: number): boolean {
   return goneMs !== undefined && nowMs - goneMs >= lingerMs;
 }
 
-/** The claims in the order of their arrival. One stays while it is offered, also if its address is away. */
+/** The claims to a port are in the order of their arrival. One stays while it is offered, also if its address is away. */
 export function nextClaims(before: readonly Claim[], facts: ClaimFacts): Claim[] {
   const { hasIntention, innerAddresses, localAddressesOf, nowMs, offers } = facts;
   const idOf = (offer: Offer): string => `${offerText(offer)} ${offer.isTrusted} ${offer.isAside}`;
@@ -55,7 +56,7 @@ export function nextClaims(before: readonly Claim[], facts: ClaimFacts): Claim[]
   const claims = new Map<string, Claim>();
   for (const claim of before) {
     const isOffered = offered.has(idOf(claim)) || offered.has(idOf({ ...claim, host: '' }));
-    const next = { ...claim, goneMs: isOffered ? undefined : (claim.goneMs ?? nowMs) };
+    const next = { ...claim, goneMs: isOffered ? undefined : Math.min(claim.goneMs ?? nowMs, nowMs) };
     // The next container gets the same address.
     const isOver = hasExpired(next, nowMs) || (claim.isInner && !innerAddresses.has(claim.address));
     if (!isOver) claims.set(`${idOf(claim)} ${claim.address}`, next);
@@ -63,14 +64,33 @@ export function nextClaims(before: readonly Claim[], facts: ClaimFacts): Claim[]
   for (const offer of offers) {
     for (const address of localAddressesOf(offer.host)) {
       const id = `${idOf(offer)} ${address}`;
-      if (!claims.has(id)) claims.set(id, { ...offer, address, isInner: innerAddresses.has(address), sinceMs: nowMs });
+      if (!claims.has(id)) claims.set(id, { ...offer, address, isInner: innerAddresses.has(address) });
     }
   }
   const lingering = [...claims].filter(([, { goneMs }]) => goneMs !== undefined);
   lingering.sort(([, a], [, b]) => Number(hasIntention(a.service)) - Number(hasIntention(b.service)));
   for (const [id] of lingering.slice(0, -lingeringMax)) claims.delete(id);
   // A service that changes its address keeps its rank.
-  return [...grouped(claims.values(), ({ port, service }) => `${service} ${port}`).values()].flat();
+  const ranked = [...grouped(claims.values(), ({ port, service }) => `${service} ${port}`).values()].flat();
+  return rivalsIn(ranked).flatMap((rivals) => withLateness(rivals, hasIntention));
+}
+
+/** The claims to each port of the machine, and to each port of a container. */
+function rivalsIn(claims: readonly Claim[]): Claim[][] {
+  return [...grouped(claims, ({ address, isInner, port }) => `${isInner && address} ${port}`).values()];
+}
+
+/** Decides it for the new claims, and again for all once only late ones are left. */
+function withLateness(rivals: readonly Claim[], hasIntention: ClaimFacts['hasIntention']): Claim[] {
+  const entitled = new Set(rivals.flatMap(({ isLate, service }) => (isLate === false ? service : [])));
+  const present = rivals.filter(({ goneMs }) => goneMs === undefined);
+  const next = present.find(({ isLate }) => isLate === undefined || entitled.size === 0);
+  if (next !== undefined && !present.some(({ service }) => entitled.has(service))) {
+    // A guarded service may only be restarting. The return of any other would open the port of its successor.
+    for (const service of entitled) if (!hasIntention(service)) entitled.delete(service);
+    entitled.add(next.service);
+  }
+  return rivals.map((claim) => ({ ...claim, isLate: !entitled.has(claim.service) }));
 }
 
 export interface Holders {
@@ -82,8 +102,8 @@ export interface Holders {
 
 export function holdersOf(claims: readonly Claim[]): Holders {
   const [ofPorts, ofClaims] = [new Map<number, string>(), new Map<Claim, string>()];
-  for (const rivals of grouped(claims, ({ address, isInner, port }) => `${isInner && address} ${port}`).values()) {
-    const first = holderAmong(rivals)!;
+  for (const rivals of rivalsIn(claims)) {
+    const first = holderAmong(rivals);
     if (!first.isInner) ofPorts.set(first.port, first.service);
     for (const [address, same] of grouped(rivals, (claim) => claim.address)) {
       // Only root can say that another program has this port at another address.
@@ -95,11 +115,8 @@ export function holdersOf(claims: readonly Claim[]): Holders {
   return { ofPorts, ofClaims };
 }
 
-function holderAmong(rivals: readonly Claim[]): Claim | undefined {
-  const present = rivals.filter(({ goneMs }) => goneMs === undefined);
-  const [first] = rivals;
-  if (first?.goneMs === undefined) return first;
-  const own = present.find(({ service }) => service === first.service);
-  const successors = rivals.filter((claim) => claim !== first && claim.sinceMs >= first.goneMs!);
-  return own ?? holderAmong(successors) ?? first;
+function holderAmong(rivals: readonly Claim[]): Claim {
+  const entitled = rivals.filter(({ isLate }) => !isLate);
+  const lastToLeave = entitled.toSorted((a, b) => (b.goneMs ?? 0) - (a.goneMs ?? 0))[0];
+  return entitled.find(({ goneMs }) => goneMs === undefined) ?? lastToLeave ?? rivals[0]!;
 }
