@@ -47,7 +47,9 @@ export class KnownServices {
       const names = here.has(service) ? intention.callers : undefined;
       const lists = names?.map((name) => this.#read(`${guardCallersPrefix}${name}/`, callerOf));
       if (places !== undefined && !lists?.includes(undefined)) {
-        return { service, intention, callers: lists?.flatMap((list) => list!), calledBy, places };
+        const denials = this.denialsOf(intention, known);
+        const callers = lists?.flatMap((list, at) => list!.map((it) => afterDenial(it, denials.get(names![at]!))));
+        return { service, intention, callers, denials: [...denials], calledBy, places };
       }
       isComplete = false;
       return known ?? [];
@@ -59,6 +61,16 @@ export class KnownServices {
   close(): void {
     this.#needed.clear();
     this.#dropUnneeded();
+  }
+
+  private denialsOf({ callers, revision }: StoredIntention, known: KnownService | undefined): Map<string, number> {
+    const before = new Map(known?.denials);
+    const rows = callers.flatMap((name) => {
+      const denial = known?.intention.callers.includes(name) ? before.get(name) : known?.intention.revision;
+      // A restored cluster uses its revisions a second time.
+      return denial !== undefined && denial < revision ? [[name, denial] as const] : [];
+    });
+    return new Map(rows);
   }
 
   /** Undefined until the prefix has been read. */
@@ -77,6 +89,11 @@ export class KnownServices {
       this.#followed.delete(prefix);
     }
   }
+}
+
+/** A filter from before a revocation may pass programs that are still denied when this caller is allowed again. */
+function afterDenial(caller: KnownCaller, denial = 0): KnownCaller {
+  return caller.revision > denial ? caller : { ...caller, filters: [] };
 }
 
 function callerOf({ modRevision, value }: KeyValue, node: string): KnownCaller {

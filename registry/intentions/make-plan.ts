@@ -24,6 +24,8 @@ export interface KnownService {
   readonly intention: StoredIntention;
   /** The records of the allowed callers, if this machine has an instance. */
   readonly callers?: readonly KnownCaller[] | undefined;
+  /** For each allowed caller that this machine has seen denied, the last revision of the intention that denied it. */
+  readonly denials?: readonly (readonly [caller: string, revision: number])[] | undefined;
   /** Present once the intention has allowed a caller of this machine; `programs` once that was not the whole machine. */
   readonly calledBy?: 'machine' | 'programs' | undefined;
   /** Without `calledBy`, only those of this machine. */
@@ -48,7 +50,11 @@ export interface Effects {
   readonly placeKeys: readonly string[];
   /** The `offerText` of each port whose instance reports its guard. */
   readonly guarded: readonly string[];
-  readonly filters: readonly { readonly caller: string; readonly service: string; readonly revision: number }[];
+  /** `intention` is a revision that nobody reads. It makes the host write its record again after each change. */
+  readonly filters: readonly (CallerRecord['filters'][number] & {
+    readonly caller: string;
+    readonly intention: number;
+  })[];
   readonly confirmed: readonly Confirmation[];
 }
 
@@ -71,7 +77,9 @@ export function makePlan(machine: MachineFacts, services: readonly KnownService[
   const spared = placesOf([...machine.reserved, ...ofOthers].filter(({ port }) => ports.has(port)));
   const filters = called.flatMap(({ calledBy, intention, places, service }) =>
     allowedIn(machine, intention).flatMap(({ isWhole, name }) =>
-      isWhole || calledBy === 'machine' ? [] : { caller: name, service, revision: latestOf(places) },
+      isWhole || calledBy === 'machine'
+        ? []
+        : { caller: name, service, revision: latestOf(places), intention: intention.revision },
     ),
   );
   const confirmed = services.map(({ callers = [], intention: { revision }, service }) => ({
