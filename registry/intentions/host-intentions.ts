@@ -23,6 +23,8 @@ import type { SurveyedMachine } from './survey.ts';
 
 const pollMs = 2_000;
 const restMs = 50;
+/** In this time, an agent recovers its registrations from the cluster, and the engine lists its containers. */
+const catchUpMs = 4_000;
 
 export interface GuardLink {
   /** Has the guard apply the plan, if there is one. Resolves with undefined if no guard runs. */
@@ -80,6 +82,10 @@ export class HostIntentions {
   #isOutdated = true;
   /** The plan that the knowledge is at least as new as. It may be that of an earlier boot. */
   #applied: Applied | undefined;
+  /** This process has seen its own plan in the kernel, so it knows at least as much as the last one. */
+  #isInCharge = false;
+  /** When this process had first read all that it needs, on the monotonic clock. */
+  #freshSinceMs: number | undefined;
   #guarded: ReadonlySet<string> = new Set();
   #confirmed: readonly Confirmation[] = [];
   /** The version of the table of intentions; undefined while the registry is not in sync. */
@@ -113,7 +119,7 @@ export class HostIntentions {
     });
     this.#task = new Task(options, { name: 'apply the intentions', isReady, run: () => this.#run() });
     this.#setApplied(last?.applied);
-    this.#guard = { state: this.#silentState };
+    this.#guard = { state: this.#stateWithout(this.#applied) };
     this.#unfollow = options.registry.onChange(() => this.#readRegistry());
   }
 
@@ -156,8 +162,9 @@ export class HostIntentions {
     return this.#applied?.kernelId === this.#options.machine.kernelId ? this.#applied : undefined;
   }
 
-  get #silentState(): GuardReport['guard'] {
-    if (this.#inKernel === undefined) return 'none';
+  /** The state without an answer. A guard loads its plan at boot, so that of an earlier boot counts unless no guard runs. */
+  #stateWithout(presumed: Applied | undefined): GuardReport['guard'] {
+    if (presumed === undefined) return 'none';
     return this.#options.guard.isOpen() ? 'open' : 'away';
   }
 
@@ -194,10 +201,7 @@ export class HostIntentions {
       ...troubles,
       ...problemsOf(planned, this.#guard.state, this.#inKernel),
     ]);
-    // A host that does not know what its kernel has, or from where it calls, leaves its records as they are.
-    const isUnsure = this.#guard.status !== undefined && this.#guard.status.digest !== (this.#inKernel?.digest ?? '');
-    const hasAddress = this.#local!().advertised !== undefined;
-    if (!isUnsure && hasAddress && (takesPart || this.#sightings.all.length > 0)) this.#records.changed();
+    if (takesPart || this.#sightings.all.length > 0) this.#records.changed();
     this.#task.rest(restMs);
     return pollMs;
   }
@@ -229,8 +233,7 @@ export class HostIntentions {
 
   async #apply({ isFresh, plan, result }: Planned): Promise<readonly Knock[]> {
     const before = this.#guard.status?.digest;
-    // Saved knowledge may be older than the guard's plan, and would then undo a revocation.
-    if (before === undefined || !(isFresh || before === '' || before === this.#applied?.digest)) return [];
+    if (before === undefined || !((isFresh && before === result.digest) || this.mayReplace(before, isFresh))) return [];
     // A confirmation must have all that the guard has seen until the intention arrived.
     const knocks =
       before === result.digest && result === this.#applied
@@ -239,7 +242,20 @@ export class HostIntentions {
     const after = this.#guard.status?.digest;
     if (after === result.digest) this.#setApplied(result);
     else if (after === '') this.#setApplied(undefined);
+    // A guard that rejects the plan may still have the one that it loaded at boot.
+    else if (after !== undefined && after === this.#applied?.digest)
+      this.#setApplied({ ...this.#applied, kernelId: result.kernelId });
+    this.#isInCharge ||= after === (this.#applied?.digest ?? '');
     return knocks;
+  }
+
+  /** Saved knowledge may be older than the guard's plan, and would then undo a revocation or cut a new caller. */
+  private mayReplace(digest: string, isFresh: boolean): boolean {
+    if (this.#isInCharge || digest === '' || digest === this.#applied?.digest) return true;
+    if (!isFresh) return false;
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#freshSinceMs ??= nowMs;
+    return nowMs - this.#freshSinceMs >= catchUpMs;
   }
 
   async #ask(plan?: Plan): Promise<readonly Knock[]> {
@@ -247,10 +263,10 @@ export class HostIntentions {
     const before = essence();
     try {
       const status = await this.#options.guard.ask(plan);
-      const state = status === undefined ? this.#silentState : status.isOpen ? 'open' : 'running';
+      const state = status === undefined ? this.#stateWithout(this.#inKernel) : status.isOpen ? 'open' : 'running';
       this.#guard = { state, status, problem: status?.problem && `its guard ${status.problem}` };
     } catch (error) {
-      this.#guard = { state: this.#silentState, problem: `cannot use its guard: ${messageOf(error)}` };
+      this.#guard = { state: this.#stateWithout(this.#applied), problem: `cannot use its guard: ${messageOf(error)}` };
     }
     if (essence() !== before) this.changed();
     return this.#guard.status?.knocks ?? [];
@@ -280,7 +296,11 @@ export class HostIntentions {
     return this.#sightings.add({ ...refused, name, callers, lastMs: Math.round(clock.wallMs() - ageMs) });
   }
 
-  #wanted(): WantedRecords {
+  /** A host that does not know what its kernel has, or from where it calls, leaves its records as they are. */
+  #wanted(): WantedRecords | undefined {
+    const { problem, state, status } = this.#guard;
+    const hasGuard = status !== undefined || (problem !== undefined && state !== 'none');
+    if ((hasGuard && !this.#isInCharge) || this.#local!().advertised === undefined) return undefined;
     const [{ machine }, { intentions, saved }] = [this.#planned!, this.#knowledge];
     // A restored cluster uses its revisions a second time.
     const confirmed = this.#confirmed.filter((it) => it.revision <= (intentions.get(it.service)?.revision ?? 0));

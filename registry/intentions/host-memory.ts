@@ -1,4 +1,5 @@
-// The file in which a host keeps what it knows of intentions, and what its guard has last applied.
+// The file in which a host keeps what it knows of intentions, and what its guard has last applied. It has a
+// copy, because the proxy of a host without this knowledge lets everybody pass until it has read the cluster.
 
 import { join } from 'node:path';
 import type { Logger } from '../../common/log.ts';
@@ -22,6 +23,11 @@ export interface Memory {
   readonly applied: Applied | undefined;
 }
 
+interface Stored {
+  readonly digest: string;
+  readonly memory: Memory;
+}
+
 export interface MemoryOptions {
   readonly dataDir: string;
   readonly disk: Disk;
@@ -30,30 +36,21 @@ export interface MemoryOptions {
 
 export class HostMemory {
   /** False if this host has never taken part in intentions. */
-  exists = true;
+  exists = false;
   readonly #options: MemoryOptions;
-  readonly #path: string;
+  readonly #paths: readonly string[];
   #digest = '';
 
   constructor(options: MemoryOptions) {
     this.#options = options;
-    this.#path = join(options.dataDir, 'intentions.json');
+    this.#paths = ['intentions.json', 'intentions-copy.json'].map((name) => join(options.dataDir, name));
   }
 
   /** Undefined if there is none, or if it cannot be read. */
   async read(): Promise<Memory | undefined> {
-    const { disk, log } = this.#options;
-    try {
-      const { digest, memory } = JSON.parse(String(await disk.read(this.#path))) as { digest: string; memory: Memory };
-      if (digest !== digestOf(memory)) throw new Error('its checksum is wrong');
-      this.#digest = digest;
-      return memory;
-    } catch (error) {
-      this.exists = codeOf(error) !== 'ENOENT';
-      const fields = { file: this.#path, error: messageOf(error) };
-      if (this.exists) log.warn('cannot read the saved intentions: waiting for the cluster', fields);
-      return undefined;
-    }
+    const [first, copy] = await Promise.all(this.#paths.map((path) => this.#read(path)));
+    if (first !== undefined && first.digest === copy?.digest) this.#digest = first.digest;
+    return (first ?? copy)?.memory;
   }
 
   /** Resolves with the problem if it fails. */
@@ -62,11 +59,27 @@ export class HostMemory {
     if (digest === this.#digest) return undefined;
     [this.exists, this.#digest] = [true, ''];
     try {
-      await this.#options.disk.replace(this.#path, JSON.stringify({ digest, memory }));
+      const text = JSON.stringify({ digest, memory } satisfies Stored);
+      for (const path of this.#paths) await this.#options.disk.replace(path, text);
       this.#digest = digest;
       return undefined;
     } catch (error) {
       return `cannot save the intentions, and so confirms no change of them: ${messageOf(error)}`;
+    }
+  }
+
+  async #read(file: string): Promise<Stored | undefined> {
+    const { disk, log } = this.#options;
+    try {
+      const stored = JSON.parse(String(await disk.read(file))) as Stored;
+      if (stored.digest !== digestOf(stored.memory)) throw new Error('its checksum is wrong');
+      this.exists = true;
+      return stored;
+    } catch (error) {
+      if (codeOf(error) === 'ENOENT') return undefined;
+      this.exists = true;
+      log.warn('cannot read a file with the saved intentions', { file, error: messageOf(error) });
+      return undefined;
     }
   }
 }

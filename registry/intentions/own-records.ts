@@ -41,7 +41,8 @@ export interface OwnRecordsOptions extends TaskEnvironment {
   readonly node: string;
   /** Gets the right to the report, and to the records of these names. */
   readonly askForRights: (names: readonly string[]) => Promise<unknown>;
-  readonly wanted: () => WantedRecords;
+  /** Undefined leaves the records as they are. */
+  readonly wanted: () => WantedRecords | undefined;
   /** Called once, with the report of the last process. */
   readonly onFormer: (report: GuardReport) => void;
 }
@@ -64,7 +65,9 @@ export class OwnRecords {
   /** `wanted` may have another result. Newer times of sightings wait for the next audit. */
   changed(): void {
     const isLeftOut = (name: string): boolean => name === 'lastMs' || (name === 'asOf' && !this.#isHeldBack);
-    const essence = JSON.stringify(this.#options.wanted(), (name, value) => (isLeftOut(name) ? undefined : value));
+    const wanted = this.#options.wanted();
+    if (wanted === undefined) return;
+    const essence = JSON.stringify(wanted, (name, value) => (isLeftOut(name) ? undefined : value));
     if (essence !== this.#essence) this.#task.want();
     this.#essence = essence;
   }
@@ -90,7 +93,11 @@ export class OwnRecords {
       get(prefixRange(`${guardPlacesPrefix}${name}/${node}~`)),
     ];
     const found = await this.#read(former.owns.flatMap(rangesOf));
-    const { records, report } = wanted();
+    const { records, report } = wanted() ?? {};
+    if (records === undefined || report === undefined) {
+      this.#essence = '';
+      return undefined;
+    }
     const changes = changesOf(found, records);
     const [batch, isLast] = [changes.slice(0, batchMax), changes.length <= batchMax];
     const owns = distinct([...records.map((record) => nameOf(record.key)), ...(isLast ? [] : former.owns)]);
