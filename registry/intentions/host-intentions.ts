@@ -214,6 +214,8 @@ export class HostIntentions {
     const { effects, plan } = makePlan(gathered.machine, saved.services);
     const result = {
       ...effects,
+      // Saved knowledge may have a place that the cluster has lost, and no command would wait for this host then.
+      guarded: effects.guarded.filter((text) => gathered.isFresh || this.#guarded.has(text)),
       digest: digestOf(plan),
       kernelId: this.#options.machine.kernelId,
       revision: saved.revision,
@@ -244,7 +246,7 @@ export class HostIntentions {
     else if (after === '') this.#setApplied(undefined);
     // A guard that rejects the plan may still have the one that it loaded at boot.
     else if (after !== undefined && after === this.#applied?.digest)
-      this.#setApplied({ ...this.#applied, kernelId: result.kernelId });
+      this.#setApplied({ ...this.#applied, guarded: [...this.#guarded], kernelId: result.kernelId });
     this.#isInCharge ||= after === (this.#applied?.digest ?? '');
     return knocks;
   }
