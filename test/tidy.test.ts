@@ -339,7 +339,12 @@ test('no export is unused: its name occurs somewhere else in the product', (t) =
 });
 
 test('members are #private, except those that a mutation must reach', (t) => {
-  const mutations = ['test/harness/mutation.ts', 'test/simulation/mutations.ts', 'test/server/raft/mutations.test.ts']
+  const mutations = [
+    'test/harness/mutation.ts',
+    'test/simulation/mutations.ts',
+    'test/simulation/edge/intentions/mutations.ts',
+    'test/server/raft/mutations.test.ts',
+  ]
     .map((path) => readFileSync(join(root, path), 'utf8'))
     .join('\n');
   const member = /^\s*private (?:(?:static|readonly|async|get|set) )*(\w+)/;

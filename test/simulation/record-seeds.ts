@@ -8,9 +8,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { recordedSeeds, seedsPath } from '../harness/planted-seeds.ts';
 
-const files = ['mutations', 'edge/edge', 'edge/api/api', 'join/join', '../server/raft/mutations'].map((name) =>
-  join(import.meta.dirname, `${name}.test.js`),
-);
+const files = [
+  'mutations',
+  'edge/edge',
+  'edge/api/api',
+  'edge/intentions/intentions',
+  'join/join',
+  '../server/raft/mutations',
+].map((name) => join(import.meta.dirname, `${name}.test.js`));
 const everyBug = ['found out: *', 'it finds the fault *', 'found by random schedules: *'];
 
 const patterns = process.argv.slice(2);

@@ -1,11 +1,12 @@
-// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--api] [--sites] [--join]:
+// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--api] [--sites] [--join] [--intentions]:
 // runs seeds N, N+1, …, with a proxy in front of the cluster, with users, with agents and readers,
-// with clients of the hosts' HTTP API, with two sites of agents and readers, or with machines that join.
+// with clients of the hosts' HTTP API, with two sites of agents and readers, with machines that join, or with guards.
 // Prints what happened in them and, for the first failure, the reason, the last events and the
 // command that replays it.
 
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';
 import type { ApiOutcome } from './edge/api/simulation.ts';
+import type { IntentionsOutcome } from './edge/intentions/simulation.ts';
 import type { EdgeOutcome } from './edge/simulation.ts';
 import type { JoinOutcome } from './join/simulation.ts';
 import { simulateJoin } from './join/simulation.ts';
@@ -13,7 +14,7 @@ import { crowdedWorld, greedyWorld, proxiedWorld, securedWorld } from './options
 import { defaultSteps, type RunOutcome, SimulationFailure, simulate } from './simulation.ts';
 
 const values = developerOptions(
-  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--api] [--sites] [--join] [--keep-going]',
+  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--api] [--sites] [--join] [--intentions] [--keep-going]',
   {
     seed: { type: 'string', default: '1' },
     steps: { type: 'string', default: String(defaultSteps) },
@@ -26,6 +27,7 @@ const values = developerOptions(
     api: { type: 'boolean', default: false },
     sites: { type: 'boolean', default: false },
     join: { type: 'boolean', default: false },
+    intentions: { type: 'boolean', default: false },
     'keep-going': { type: 'boolean', default: false },
   },
 );
@@ -37,7 +39,7 @@ const world = {
   ...(values.secured ? securedWorld : {}),
   ...(values.crowd && crowdedWorld),
 };
-const edgeFlag = (['join', 'sites', 'api', 'edge'] as const).find((flag) => values[flag]);
+const edgeFlag = (['intentions', 'join', 'sites', 'api', 'edge'] as const).find((flag) => values[flag]);
 const isEdge = edgeFlag !== undefined;
 /** With --edge, one seed in so many also runs the API, which takes a little longer than the fleet. */
 const seedsPerApiRun = 5;
@@ -70,6 +72,7 @@ const totals = {
   acknowledged: 0,
   ...(isEdge ? { faults: 0, failovers: 0 } : coreTotals),
   ...((edgeFlag === 'edge' || edgeFlag === 'api') && { requests: 0, jobs: 0, interruptedJobs: 0, oldAnswers: 0 }),
+  ...(edgeFlag === 'intentions' && { admitted: 0, refused: 0, excused: 0, waitMsMax: 0, recoveryMsMax: 0 }),
 };
 /** With --join: why hosts were without access at the end. */
 const excuses: Record<string, number> = {};
@@ -81,10 +84,12 @@ function report(failure: SimulationFailure, failed: number): void {
   console.error(`replay: npm run simulate -- --seed ${failed}${flags}\n`);
 }
 
-type Outcome = RunOutcome | EdgeOutcome | ApiOutcome | JoinOutcome;
+type Outcome = RunOutcome | EdgeOutcome | ApiOutcome | JoinOutcome | IntentionsOutcome;
 
 async function run(next: number): Promise<readonly Outcome[]> {
   if (edgeFlag === 'join') return [await simulateJoin(next, count === 1 ? 5_000 : undefined)];
+  if (edgeFlag === 'intentions')
+    return [await (await import('./edge/intentions/simulation.ts')).simulateIntentions(next)];
   if (!isEdge)
     return [await simulate({ seed: next, steps, world: { ...world, ...(values.greedy && greedyWorld(next)) } })];
   const outcomes: Outcome[] = [];
@@ -106,7 +111,9 @@ function add(outcome: Outcome): void {
     if (outcome.crashes > 0) totals.withCrash++;
   }
   for (const name of Object.keys(totals) as (keyof typeof totals)[]) {
-    if (name in outcome) totals[name] += outcome[name as keyof typeof outcome] as number;
+    if (!(name in outcome)) continue;
+    const [total, value] = [totals[name]!, outcome[name as keyof typeof outcome] as number];
+    totals[name] = name.endsWith('Max') ? Math.max(total, value) : total + value;
   }
 }
 

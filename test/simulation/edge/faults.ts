@@ -3,7 +3,6 @@
 import { type Random, seededRandom } from '../../../common/runtime/random.ts';
 import type { SimMember } from '../member.ts';
 import type { DiskState } from './disk.ts';
-import type { SimHost } from './host.ts';
 import type { EdgeInvariants } from './invariants.ts';
 import type { Machine, Site } from './machine.ts';
 import { drawOverload } from './overload.ts';
@@ -14,12 +13,20 @@ const wallJumpMsMax = 3_600_000;
 const durationsMs = [300, 2_500, 2_500, 15_000, 40_000];
 const hostLossMs = 50_000;
 
-export interface EdgeFaultParts {
+type FaultyHost = Machine & { loseRegistrations(): void };
+
+/** The invariants, as far as they must learn of faults. */
+type Witness<Host> = Pick<EdgeInvariants, 'keeper' | 'look' | 'restored'> &
+  Partial<Pick<EdgeInvariants, 'acls' | 'checksForgotten' | 'compacted' | 'syncs'>> & {
+    expectRecovery?(host: Host): void;
+  };
+
+export interface EdgeFaultParts<Host> {
   readonly site: Site;
-  readonly hosts: readonly SimHost[];
+  readonly hosts: readonly Host[];
   readonly readers: readonly Machine[];
   readonly machines: readonly Machine[];
-  readonly invariants: EdgeInvariants;
+  readonly invariants: Witness<Host>;
   /** By name; undefined lets the seed choose. */
   readonly only: readonly string[] | undefined;
   /** The mean time between faults; undefined lets the seed choose. */
@@ -27,12 +34,12 @@ export interface EdgeFaultParts {
   /** Draws the time, kind and target of each fault, and nothing that depends on the state of the run. */
   readonly schedule: Random;
   /** Makes a change on this host, which the next fault may interrupt. */
-  readonly provoke: (host: SimHost, random: Random) => void;
+  readonly provoke: (host: Host, random: Random) => void;
 }
 
-export class EdgeFaults {
+export class EdgeFaults<Host extends FaultyHost> {
   count = 0;
-  readonly #parts: EdgeFaultParts;
+  readonly #parts: EdgeFaultParts<Host>;
   readonly #kinds: readonly [string, (machine: Machine, member: SimMember) => unknown][];
   /** Each ends a disturbance. */
   readonly #ends = new Set<() => void>();
@@ -42,7 +49,7 @@ export class EdgeFaults {
   /** For the details of the latest fault. */
   #random = seededRandom(0);
 
-  constructor(parts: EdgeFaultParts) {
+  constructor(parts: EdgeFaultParts<Host>) {
     this.#parts = parts;
     const { site, hosts, invariants, machines, readers, schedule } = parts;
     const { core } = site;
@@ -91,18 +98,18 @@ export class EdgeFaults {
           machine.kill();
           const file = machine.damageDisk();
           site.journal.note(`${machine.name} has a damaged ${file}`);
-          if (file === 'checks.json') invariants.checksForgotten(machine);
+          if (file === 'checks.json') invariants.checksForgotten?.(machine);
         }),
       'deleted registrations': () => {
         const host = hosts[this.#random.below(hosts.length)]!;
-        invariants.expectRecovery(host);
+        invariants.expectRecovery?.(host);
         host.kill();
         host.loseRegistrations();
         host.start();
       },
       'clock jump': (machine) => machine.jumpClock(Math.floor((2 * this.#random.next() - 1) * wallJumpMsMax)),
       compaction: () => {
-        if (core.leader !== undefined) invariants.compacted();
+        if (core.leader !== undefined) invariants.compacted?.();
         core.compact();
       },
       'power loss in the core': (_, member) => {
@@ -125,8 +132,8 @@ export class EdgeFaults {
         this.#later(() => invariants.syncs?.sources.setDown(false));
       },
       'loss of the ACLs': () => {
-        invariants.acls.lose(this.#random.below(2) === 0 ? 'all' : 'mode');
-        this.#later(() => void invariants.acls.operator.restore());
+        invariants.acls?.lose(this.#random.below(2) === 0 ? 'all' : 'mode');
+        this.#later(() => void invariants.acls?.operator.restore());
       },
       'backup or restore of Consul': () => invariants.syncs?.sources.backUpOrRestore(),
       'backup or restore': () => (core.hasBackup ? this.#restore() : core.backUp()),
