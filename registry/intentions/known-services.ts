@@ -52,7 +52,8 @@ export class KnownServices {
         return { service, intention, callers, denials: [...denials], calledBy, places };
       }
       isComplete = false;
-      return known ?? [];
+      // A caller that was the whole machine until this start needs its filter at once, or receivers would cut it.
+      return known?.calledBy === undefined ? (known ?? []) : { ...known, calledBy };
     });
     this.#dropUnneeded();
     return { services, isComplete };
