@@ -104,6 +104,12 @@ export const goals: Readonly<Record<string, Goals>> = {
     'requests that fail while the split changes': { kind: 'within', figure: 0 },
   },
   acls: { 'with ACLs, as a multiple': { kind: 'within', figure: 1.1 } },
+  intentions: {
+    'a guarded connection, as a multiple': { kind: 'within', figure: 1.15 },
+    'small plan: guard, as a multiple of the host': { kind: 'within', figure: 0.6 },
+    'large plan: guard, as a multiple of the host': { kind: 'within', figure: 0.6 },
+    'revoke to a closed connection, longest': { kind: 'within', figure: 2_000 },
+  },
   usage: {
     'new callers to service callers': { kind: 'within', figure: 30 },
     'failing instance to explain': { kind: 'within', figure: 15 },

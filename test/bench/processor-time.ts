@@ -14,8 +14,8 @@ export function processSeconds(pid: number): number {
   return (user! + system!) / ticksPerSecond;
 }
 
-/** VmRSS is the present size, and VmHWM the largest so far. */
-export function residentBytes(pid: number, field: 'VmRSS' | 'VmHWM' = 'VmRSS'): number {
+/** VmRSS is the present size, and VmHWM the largest so far. RssAnon leaves out the pages of files. */
+export function residentBytes(pid: number, field: 'VmRSS' | 'VmHWM' | 'RssAnon' = 'VmRSS'): number {
   const status = readFileSync(`/proc/${pid}/status`, 'utf8');
   return Number(new RegExp(`${field}:\\s+(\\d+) kB`).exec(status)![1]) * 1024;
 }

@@ -11,6 +11,7 @@ import { dns } from './suites/dns.ts';
 import { failover } from './suites/failover.ts';
 import { fleet } from './suites/fleet.ts';
 import { health } from './suites/health.ts';
+import { intentions } from './suites/intentions.ts';
 import { keys } from './suites/keys.ts';
 import { kubernetes } from './suites/kubernetes.ts';
 import { lease } from './suites/lease.ts';
@@ -52,6 +53,7 @@ export const suites: readonly Suite[] = [
   kubernetes,
   bridge,
   acls,
+  intentions,
   usage,
   health,
   agent,

@@ -216,7 +216,7 @@ async function block({ cleanup }: Run, api: string, count: number): Promise<void
 }
 
 /** Memory after the garbage of the registrations is gone. */
-async function settledBytes(pid: number): Promise<number> {
+export async function settledBytes(pid: number): Promise<number> {
   await new Promise((resolve) => setTimeout(resolve, settleMs));
   return residentBytes(pid);
 }
