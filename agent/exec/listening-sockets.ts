@@ -3,6 +3,7 @@
 // socket.
 
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { socketTableAddress } from '../../common/host/address-octets.ts';
 import { type Mark, markedProcesses } from '../../common/host/marked-processes.ts';
 
 export interface ListeningSocket {
@@ -74,20 +75,10 @@ export function parseSocketTable(text: string): readonly (readonly [inode: strin
     .flatMap((line) => {
       const [, local = '', , state, , , , , , inode = ''] = line.trim().split(/\s+/);
       const [address = '', port = ''] = local.split(':');
-      return state === listenState ? [[inode, { address: readAddress(address), port: Number.parseInt(port, 16) }]] : [];
+      return state === listenState
+        ? [[inode, { address: socketTableAddress(address), port: Number.parseInt(port, 16) }]]
+        : [];
     });
-}
-
-/** The kernel writes each group of four octets as a number, whose octets are in reverse here. */
-function readAddress(hex: string): string {
-  const octets = (hex.match(/.{8}/g) ?? []).flatMap((word) => [...Buffer.from(word, 'hex')].reverse());
-  if (octets.length === 4) return octets.join('.');
-  const groups = Array.from({ length: 8 }, (_, index) =>
-    ((octets[2 * index]! << 8) | octets[2 * index + 1]!).toString(16),
-  );
-  const mapped = groups.slice(0, 6).join(':') === '0:0:0:0:0:ffff';
-  if (mapped) return octets.slice(12).join('.');
-  return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1);
 }
 
 function socketInodes(pid: number): readonly string[] {

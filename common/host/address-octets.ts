@@ -54,3 +54,15 @@ function groups(text: string): number[] {
     return [value >> 8, value & 0xff];
   });
 }
+
+/** Reads an address of /proc/net/tcp, where each group of four octets is in reverse. */
+export function socketTableAddress(hex: string): string {
+  const octets = (hex.match(/.{8}/g) ?? []).flatMap((word) => [...Buffer.from(word, 'hex')].reverse());
+  if (octets.length === 4) return octets.join('.');
+  const groups = Array.from({ length: 8 }, (_, index) =>
+    ((octets[2 * index]! << 8) | octets[2 * index + 1]!).toString(16),
+  );
+  const mapped = groups.slice(0, 6).join(':') === '0:0:0:0:0:ffff';
+  if (mapped) return octets.slice(12).join('.');
+  return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1);
+}

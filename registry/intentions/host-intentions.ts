@@ -187,6 +187,7 @@ export class HostIntentions {
     const takesPart = this.#guard.state !== 'none' || callers.length > 0 || this.#memory.exists;
     if (!takesPart && this.#knowledge.intentions.size === 0 && last === undefined) return pollMs;
     registry.read();
+    if (this.#guard.state !== 'none' && (await this.#knowledge.readListeners(this.#local!()))) this.#isOutdated = true;
     const isDue = this.#isOutdated || last?.machine.claims.some((claim) => hasExpired(claim, clock.wallMs()));
     const planned = isDue || last === undefined ? this.#plan() : last;
     knocks.push(...(await this.#apply(planned)));
@@ -282,9 +283,12 @@ export class HostIntentions {
     this.onGuarded();
   }
 
-  #seeKnock({ ageMs, door, sender }: Knock, { doors, machine }: Planned): void {
+  #seeKnock({ ageMs, door, sender }: Knock, { doors, machine, plan }: Planned): void {
     const meaning = doors.get(door);
-    if (meaning === undefined) return;
+    // The user of a new instance may have been faster than the plan that admits it.
+    const own = plan.doors.filter(({ id }) => id === door);
+    const isAdmitted = own.length > 0 && own.every(({ users }) => users?.some((user) => user === sender));
+    if (meaning === undefined || isAdmitted) return;
     const who = String(sender ?? '');
     const ofAddress = machine.innerAddresses.includes(who) ? 'container' : meaning.kind;
     const kind = sender === undefined ? 'overflow' : typeof sender === 'number' ? 'user' : ofAddress;

@@ -7,6 +7,7 @@ import type { IntentionTable } from '../model/intention-table.ts';
 import { canonicalAddress } from '../model/network.ts';
 import { declaredCallers, distinct, type GuardedContainer } from './callers.ts';
 import { KnownServices } from './known-services.ts';
+import type { Listener } from './listeners.ts';
 import type { KnownService, MachineFacts } from './make-plan.ts';
 import { sshPort } from './plan.ts';
 import { type Claim, nextClaims, type Offer } from './port-claims.ts';
@@ -20,10 +21,18 @@ export interface SavedKnowledge {
   readonly revision: number;
   readonly claims: readonly Claim[];
   readonly containers: readonly GuardedContainer[];
+  readonly listeners: readonly Listener[];
   readonly survey: SurveyFacts;
 }
 
-export const noKnowledge: SavedKnowledge = { services: [], revision: 0, claims: [], containers: [], survey: noSurvey };
+export const noKnowledge: SavedKnowledge = {
+  services: [],
+  revision: 0,
+  claims: [],
+  containers: [],
+  listeners: [],
+  survey: noSurvey,
+};
 
 /** What the agent of this process knows. */
 export interface LocalFacts {
@@ -77,8 +86,25 @@ export class Knowledge {
       const intention = stored?.revision === revision ? stored : (known ?? stored);
       return intention === undefined ? [] : [[service, intention] as const];
     });
-    this.#intentions = new Map(rows);
+    const intentions = new Map(rows);
+    // Nothing else tells of it if the cluster was restored from an older backup.
+    for (const { service } of this.saved.services) {
+      const [was, is] = [this.#intentions, intentions].map((all) => all.get(service)?.mode === 'enforce');
+      if (was && !is)
+        this.#options.log.warn('the cluster no longer enforces an intention: admitting everybody', { service });
+    }
+    this.#intentions = intentions;
     this.#revision = [...revisions.values()].reduce((a, b) => Math.max(a, b), 0);
+  }
+
+  /** Resolves with whether the sockets at the guarded ports have changed. */
+  async readListeners(local: LocalFacts): Promise<boolean> {
+    const offers = this.#intentions.size === 0 ? [] : [...local.offers(), ...this.saved.claims];
+    const ports = new Set(offers.flatMap(({ port, service }) => (this.#intentions.has(service) ? port : [])));
+    const before = this.saved.listeners;
+    const listeners = ports.size === 0 ? [] : await this.#options.machine.listeners(ports).catch(() => before);
+    this.saved = { ...this.saved, listeners };
+    return JSON.stringify(listeners) !== JSON.stringify(before);
   }
 
   /** `sshPorts` is undefined on a machine without a guard, which has only the callers of its settings. */
@@ -108,6 +134,7 @@ export class Knowledge {
       addresses: survey.addresses,
       published: survey.published,
       innerAddresses,
+      listeners: this.saved.listeners,
       probers: distinct(cores.flatMap(({ addresses }) => addresses)),
       callers: declared.filter(({ name }) => !refused.has(name)),
       offers: all.filter(isPermitted),

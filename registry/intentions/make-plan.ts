@@ -7,7 +7,8 @@ import { isAdmittedAt, placeKey } from '../model/guard-records.ts';
 import type { StoredIntention } from '../model/intention.ts';
 import { memberTest } from '../model/network.ts';
 import { distinct } from './callers.ts';
-import { type Door, digestOf, type Outlet, type Plan, placeText } from './plan.ts';
+import { isTcpOnly, type Listener, ownerAt } from './listeners.ts';
+import { type Door, digestOf, type Plan, placeText } from './plan.ts';
 import { type Claim, type Holders, holdersOf, type Offer, offerText } from './port-claims.ts';
 import { latestOf } from './review.ts';
 import { ownAddressTest } from './verdict.ts';
@@ -41,6 +42,7 @@ export interface MachineFacts extends Pick<Plan, 'probers' | 'stamped' | 'truste
   readonly callers: readonly DeclaredCaller[];
   readonly offers: readonly Offer[];
   readonly claims: readonly Claim[];
+  readonly listeners: readonly Listener[];
   /** Where SSH and Rollcall listen. An empty address stands for all. */
   readonly reserved: readonly Place[];
 }
@@ -68,13 +70,17 @@ export function doorId(service: string, kind: DoorKind, isEnforced: boolean): nu
 
 export function makePlan(machine: MachineFacts, services: readonly KnownService[]): { plan: Plan; effects: Effects } {
   const { probers, stamped, trusted } = machine;
-  const holders = holdersOf(machine.claims.filter((claim) => !isReserved(machine, claim)));
+  const holders = holdersOf(
+    machine.claims.filter((claim) => !isReserved(machine, claim)),
+    new Set(services.map(({ service }) => service)),
+  );
   const received = services.flatMap((known) => (known.callers === undefined ? [] : receiving(machine, known, holders)));
   const called = services.filter(({ calledBy }) => calledBy !== undefined);
   const doors = [...received.flatMap((each) => each.doors), ...remoteDoors(machine, called)];
   const [ports, taken] = [new Set(doors.flatMap((door) => door.ports)), new Set(received.map((it) => it.service))];
   const ofOthers = [...holders.ofClaims].flatMap(([claim, holder]) => (taken.has(holder) ? [] : claim));
   const spared = placesOf([...machine.reserved, ...ofOthers].filter(({ port }) => ports.has(port)));
+  const tcpOnly = distinct(ports).filter((port) => isTcpOnly(machine.listeners, port));
   const filters = called.flatMap(({ calledBy, intention, places, service }) =>
     allowedIn(machine, intention).flatMap(({ isWhole, name }) =>
       isWhole || calledBy === 'machine'
@@ -90,12 +96,12 @@ export function makePlan(machine: MachineFacts, services: readonly KnownService[
   }));
   const [placeKeys, guarded] = [received.flatMap((it) => it.placeKeys), received.flatMap((it) => it.guarded)];
   return {
-    plan: { doors, outlets: received.flatMap((each) => each.outlets), spared, probers, trusted, stamped },
+    plan: { doors, spared, tcpOnly, probers, trusted, stamped },
     effects: { placeKeys: distinct(placeKeys), guarded: distinct(guarded), filters, confirmed },
   };
 }
 
-interface Receiving extends Pick<Plan, 'doors' | 'outlets'>, Pick<Effects, 'guarded' | 'placeKeys'> {
+interface Receiving extends Pick<Plan, 'doors'>, Pick<Effects, 'guarded' | 'placeKeys'> {
   readonly service: string;
 }
 
@@ -114,27 +120,38 @@ function receiving(machine: MachineFacts, known: KnownService, holders: Holders)
   const held = machine.claims.filter((claim) => claim.service === service && holders.ofClaims.get(claim) === service);
   const registered = held.filter(({ isAside }) => !isAside);
   const isEnforced = intention.mode === 'enforce';
-  const door = (kind: DoorKind, claims: readonly Claim[], ports: readonly number[], revision: number): Door => ({
+  // The user who runs an instance has all that it serves anyway, and may check its health.
+  const ownerOf = (claim: Claim): number | undefined => (claim.isInner ? undefined : ownerAt(machine.listeners, claim));
+  const door = (kind: DoorKind, first: Claim, destinations: Partial<Pick<Door, 'places' | 'ports'>>): Door => ({
     id: doorId(service, kind, isEnforced),
     isEnforced,
     isRemote: false,
-    places: placesOf(claims),
-    ports,
-    sources: sourcesAt(revision),
-    users,
+    places: placesOf(destinations.places ?? []),
+    ports: distinct(destinations.ports ?? []),
+    sources: sourcesAt(kind === 'address' ? revisionOf(first) : Number.POSITIVE_INFINITY),
+    // Root passes every door in the kernel, and must not pass the proxy for that.
+    users: users && distinct([users, ownerOf(first) || []].flat()),
   });
+  const alike = (claims: readonly Claim[], keyOf: (claim: Claim) => unknown): Claim[][] => [
+    ...grouped(claims, keyOf).values(),
+  ];
   // A machine that filters one place filters all older ones, so places with as many machines have the same.
-  const alike = grouped(registered, (claim) => admittedAt(revisionOf(claim)).length);
-  const ports = [...holders.ofPorts].flatMap(([port, holder]) => (holder === service ? port : []));
-  const aside = held.filter(({ isAside }) => isAside);
-  const doors = Array.from(alike.values(), (claims) => door('address', claims, [], revisionOf(claims[0]!)));
-  if (aside.length + ports.length > 0) doors.push(door('aside', aside, distinct(ports), Number.POSITIVE_INFINITY));
-  const inner = placesOf(held.filter(({ isInner }) => isInner));
-  const outlets: Outlet[] = isEnforced && inner.length > 0 ? [{ places: inner, sources: sourcesAt(0) }] : [];
+  const ofPlaces = alike(registered, (claim) => `${ownerOf(claim)} ${admittedAt(revisionOf(claim)).length}`);
+  const ofPorts = alike(
+    [...holders.ofPorts.values()].filter((claim) => claim.service === service),
+    ownerOf,
+  );
+  const doors = [
+    ...ofPlaces.map((claims) => door('address', claims[0]!, { places: claims })),
+    ...alike(
+      held.filter(({ isAside }) => isAside),
+      ownerOf,
+    ).map((claims) => door('aside', claims[0]!, { places: claims })),
+    ...ofPorts.map((claims) => door('aside', claims[0]!, { ports: claims.map(({ port }) => port) })),
+  ];
   return {
     service,
     doors,
-    outlets,
     placeKeys: registered.map((claim) => placeKey(service, machine.node, claim)),
     guarded: registered.filter((claim) => own.has(placeText(claim))).map(offerText),
   };

@@ -29,15 +29,13 @@ export interface Door {
   readonly users: readonly number[] | undefined;
 }
 
-/** Places in containers, which may only answer these sources. That ends their side of a denied connection. */
-export type Outlet = Pick<Door, 'places' | 'sources'>;
-
 export interface Plan {
   /** The first that has a place decides. */
   readonly doors: readonly Door[];
-  readonly outlets: readonly Outlet[];
   /** Places that are open although a door has their port. */
   readonly spared: readonly Place[];
+  /** The ports of this machine whose programs take no UDP. Any client may get such a port for its own datagrams. */
+  readonly tcpOnly: readonly number[];
   /** The addresses of core nodes, whose SYN passes. */
   readonly probers: readonly string[];
   /** These users pass every door. */
@@ -46,7 +44,7 @@ export interface Plan {
   readonly stamped: readonly string[];
 }
 
-export const emptyPlan: Plan = { doors: [], outlets: [], spared: [], probers: [], trusted: [], stamped: [] };
+export const emptyPlan: Plan = { doors: [], spared: [], tcpOnly: [], probers: [], trusted: [], stamped: [] };
 
 /** A user of this machine, or the source address of a packet. */
 export type Sender = number | string;
@@ -110,8 +108,8 @@ const isDoor = recordOf<Door>({
 });
 const isPlan = recordOf<Plan>({
   doors: listOf(isDoor),
-  outlets: listOf(recordOf<Outlet>({ places: arePlaces, sources: areNetworks })),
   spared: arePlaces,
+  tcpOnly: listOf(isPort),
   probers: listOf(isAddress),
   trusted: areUsers,
   stamped: areNetworks,

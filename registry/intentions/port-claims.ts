@@ -94,17 +94,18 @@ function withLateness(rivals: readonly Claim[], hasIntention: ClaimFacts['hasInt
 }
 
 export interface Holders {
-  /** The service that has a port at all addresses of the machine that no other service has. */
-  readonly ofPorts: ReadonlyMap<number, string>;
+  /** The claim that has a port at all addresses of the machine that no other service has. */
+  readonly ofPorts: ReadonlyMap<number, Claim>;
   /** The service that has the place of each claim. */
   readonly ofClaims: ReadonlyMap<Claim, string>;
 }
 
-export function holdersOf(claims: readonly Claim[]): Holders {
-  const [ofPorts, ofClaims] = [new Map<number, string>(), new Map<Claim, string>()];
+/** `guarded` has the services with an intention. */
+export function holdersOf(claims: readonly Claim[], guarded: ReadonlySet<string>): Holders {
+  const [ofPorts, ofClaims] = [new Map<number, Claim>(), new Map<Claim, string>()];
   for (const rivals of rivalsIn(claims)) {
-    const first = holderAmong(rivals);
-    if (!first.isInner) ofPorts.set(first.port, first.service);
+    const first = holderAmong(rivals, guarded);
+    if (!first.isInner) ofPorts.set(first.port, first);
     for (const [address, same] of grouped(rivals, (claim) => claim.address)) {
       // Only root can say that another program has this port at another address.
       const trusted = same.filter(({ goneMs, isTrusted }) => isTrusted && goneMs === undefined);
@@ -115,8 +116,10 @@ export function holdersOf(claims: readonly Claim[]): Holders {
   return { ofPorts, ofClaims };
 }
 
-function holderAmong(rivals: readonly Claim[]): Claim {
+function holderAmong(rivals: readonly Claim[], guarded: ReadonlySet<string>): Claim {
   const entitled = rivals.filter(({ isLate }) => !isLate);
   const lastToLeave = entitled.toSorted((a, b) => (b.goneMs ?? 0) - (a.goneMs ?? 0))[0];
-  return entitled.find(({ goneMs }) => goneMs === undefined) ?? lastToLeave ?? rivals[0]!;
+  // A service without an intention has nothing to protect while it is away.
+  const candidates = guarded.has(lastToLeave?.service ?? '') ? entitled : [...entitled, ...rivals];
+  return candidates.find(({ goneMs }) => goneMs === undefined) ?? lastToLeave ?? rivals[0]!;
 }

@@ -1,9 +1,11 @@
 // Adapter: the machine of a host, as intentions see it.
 
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { open, readFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { socketTableAddress } from '../../common/host/address-octets.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { loadKernelTcp, peerUser } from '../../common/port/listener/kernel-tcp.ts';
 import { isMarkedHere, markName } from '../../common/port/listener/port-marks.ts';
@@ -15,9 +17,12 @@ import { findAccount, userIdOf } from './accounts.ts';
 import { type CallerSetting, distinct } from './callers.ts';
 import { readKernelId } from './guard-socket.ts';
 import type { IntentionsMachine } from './host-intentions.ts';
+import type { Listener } from './listeners.ts';
 
 /** The package runs the core node as this user. Its keeper probes instances. */
 const coreUser = 'rollcall-server';
+/** In /proc/net, the states of a TCP socket that listens, and of a UDP socket without a peer. */
+const waitingStates = { tcp: '0A', udp: '07' } as const;
 const namesMax = 200;
 const marksMax = 1_000;
 
@@ -61,6 +66,28 @@ export class RealMachine implements IntentionsMachine {
       void findAccount(String(id)).then((found) => this.#names.set(id, found?.name ?? ''));
     }
     return this.#names.get(id) ?? '';
+  }
+
+  async listeners(ports: ReadonlySet<number>): Promise<Listener[]> {
+    const found = new Map<string, Listener>();
+    for (const path of ['tcp', 'tcp6', 'udp', 'udp6'].map((name) => `/proc/self/net/${name}`).filter(existsSync)) {
+      const [file, isUdp] = [await open(path), path.includes('udp')];
+      try {
+        for await (const line of file.readLines()) {
+          const [, local = '', , state, , , , user] = line.trim().split(/\s+/);
+          const [hex = '', digits] = local.split(':');
+          const isWaiting = state === waitingStates[isUdp ? 'udp' : 'tcp'];
+          // The listeners come first, and a busy server has very many connections.
+          if (digits !== undefined && !isWaiting && !isUdp) break;
+          const port = Number(`0x${digits}`);
+          if (isWaiting && ports.has(port))
+            found.set(`${path} ${local}`, { address: socketTableAddress(hex), port, user: Number(user), isUdp });
+        }
+      } finally {
+        await file.close();
+      }
+    }
+    return distinct(found.keys()).map((key) => found.get(key)!);
   }
 
   /** Any user can make the mark of a port, so only those of trusted users count. */

@@ -11,6 +11,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Place } from '../model/guard-records.ts';
 import { canonicalAddress } from '../model/network.ts';
 import { distinct } from './callers.ts';
+import type { Listener } from './listeners.ts';
 import { ownAddressTest } from './verdict.ts';
 
 const lookMs = 5_000;
@@ -23,6 +24,7 @@ export interface SurveyedMachine {
   interfaces(): readonly (readonly string[])[];
   /** Resolves with no address if the name is unknown. */
   lookup(name: string): Promise<readonly string[]>;
+  listeners(ports: ReadonlySet<number>): Promise<readonly Listener[]>;
   /** Where the processes of Rollcall listen. An empty address stands for all. */
   ownPlaces(): Promise<readonly Place[]>;
 }

@@ -83,7 +83,7 @@ test('neither a registration, a check nor the proxy is a way around an intention
       hasGuard: false,
     }),
   ]);
-  const program = `http.createServer((_, answer) => answer.end('secret')).listen(8000, () => console.log('ready'))`;
+  const program = `process.setuid(${carol}); http.createServer((_, answer) => answer.end('secret')).listen(8000, () => console.log('ready'))`;
   await Promise.all([
     data.machine.start([process.execPath, '-e', program]).waitFor('ready'),
     echo(data.machine, [22, 7000]),
@@ -98,6 +98,8 @@ test('neither a registration, a check nor the proxy is a way around an intention
     from.machine.shell(`curl -s -m 20 --noproxy '' -x 127.0.0.1:8080 -w ' %{http_code}' ${url}`);
   const named = (service) => `http://${service}.service.rollcall.internal/`;
   t.is(await get(app, named('web')), 'secret 200');
+  const locally = (user) => data.machine.run(['setpriv', `--reuid=${user}`, 'curl', '-s', 'http://localhost:8000/']);
+  t.like([await locally(carol), await locally(bob)], [{ stdout: 'secret' }, { code: 7 }], 'only its own user passes');
 
   for (const port of [22, 53, 7000]) await data.register('web', port, { ID: `web-${port}` });
   await app.register('web', 8000);

@@ -188,11 +188,12 @@ test('a revocation ends the idle connections from and to a container on both sid
 
 test('an outgoing connection from the number of a guarded port works, also through a change of the plan', async (t) => {
   const { apply, ask, machine, neighbor } = await arrange(t);
-  await echo(neighbor, [53]);
-  await apply(planOf({ ports: [40_000] }));
+  await echo(neighbor, [53, 5353]);
+  await apply({ ...planOf({ ports: [40_000] }, { isEnforced: false }), tcpOnly: [5432, 40_000] });
+  await surprises(neighbor, [{ ...db, isUdp: true, passes: false }]);
   const open = await session(machine, 'out', { host: '10.1.0.2', port: 53, localPort: 40_000 });
   t.deepEqual(
-    await surprises(machine, [{ host: '10.1.0.2', port: 53, fromPort: 40_000, isUdp: true, passes: true }]),
+    await surprises(machine, [{ host: '10.1.0.2', port: 5353, fromPort: 40_000, isUdp: true, passes: true }]),
     [],
   );
   t.deepEqual((await ask(planOf({ ports: [40_000, 5432] }))).knocks, []);

@@ -44,7 +44,7 @@ export async function hasRuleset(ruleset: Ruleset): Promise<boolean> {
 function isSame({ chains }: Ruleset, listed: readonly Listed[]): boolean {
   if (chains.size === 0) return listed.length === 0;
   const rules = listed.flatMap(({ rule }) => rule ?? []);
-  const hasVersion = rules.some(({ comment }) => chains.get('version')![0]!.endsWith(`"${comment}"`));
+  const hasVersion = rules.some(({ comment }) => chains.get('plan_digest')![0]!.endsWith(`"${comment}"`));
   const isDormant = listed.some((each) => each.table?.flags !== undefined);
   return hasVersion && !isDormant && rules.length === [...chains.values()].flat().length;
 }

@@ -39,12 +39,12 @@ export function rulesetOf(plan: Plan): Ruleset {
   const rules = new Rules();
   if (plan.doors.length > 0) {
     addCommon(rules, plan);
-    addDispatch(rules, plan, { hook: 'prerouting', chain: 'packets', condition: 'iif != "lo" ' });
+    addDispatch(rules, plan, { hook: 'prerouting', chain: 'machines', condition: 'iif != "lo" ' });
     addDispatch(rules, plan, { hook: 'output', chain: 'programs', condition: '' });
     for (const [at, door] of plan.doors.entries()) addDoor(rules, plan, door, at);
   }
   addStamp(rules, plan.stamped);
-  if (rules.chains.size > 0) rules.add('version', `return comment "${digestOf([...rules.chains])}"`);
+  if (rules.chains.size > 0) rules.add('plan_digest', `return comment "${digestOf([...rules.chains])}"`);
   return rules;
 }
 
@@ -110,9 +110,14 @@ function addCommon(rules: Rules, plan: Plan): void {
       `tcp flags & syn == 0 ${answer} @answers_${ip} update @answers_${ip} { ${answer} } accept`,
       `${ip} saddr . udp sport . udp dport @queries_${ip} accept`,
     );
-    // Only a datagram to a server's port is certainly a query, and no answer to a client.
-    const query = `udp dport < 1024 update @queries_${ip} { ${ip} daddr . udp dport . udp sport }`;
-    if (high.length > 0) rules.add('postrouting', `udp sport ${listOf(high)} ${query}`);
+    // Any other datagram may be the answer of an instance to its client.
+    for (const [ports, condition] of [
+      [high, 'udp dport < 1024'],
+      [high.filter((port) => plan.tcpOnly.includes(port)), ''],
+    ] as const) {
+      const query = `update @queries_${ip} { ${ip} daddr . udp dport . udp sport }`;
+      if (ports.length > 0) rules.add('postrouting', `udp sport ${listOf(ports)} ${condition} ${query}`);
+    }
   }
   rules.add('refuse', `${syn} drop`, reset, 'drop');
 }
@@ -131,15 +136,16 @@ function addDispatch(rules: Rules, { doors, spared }: Plan, way: Record<'chain' 
   }
 }
 
-function addDoor(rules: Rules, { probers, trusted }: Plan, door: Door, at: number): void {
+function addDoor(rules: Rules, { probers, tcpOnly, trusted }: Plan, door: Door, at: number): void {
   const { id, isEnforced, isRemote, sources, users } = door;
   const notes = notesOf(id);
   for (const [index, type] of ['ipv4_addr', 'ipv6_addr', 'uid'].entries()) rules.notes(notes[index]!, type);
-  // In the mode log, a SYN alone is no caller: it may be a probe, or one that the firewall stops.
-  const exceptions = ['jump harmless', ...(isEnforced ? [] : [`${syn} accept`])];
+  // A SYN alone is no caller: it may be a probe, or one that the firewall stops. Nor is a datagram that nobody takes.
+  const idle = [syn, ...(isRemote || tcpOnly.length === 0 ? [] : [`udp dport ${listOf(tcpOnly)}`])];
+  const exceptions = ['jump harmless', ...(isEnforced ? [] : idle.map((match) => `${match} accept`))];
   const knock = 'update @knocked { th dport }';
   rules.add(
-    `packets_${at}`,
+    `machines_${at}`,
     ...rules.matches('saddr', sources).map((match) => `${match} accept`),
     ...exceptions,
     // With TCP Fast Open, a SYN can carry data.

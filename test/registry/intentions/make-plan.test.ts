@@ -16,7 +16,7 @@ const offer = (more: Partial<Offer> = {}): Offer => ({
 });
 
 /** The intention of db allows billing, which is one user and one container of this machine. */
-function planned(offers: readonly Offer[], known: Partial<KnownService> = {}) {
+function planned(offers: readonly Offer[], known: Partial<KnownService> = {}, listeners = []) {
   const [addresses, innerAddresses] = [
     [own, second],
     [ofDb, ofBilling, ofNobody],
@@ -41,6 +41,7 @@ function planned(offers: readonly Offer[], known: Partial<KnownService> = {}) {
       trusted: [0],
     },
     callers: [{ name: 'billing', isWhole: false, users: [1001], containers: [ofBilling] }],
+    listeners,
     reserved: [
       { address: '', port: 22 },
       { address: '127.0.0.1', port: 8500 },
@@ -55,11 +56,10 @@ function planned(offers: readonly Offer[], known: Partial<KnownService> = {}) {
 }
 
 test('a container is guarded at its published port and at its own address', (t) => {
-  const { admitted, effects, plan } = planned([offer({ port: 15_432 }), offer({ host: ofDb, isAside: true })]);
+  const { admitted, effects } = planned([offer({ port: 15_432 }), offer({ host: ofDb, isAside: true })]);
   t.deepEqual(admitted(own, 15_432), [0, 1001, ofBilling]);
   t.deepEqual(admitted(ofDb), [0, 1001, ofBilling]);
   t.deepEqual([admitted(own), admitted(ofNobody)], [senders, senders]);
-  t.deepEqual(plan.outlets, [{ places: [{ address: ofDb, port: 5432 }], sources: [ofBilling] }]);
   t.deepEqual(effects.placeKeys, ['/rollcall/guard/places/db/a~10.0.0.1~15432']);
 });
 
@@ -97,4 +97,19 @@ test('a port that cannot be guarded gets no door, and the confirmation says why'
     'port 22 belongs to SSH or Rollcall',
     'port 5432 belongs to web',
   ]);
+});
+
+test('the user of a listener passes only where that listener answers', (t) => {
+  const listener = (address, port, user, isUdp = false) => ({ address, port, user, isUdp });
+  const { admitted, plan } = planned([offer({}), offer({ port: 9999 }), offer({ host: second })], {}, [
+    listener('::', 5432, 1002),
+    listener(second, 5432, 1002),
+    listener(own, 5432, 105),
+    listener('::', 9999, 1002),
+    listener('::', 9999, 1002, true),
+  ]);
+  const passes = (address, port) => admitted(address, port).includes(1002);
+  t.deepEqual([passes(own, 9999), passes('127.0.0.1', 9999), passes(second, 5432)], [true, true, true]);
+  t.deepEqual([passes(own, 5432), passes('127.0.0.1', 5432)], [false, false]);
+  t.deepEqual(plan.tcpOnly, [5432]);
 });

@@ -8,6 +8,7 @@ const offer = (service: string, more: Partial<Offer> = {}): Offer => ({
   isTrusted: false,
   ...more,
 });
+const guarded = new Set(['db']);
 const [db, web, cache] = [offer('db'), offer('web'), offer('cache')];
 
 function next(before: readonly Claim[], offers: readonly Offer[], nowMs = 0, inner: readonly string[] = []): Claim[] {
@@ -20,7 +21,7 @@ function holders(...steps: readonly [number, ...Offer[]][]): string {
   let claims: Claim[] = [];
   const found = steps.map(([nowMs, ...offers]) => {
     claims = next(claims, offers, nowMs);
-    return holdersOf(claims).ofPorts.get(5432) ?? 'nobody';
+    return holdersOf(claims, guarded).ofPorts.get(5432)?.service ?? 'nobody';
   });
   return found.join(' ');
 }
@@ -46,7 +47,7 @@ test('a service keeps its port when its address changes', (t) => {
 
 test('only root can give the same port at another address to another service', (t) => {
   const others = [offer('web', { host: '10.0.0.2' }), offer('cache', { host: '10.0.0.3', isTrusted: true })];
-  t.deepEqual([...holdersOf(next([], [db, ...others])).ofClaims.values()], ['db', 'db', 'cache']);
+  t.deepEqual([...holdersOf(next([], [db, ...others]), guarded).ofClaims.values()], ['db', 'db', 'cache']);
 });
 
 test('the claim of a container ends with its address', (t) => {
@@ -59,5 +60,9 @@ test('many deregistrations do not push out the claim of a service with an intent
   const many = Array.from({ length: 3_000 }, (_, at) => offer('web', { port: 10_000 + at }));
   const claims = next(next([], [db, ...many]), []);
   t.is(claims.length, 2_000);
-  t.is(holdersOf(claims).ofPorts.get(5432), 'db');
+  t.is(holdersOf(claims, guarded).ofPorts.get(5432)?.service, 'db');
+});
+
+test('a service that waits for a port has it while one without an intention is away', (t) => {
+  t.is(holders([0, web], [1, web, db], [2, db], [3, db, web]), 'web web db web');
 });

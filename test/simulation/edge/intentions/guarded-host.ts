@@ -117,6 +117,7 @@ export class GuardedHost extends Machine {
         nameOfUser: () => '',
         interfaces: () => [['127.0.0.1'], [address]],
         lookup: async (member) => [`10.0.1.${member.slice(1)}`],
+        listeners: async () => [],
         ownPlaces: async () => [{ address: '', port: 8500 }],
       },
     });
