@@ -55,10 +55,11 @@ export async function confirmChange(
   if (printer.format === 'json') out.write(`${JSON.stringify({ service, ...change, unconfirmed, warnings })}\n`);
   for (const warning of warnings) out.complain(`Warning: ${printableLine(warning)}`);
   if (unconfirmed.length === 0) return 0;
+  const again = intention ? `; "rollcall intention mode ${service} ${intention.mode}" waits again` : '';
   const registered = new Set((await recordedNodes(session)).map(({ name }) => name));
   throw failureFor(
     session,
-    `the change is stored, but after ${formatDuration(timeoutMs)} these hosts may still act as before`,
+    `the change is stored, but after ${formatDuration(timeoutMs)} these hosts may still act as before${again}`,
     firstLines(unconfirmed.map((node) => unconfirmedText(records, node, registered))),
   );
 }

@@ -31,7 +31,8 @@ export function guardOf({ reports }: GuardRecords, node: string): GuardReport['g
 /** `registered`: the names of the nodes that run. */
 export function unconfirmedText(records: GuardRecords, node: string, registered: ReadonlySet<string>): string {
   const cause = registered.has(node)
-    ? (troubleOf(records, node) ?? 'it is slow, or cannot reach the cluster; look at "rollcall doctor" and at its log')
+    ? (troubleOf(records, node) ??
+      'it is slow, or cannot reach the cluster or write its disk; look at "rollcall doctor" and at its log')
     : `it is not registered; start it, or run "rollcall node forget ${shellWord(node)}" if it is gone for good`;
   return `${node} has not confirmed: ${cause}`;
 }

@@ -10,7 +10,7 @@ import { defineVerb, noOptions } from '../verb.ts';
 import { unfilteredNotes } from './entry-notes.ts';
 import { guardOf } from './guard-state.ts';
 import { serviceOf } from './input-checks.ts';
-import { noIntention, readIntention, withRightsAdvice } from './intention-record.ts';
+import { failure, noIntention, readIntention, withRightsAdvice } from './intention-record.ts';
 import { instanceReader, readStanding, type Standing } from './standing.ts';
 
 export const intentionShow = defineVerb({
@@ -22,6 +22,8 @@ export const intentionShow = defineVerb({
     const service = serviceOf(args, 'intention show');
     return withRightsAdvice(async () => {
       const intention = await readIntention(session, service);
+      if (intention === undefined && (await session.agent?.facts(session.call()))?.isFiltered)
+        throw failure(`${service} has no intention, or the ACLs hide it from you`);
       if (intention === undefined) throw noIntention(service);
       const [records, readInstances] = await Promise.all([readGuardRecords(session), instanceReader(session, service)]);
       const shown = shownOf(

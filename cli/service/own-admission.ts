@@ -28,6 +28,8 @@ export interface OwnAdmission {
   readonly isAdmitted?: boolean;
   /** This user if it is refused, and then the other programs of this machine that were. */
   readonly refused: readonly Stranger[];
+  /** This machine and those of the instances, if an operator has opened them. */
+  readonly open?: readonly string[];
   /** The ACLs may hide the caller that admits them. */
   readonly isFiltered?: boolean | undefined;
 }
@@ -88,14 +90,18 @@ export function ownAdmission(reviewed: ReviewedIntention, asker: Asker, nowMs: n
       it.node === node && it.who !== own?.who && it.kind !== 'address' && it.kind !== 'aside' && it.kind !== 'overflow',
   );
   const refused = [...(own ? [own] : []), ...others.slice(0, othersMax)].map((it) => strangerOf(reviewed, it));
+  const open = [...new Set([node, ...places.map((it) => it.node)])].filter(
+    (it) => records.reports.get(it)?.guard === 'open',
+  );
   return {
     mode: intention.mode,
     refused,
+    ...(open.length > 0 && { open }),
     ...((visitors.length > 0 || isAllLocal) && { isAdmitted: own === undefined }),
   };
 }
 
-export function admissionText(service: string, { isAdmitted, isFiltered, mode, refused }: OwnAdmission): string {
+export function admissionText(service: string, { isAdmitted, isFiltered, mode, open, refused }: OwnAdmission): string {
   const verb = mode === 'enforce' ? 'REFUSES' : 'would refuse';
   const lines = [
     `intention: mode ${mode}; "rollcall intention show ${service}" says more`,
@@ -104,6 +110,7 @@ export function admissionText(service: string, { isAdmitted, isFiltered, mode, r
       `it ${verb} ${at === 0 && isAdmitted === false ? 'you, as ' : ''}${who}`,
       `what to do: ${advice}`,
     ]),
+    ...(open ? [`these machines are open, and refuse nobody: ${open.join(', ')}`] : []),
     ...(isFiltered && refused.length > 0
       ? ['this may be wrong if it allows a caller that the ACLs hide from you']
       : []),

@@ -11,7 +11,12 @@ export interface Size {
 
 export interface LayoutQuestion {
   readonly nodes: readonly (Size & { readonly id: string })[];
-  readonly edges: readonly { readonly from: string; readonly to: string; readonly kind: string }[];
+  readonly edges: readonly {
+    readonly from: string;
+    readonly to: string;
+    readonly kind: string;
+    readonly admission?: string | undefined;
+  }[];
   /** A wider layout must be scrolled. */
   readonly roomWidth: number;
 }
@@ -55,10 +60,13 @@ const styles: readonly Style[] = [
   { axis: 'y', gap: 40 },
 ];
 
+/** Arrows that carry the signs of intentions need more room. */
+const withSigns: Style = { axis: 'x', gap: 200 };
+
 /** In the first style that fits the room, or else in the narrowest. */
 export function layOut(question: LayoutQuestion): MapLayout {
   const tried: MapLayout[] = [];
-  for (const style of styles) {
+  for (const style of question.edges.some(({ admission }) => admission) ? [withSigns, ...styles] : styles) {
     const result = layOutIn(style, question);
     if (result.width <= question.roomWidth) return result;
     tried.push(result);

@@ -101,14 +101,14 @@ function Edges({ active, edges, layout }: EdgesProps) {
     .sort((a, b) => Number(b.kind === 'runs') - Number(a.kind === 'runs'));
   return (
     <svg aria-hidden="true" width={layout.width} height={layout.height}>
-      {tiesFirst.map(({ admission, from, head, isInUse, kind, line, to }) => (
+      {tiesFirst.map(({ admission, from, head, isInUse, kind, line, to }, at) => (
         <g
           key={`${from} ${to}`}
           class={`edge ${kind} ${admission ?? ''} ${isInUse || admission ? '' : 'idle'} ${[from, to].includes(active) ? 'active' : ''}`}
         >
           <path d={line} />
           {kind === 'runs' ? null : <path class="head" d={head} />}
-          {admission === undefined ? null : <Badge admission={admission} line={line} />}
+          {admission === undefined ? null : <Badge admission={admission} line={line} turn={at} />}
         </g>
       ))}
     </svg>
@@ -123,10 +123,18 @@ const badgeSigns: Readonly<Record<Admission, string>> = {
   refused: 'M-3-3l6 6m0-6l-6 6',
 };
 
-/** It lies in the middle of the path `line`, because arrows share their ends. */
-function Badge({ admission, line }: { readonly admission: Admission; readonly line: string }) {
+/** It lies near the middle of the path `line`, because arrows share their ends. Arrows take turns with five positions. */
+function Badge({
+  admission,
+  line,
+  turn = 2,
+}: {
+  readonly admission: Admission;
+  readonly line: string;
+  readonly turn?: number;
+}) {
   return (
-    <g class="sign" style={{ offsetPath: `path("${line}")` }}>
+    <g class="sign" style={{ offsetPath: `path("${line}")`, offsetDistance: `${30 + 10 * (turn % 5)}%` }}>
       <circle r="7" />
       <path d={badgeSigns[admission]} />
     </g>
