@@ -36,6 +36,7 @@ export function intentionsOpener(values: HostValues, { joined, ...parts }: HostP
       disk: realDisk,
       trusted: machine.trusted,
       stamped: values.virtualRange === '' ? [] : [values.virtualRange],
+      isOut: () => joined.isOut,
       allows: (name) => joined.allows(name),
       askForRights: (names) => joined.askForGuardRights(names),
     });

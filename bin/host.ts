@@ -156,8 +156,9 @@ export async function start(
   });
   let stopping: Promise<void> | undefined;
   const stop = async (signal?: StopSignal): Promise<void> => {
+    if (joined) joined.isLeaving = signal !== 'SIGTERM' || valuesOf('agent', values).leaveOnTerminate;
     await running.stop(signal);
-    if (signal !== 'SIGTERM' || valuesOf('agent', values).leaveOnTerminate) await joined?.leave();
+    if (joined?.isLeaving) await joined.leave();
   };
   return { ...running, dns: neighbor, stop: (signal) => (stopping ??= stop(signal)) };
 }

@@ -134,7 +134,7 @@ function declareAdvice(
   reviewed: ReviewedIntention,
   { node, setting }: { readonly node: string; readonly setting: string },
 ): string {
-  return `add ${shellWord(setting)} to --callers on ${node}, and run ${allowCommand(reviewed, 'NAME')}`;
+  return `add ${shellWord(setting)} to --callers on ${node}, and run ${allowCommand(reviewed, 'NAME')} (its join token must allow NAME)`;
 }
 
 function allowCommand({ service }: ReviewedIntention, entry: string): string {

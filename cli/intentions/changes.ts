@@ -9,7 +9,14 @@ import { defineVerb, flag } from '../verb.ts';
 import { confirmChange } from './confirmation.ts';
 import { enforce } from './enforce.ts';
 import { stillPassingNotes, unfilteredNotes } from './entry-notes.ts';
-import { checkCaller, entryAndService, requireJoining, requireService, serviceOf } from './input-checks.ts';
+import {
+  checkCaller,
+  entryAndService,
+  requireJoining,
+  requireRelease,
+  requireService,
+  serviceOf,
+} from './input-checks.ts';
 import {
   changeIntention,
   failure,
@@ -41,6 +48,7 @@ export const intentionAllow = defineVerb({
     const [{ list, text }, service] = entryAndService(args, 'intention allow');
     return withRightsAdvice(async () => {
       await requireJoining(session);
+      await requireRelease(session, service);
       if (!values.force) await requireService(session, service);
       const isListed = entriesOf(await readIntention(session, service)).includes(text);
       if (list === 'callers') await checkCaller(session, text, values.force || isListed);
@@ -103,6 +111,7 @@ export const intentionMode = defineVerb({
     return withRightsAdvice(async () => {
       await requireJoining(session);
       if (mode === 'enforce') return enforce(session, wait, values.force);
+      await requireRelease(session, service);
       if (!values.force) await requireService(session, service);
       return confirmChange(session, { ...wait, change: await changeIntention(session, { service }, () => ({ mode })) });
     }, service);

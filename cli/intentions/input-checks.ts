@@ -5,11 +5,13 @@ import { isDenied } from '../../common/client/is-denied.ts';
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { nearestNames } from '../../common/config/nearest.ts';
+import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
 import { labelOfService, quoted } from '../../registry/model/dns-label.ts';
 import { parseAllowedNetwork } from '../../registry/model/intention.ts';
 import { authorityKey, guardCallersPrefix } from '../../registry/model/key-kinds.ts';
 import { parseNetwork } from '../../registry/model/network.ts';
 import { pagesOf, readServiceNames } from '../reads/registry-read.ts';
+import { listedReleases } from '../releases.ts';
 import { readRecord } from '../rules/stored-record.ts';
 import { readAnySpelling } from '../service/all-layouts.ts';
 import { similarServices, suggestion } from '../service/known-names.ts';
@@ -60,6 +62,18 @@ export async function requireJoining(session: Session): Promise<void> {
   if (authority?.modRevision !== 0) return;
   const cause = 'this cluster does not use joining, so any client could claim to be any caller';
   throw failure(`${cause}; intentions need core nodes of Rollcall, one of them started with --init (docs/security.md)`);
+}
+
+/** Before a new intention. Older core nodes give hosts no right to publish their callers and ports. */
+export async function requireRelease(session: Session, service: string): Promise<void> {
+  if (await readIntention(session, service)) return;
+  const { members } = await session.client.memberList(MemberListRequest.create({}), session.call());
+  const releases = await listedReleases(
+    session.global,
+    members.map(({ clientUrls }) => clientUrls[0]),
+  );
+  const old = releases.find((release) => /^0\.[0-4]\./.test(release ?? ''));
+  if (old) throw failure(`a core node runs ${old}, but intentions need 0.5.0 or newer; upgrade the core nodes first`);
 }
 
 export async function requireService(session: Session, service: string): Promise<void> {

@@ -5,11 +5,14 @@
 import { grouped } from '../../common/runtime/grouped.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { labelOfService, quoted } from '../model/dns-label.ts';
-import type { DeclaredCaller } from '../model/guard-records.ts';
+import { type DeclaredCaller, sightingKeptMs } from '../model/guard-records.ts';
 import { canonicalAddress } from '../model/network.ts';
 import type { Offer } from './port-claims.ts';
 
 const settingsMax = 256;
+/** Longer than a sighting lasts, and than the pause of a daily job. */
+export const departedKeptMs = 2 * sightingKeptMs;
+const departedMax = 100;
 
 /** With neither a user nor an address, it is the whole machine. */
 export interface CallerSetting {
@@ -42,6 +45,22 @@ export function parseCallers(texts: readonly string[]): CallerSetting[] {
     if (program === undefined) return { name };
     return address === undefined ? { name, user: program } : { name, address };
   });
+}
+
+/** A caller whose last container has ended. It stays declared, so receivers need not learn of each run of a job. */
+export interface DepartedCaller {
+  readonly name: string;
+  readonly goneMs: number;
+}
+
+export function departedCallers(
+  last: readonly DepartedCaller[],
+  { after, before }: Record<'after' | 'before', readonly GuardedContainer[]>,
+  nowMs: number,
+): DepartedCaller[] {
+  const running = new Set(after.flatMap(({ callers }) => callers));
+  const all = [...last, ...distinct(before.flatMap(({ callers }) => callers)).map((name) => ({ name, goneMs: nowMs }))];
+  return all.filter(({ goneMs, name }) => !running.has(name) && nowMs - goneMs < departedKeptMs).slice(-departedMax);
 }
 
 /** One entry for each name, in order. */

@@ -16,7 +16,7 @@ import { type Gathered, Knowledge, type KnowledgeOptions, type LocalFacts, noKno
 import { type DoorKind, doorId, doorKinds, makePlan } from './make-plan.ts';
 import { OwnRecords, type WantedRecords } from './own-records.ts';
 import { digestOf, type GuardStatus, type Knock, type Plan } from './plan.ts';
-import { hasExpired, offerText } from './port-claims.ts';
+import { offerText } from './port-claims.ts';
 import { callersOf } from './review.ts';
 import { Sightings } from './sightings.ts';
 import type { SurveyedMachine } from './survey.ts';
@@ -106,6 +106,7 @@ export class HostIntentions {
       last?.knowledge ?? noKnowledge,
     );
     this.#sightings = new Sightings(options);
+    for (const sighting of last?.seen ?? []) this.#sightings.recall(sighting);
     this.#records = new OwnRecords({
       ...options,
       wanted: () => this.#wanted(),
@@ -150,6 +151,7 @@ export class HostIntentions {
 
   /** The kernel keeps its plan, and the cluster the records. */
   async close(): Promise<void> {
+    if (this.#options.isOut() && this.#guard.status !== undefined) await this.#task.runNow();
     const stopped = this.#task.stop();
     this.#unfollow();
     this.#records.close();
@@ -188,13 +190,17 @@ export class HostIntentions {
     if (!takesPart && this.#knowledge.intentions.size === 0 && last === undefined) return pollMs;
     registry.read();
     if (this.#guard.state !== 'none' && (await this.#knowledge.readListeners(this.#local!()))) this.#isOutdated = true;
-    const isDue = this.#isOutdated || last?.machine.claims.some((claim) => hasExpired(claim, clock.wallMs()));
-    const planned = isDue || last === undefined ? this.#plan() : last;
+    const planned =
+      last === undefined || this.#isOutdated || this.#knowledge.isOutdated(last.machine) ? this.#plan() : last;
     knocks.push(...(await this.#apply(planned)));
     for (const knock of knocks) this.#seeKnock(knock, planned);
     if (this.#version !== undefined) this.#sightings.sweep(clock.wallMs(), (it) => this.#knowledge.intentions.has(it));
     const unsaved = takesPart
-      ? await this.#memory.save({ knowledge: this.#knowledge.saved, applied: this.#applied })
+      ? await this.#memory.save({
+          knowledge: this.#knowledge.saved,
+          applied: this.#applied,
+          seen: this.#sightings.coarse,
+        })
       : undefined;
     const troubles = [this.#guard.problem, unsaved].filter((problem) => problem !== undefined);
     if (troubles.length === 0) this.#confirmed = this.#inKernel?.confirmed ?? [];
@@ -225,6 +231,7 @@ export class HostIntentions {
       doorKinds.flatMap((kind) => [false, true].map((wasRefused) => ({ service, kind, wasRefused }))),
     );
     const doors = new Map(meanings.map((it) => [doorId(it.service, it.kind, it.wasRefused), it]));
+    this.#sightings.setContainers(saved.containers, this.#options.clock.wallMs());
     this.#planned = { ...gathered, plan, result, doors };
     this.#isOutdated = false;
     const machine = { ...gathered.machine, callers: gathered.machine.callers.filter((it) => hasGuard || it.isWhole) };

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { Logger } from '../../common/log.ts';
 import type { Disk } from '../../common/runtime/disk.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
+import type { Sighting } from '../model/guard-records.ts';
 import type { SavedKnowledge } from './knowledge.ts';
 import type { Effects } from './make-plan.ts';
 import { digestOf } from './plan.ts';
@@ -21,6 +22,8 @@ export interface Applied extends Effects {
 export interface Memory {
   readonly knowledge: SavedKnowledge;
   readonly applied: Applied | undefined;
+  /** The report has them too, but is deleted when the host is renamed or removed. */
+  readonly seen: readonly Sighting[];
 }
 
 interface Stored {

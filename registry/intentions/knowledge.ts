@@ -5,12 +5,19 @@ import type { DeclaredCaller } from '../model/guard-records.ts';
 import type { StoredIntention } from '../model/intention.ts';
 import type { IntentionTable } from '../model/intention-table.ts';
 import { canonicalAddress } from '../model/network.ts';
-import { declaredCallers, distinct, type GuardedContainer } from './callers.ts';
+import {
+  type DepartedCaller,
+  declaredCallers,
+  departedCallers,
+  departedKeptMs,
+  distinct,
+  type GuardedContainer,
+} from './callers.ts';
 import { KnownServices } from './known-services.ts';
 import type { Listener } from './listeners.ts';
 import type { KnownService, MachineFacts } from './make-plan.ts';
 import { sshPort } from './plan.ts';
-import { type Claim, nextClaims, type Offer } from './port-claims.ts';
+import { type Claim, hasExpired, nextClaims, type Offer } from './port-claims.ts';
 import { noSurvey, Survey, type SurveyFacts, type SurveyOptions } from './survey.ts';
 import { ownAddressTest } from './verdict.ts';
 
@@ -21,6 +28,7 @@ export interface SavedKnowledge {
   readonly revision: number;
   readonly claims: readonly Claim[];
   readonly containers: readonly GuardedContainer[];
+  readonly departed: readonly DepartedCaller[];
   readonly listeners: readonly Listener[];
   readonly survey: SurveyFacts;
 }
@@ -30,6 +38,7 @@ export const noKnowledge: SavedKnowledge = {
   revision: 0,
   claims: [],
   containers: [],
+  departed: [],
   listeners: [],
   survey: noSurvey,
 };
@@ -46,6 +55,8 @@ export interface LocalFacts {
 export interface KnowledgeOptions extends SurveyOptions, Pick<MachineFacts, 'node' | 'stamped' | 'trusted'> {
   /** From `--callers`. */
   readonly callers: readonly DeclaredCaller[];
+  /** See `MachineFacts`. */
+  readonly isOut: () => boolean;
   /** Whether the join token allows this name. */
   readonly allows: (name: string) => boolean;
 }
@@ -77,6 +88,13 @@ export class Knowledge {
 
   get intentions(): ReadonlyMap<string, StoredIntention> {
     return this.#intentions;
+  }
+
+  /** Whether time or a removal has changed what `gather` has returned. */
+  isOutdated({ claims, isOut }: MachineFacts): boolean {
+    const nowMs = this.#options.clock.wallMs();
+    const hasLostCaller = this.saved.departed.some(({ goneMs }) => nowMs - goneMs >= departedKeptMs);
+    return hasLostCaller || isOut !== this.#options.isOut() || claims.some((claim) => hasExpired(claim, nowMs));
   }
 
   /** The table must be in sync with the cluster, because a saved copy of it may be older than the plan. */
@@ -112,7 +130,14 @@ export class Knowledge {
     const { allows, callers: settings, node, stamped, trusted } = this.#options;
     const hasGuard = sshPorts !== undefined;
     const containers = hasGuard ? (local.containers ?? this.saved.containers) : [];
-    const declared = declaredCallers(settings, containers);
+    const change = { before: this.saved.containers, after: containers };
+    const departed = hasGuard ? departedCallers(this.saved.departed, change, this.#options.clock.wallMs()) : [];
+    const idle = departed.flatMap(({ name }) =>
+      allows(name) || this.#survey.facts.granted.includes(name)
+        ? { name, isWhole: false, users: [], containers: [] }
+        : [],
+    );
+    const declared = declaredCallers([...settings, ...idle], containers);
     const all = hasGuard ? [...local.offers(), ...containers.flatMap(({ offers }) => offers)] : [];
     const wanted = [...all, ...(hasGuard ? this.saved.claims : [])].filter((it) => this.#intentions.has(it.service));
     const names = distinct([...declared.map(({ name }) => name), ...wanted.map(({ service }) => service)]);
@@ -129,6 +154,7 @@ export class Knowledge {
     const ports = [sshPort, ...(sshPorts ?? []), ...cores.flatMap((it) => (it.addresses.some(isOwn) ? it.port : []))];
     const machine: MachineFacts = {
       node,
+      isOut: this.#options.isOut(),
       stamped,
       trusted,
       addresses: survey.addresses,
@@ -141,7 +167,7 @@ export class Knowledge {
       claims: claims.filter(isPermitted),
       reserved: [...ports.map((port) => ({ address: '', port })), ...survey.ownPlaces],
     };
-    this.saved = { ...this.saved, claims, containers, survey };
+    this.saved = { ...this.saved, claims, containers, departed, survey };
     const isFresh = hasGuard && this.#follow(machine) && (wanted.length === 0 || survey.cores !== undefined);
     return { machine, isFresh, refused: declared.flatMap(({ name }) => (refused.has(name) ? name : [])) };
   }

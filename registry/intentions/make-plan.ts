@@ -35,6 +35,8 @@ export interface KnownService {
 
 export interface MachineFacts extends Pick<Plan, 'probers' | 'stamped' | 'trusted'> {
   readonly node: string;
+  /** The cluster has removed its host, or is about to, and deletes its places. */
+  readonly isOut: boolean;
   readonly addresses: readonly string[];
   /** The addresses from which it calls other machines. */
   readonly published: readonly string[];
@@ -114,7 +116,9 @@ function receiving(machine: MachineFacts, known: KnownService, holders: Holders)
   const admittedAt = (revision: number): KnownCaller[] => others.filter((it) => isAdmittedAt(it, service, revision));
   const sourcesAt = (revision: number): string[] =>
     distinct([...near, ...admittedAt(revision).flatMap((it) => it.addresses)]);
-  const own = new Map(places.flatMap((it) => (it.node === machine.node ? [[placeText(it), it.revision]] : [])));
+  const own = new Map(
+    places.flatMap((it) => (it.node === machine.node && !machine.isOut ? [[placeText(it), it.revision]] : [])),
+  );
   const revisionOf = (place: Place): number => own.get(placeText(place)) ?? Number.POSITIVE_INFINITY;
 
   const held = machine.claims.filter((claim) => claim.service === service && holders.ofClaims.get(claim) === service);
@@ -129,6 +133,11 @@ function receiving(machine: MachineFacts, known: KnownService, holders: Holders)
     places: placesOf(destinations.places ?? []),
     ports: distinct(destinations.ports ?? []),
     sources: sourcesAt(kind === 'address' ? revisionOf(first) : Number.POSITIVE_INFINITY),
+    // Without the place, nobody filters new connections. Those that are open have passed a filter.
+    kept:
+      kind === 'address' && !own.has(placeText(first))
+        ? distinct(admittedAt(0).flatMap((it) => (it.isWhole ? [] : it.addresses)))
+        : [],
     // Root passes every door in the kernel, and must not pass the proxy for that.
     users: users && distinct([users, ownerOf(first) || []].flat()),
   });
@@ -136,7 +145,10 @@ function receiving(machine: MachineFacts, known: KnownService, holders: Holders)
     ...grouped(claims, keyOf).values(),
   ];
   // A machine that filters one place filters all older ones, so places with as many machines have the same.
-  const ofPlaces = alike(registered, (claim) => `${ownerOf(claim)} ${admittedAt(revisionOf(claim)).length}`);
+  const ofPlaces = alike(
+    registered,
+    (claim) => `${ownerOf(claim)} ${own.has(placeText(claim))} ${admittedAt(revisionOf(claim)).length}`,
+  );
   const ofPorts = alike(
     [...holders.ofPorts.values()].filter((claim) => claim.service === service),
     ownerOf,
@@ -173,7 +185,7 @@ function remoteDoors(machine: MachineFacts, called: readonly KnownService[]): Do
     const sources = isReliedOn && users !== undefined ? distinct([...intention.networks, ...containers]) : everybody;
     const isEnforced = intention.mode === 'enforce';
     const id = doorId(service, 'container', isEnforced);
-    return places.length === 0 ? [] : { id, isEnforced, isRemote: true, places, ports: [], sources, users };
+    return places.length === 0 ? [] : { id, isEnforced, isRemote: true, places, ports: [], sources, kept: [], users };
   });
 }
 

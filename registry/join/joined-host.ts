@@ -28,6 +28,8 @@ const leavePatienceMs = 5_000;
 const rightsPatienceMs = 2_000;
 
 export class JoinedHost implements JoinedAccess {
+  /** The process is stopping, and will call `leave`. */
+  isLeaving = false;
   readonly #options: JoinedHostOptions;
   readonly #identity: HostIdentity;
   readonly #upkeep: HostUpkeep;
@@ -92,6 +94,12 @@ export class JoinedHost implements JoinedAccess {
     );
   };
 
+  /** Whether the cluster has removed this host, or is about to. */
+  get isOut(): boolean {
+    const { isEphemeral, isRemoved } = this.#identity.state;
+    return isRemoved === true || (this.isLeaving && isEphemeral === true);
+  }
+
   /** Whether the join token allows this name. An operator may have granted more. */
   allows(service: string): boolean {
     return allowsService(this.#identity.state, service);
@@ -99,7 +107,10 @@ export class JoinedHost implements JoinedAccess {
 
   /** See `RightsRequest.guarded`. */
   askForGuardRights(names: readonly string[]): Promise<RightsAnswer> {
-    return this.#askForRights([], names);
+    return this.#askForRights([], names).catch((error: unknown) => {
+      const isOlder = messageOf(error).includes('services: expected a list');
+      throw isOlder ? new Error('intentions need core nodes of 0.5.0 or newer; upgrade them first') : error;
+    });
   }
 
   #askForRights(services: readonly string[], guarded?: readonly string[]): Promise<RightsAnswer> {

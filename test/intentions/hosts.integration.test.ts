@@ -168,3 +168,38 @@ test('a container is guarded at all its ports, and a caller loses its access wit
   await Promise.all([two.ended, server.waitFor('ended app1')]);
   t.notRegex(await world.run(keys), /two|callers\/report/);
 });
+
+test('a short job does not block enforce, a renamed host keeps what it has seen, and a removed one opens nothing', async (t) => {
+  const [world, engine] = [await GuardedWorld.create(t), await startFakeEngine(t)];
+  const [app, ...both] = await Promise.all([
+    world.join('app', { flags: [`--callers=billing=${alice}`, `--docker=unix://${engine.path}`] }),
+    world.join('data'),
+    world.join('brief', { tokenFlags: ['--ephemeral'] }),
+  ]);
+  const [[data, brief], container] = [both, await app.container()];
+  const calls = (passes) => both.map(({ address: host }) => ({ host, port: 5432, passes }));
+  await Promise.all(both.flatMap((each) => [echo(each.machine, [5432]), each.register('db', 5432)]));
+  await change(world, 'allow billing db --force');
+  await world.shows(keys, /billing.*db\/brief.*db\/data/s);
+  await change(world, 'allow batch db --force');
+  for (const from of [world.machine, container]) await surprises(from, calls(true).slice(0, 1));
+  engine.run({ name: 'job', env: ['SERVICE_NAME=batch'] });
+  await world.shows(keys, /batch/);
+  engine.die('job');
+  await world.shows('intention show db', /allow 10.0.0.1 db/);
+  await data.machine.shell('nft flush ruleset');
+  data.host.argv = [...data.host.argv, '--node=renamed'];
+  await data.host.restart();
+  await world.shows('intention show db', /10.0.0.1, seen .* by renamed/);
+  await change(world, 'allow 10.0.0.1 db');
+  await change(world, 'mode db enforce');
+
+  const open = await Promise.all(calls(true).map((place) => session(app.machine, 'alice', place, alice)));
+  await Promise.all([brief.host.stop(), world.run('node forget renamed')]);
+  await eventually(
+    'the caller has stopped filtering',
+    async () => !(await app.machine.shell('nft list ruleset')).includes('5432'),
+  );
+  await eventually('bob is refused', async () => (await surprises(app.machine, calls(false), bob)).length === 0);
+  for (const each of open) t.true(await isAlive(each));
+});

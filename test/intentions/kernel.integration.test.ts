@@ -23,6 +23,7 @@ const door = (fields) => ({
   places: [],
   ports: [5432],
   sources: [],
+  kept: [],
   users: [],
   ...fields,
 });

@@ -31,7 +31,8 @@ interface Denied {
 }
 
 /** `left` counts those that an enforced door denies, and that are still open. */
-export async function closeDenied(plan: Plan): Promise<{ knocks: Knock[]; closed: number; left: number }> {
+export async function closeDenied(given: Plan): Promise<{ knocks: Knock[]; closed: number; left: number }> {
+  const plan = { ...given, doors: given.doors.map((door) => ({ ...door, sources: [...door.sources, ...door.kept] })) };
   const denied = await findDenied(plan);
   const due = denied.filter(({ door }) => door.isEnforced);
   await runSs(

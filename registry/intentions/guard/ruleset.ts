@@ -147,6 +147,7 @@ function addDoor(rules: Rules, { probers, tcpOnly, trusted }: Plan, door: Door, 
   rules.add(
     `machines_${at}`,
     ...rules.matches('saddr', sources).map((match) => `${match} accept`),
+    ...rules.matches('saddr', door.kept).map((match) => `${match} tcp flags & syn == 0 accept`),
     ...exceptions,
     // With TCP Fast Open, a SYN can carry data.
     ...rules.matches('saddr', isRemote ? [] : probers).map((match) => `${match} ${syn} tcp option 34 missing accept`),

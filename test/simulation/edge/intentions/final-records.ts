@@ -1,6 +1,7 @@
 // What the store and the kernels must have once the faults are over, and no port lingers any more.
 
 import { type GuardRecords, unconfirmedNodes } from '../../../../registry/intentions/review.ts';
+import type { DeclaredCaller } from '../../../../registry/model/guard-records.ts';
 import { demand } from '../../journal.ts';
 import type { GuardedHost } from './guarded-host.ts';
 import type { IntentionOperator } from './operator.ts';
@@ -30,6 +31,9 @@ export function checkFinalRecords({ hosts, operator, records, reporting }: Final
     const textOf = ({ port, service }: { port: number; service: string }): string => `${service}:${port}`;
     expect(`the places of ${node}`, records.places.filter(isOwn).map(textOf), guardedOn(host).map(textOf));
     const declared = [...callers.map(({ name }) => name), ...(traits.hasGuard ? containers.values() : [])];
+    const hasDeparted = ({ containers, isWhole, name, users }: DeclaredCaller): boolean =>
+      host.containerNames.has(name) && !declared.includes(name) && !isWhole && containers.length + users.length === 0;
+    declared.push(...(records.reports.get(node)?.callers ?? []).filter(hasDeparted).map(({ name }) => name));
     expect(
       `the callers of ${node}`,
       records.callers.filter(isOwn).map(({ name }) => name),

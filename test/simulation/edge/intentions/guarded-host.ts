@@ -51,6 +51,8 @@ export class GuardedHost extends Machine {
   readonly registrations = new Set<Registration>();
   /** The caller that each running container is, by its address. */
   readonly containers = new Map<string, string>();
+  /** The names of all its containers so far. A host keeps those that it has seen for longer than a run lasts. */
+  readonly containerNames = new Set<string>();
   /** The callers in the settings of the latest process, and of the next one. */
   callers: readonly DeclaredCaller[] = [];
   nextCallers: readonly DeclaredCaller[] = [];
@@ -109,6 +111,7 @@ export class GuardedHost extends Machine {
       ...{ ...life, node, registry, service, dataDir: '/data', stamped: [], trusted: [0, hostUser] },
       disk: this.#watchedDisk(life),
       callers: this.callers,
+      isOut: () => false,
       allows: () => true,
       askForRights: async () => ({ refused: [] }),
       guard: this.#watchedLink(life),

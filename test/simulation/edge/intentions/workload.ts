@@ -118,6 +118,7 @@ export class IntentionWorkload {
     this.#note(host, `runs ${name ?? 'nothing'} at ${address}`);
     if (name === undefined) host.containers.delete(address);
     else host.containers.set(address, name);
+    if (name !== undefined) host.containerNames.add(name);
     host.tellAgent();
   }
 
