@@ -99,7 +99,7 @@ export class Gate {
 
   #doorAt({ host, port }: HostPort): Door | undefined {
     if (!this.#state?.verdicts.hasPort(port)) return undefined;
-    const address = isIPv4(host) ? host : canonicalAddress(host);
+    const address = canonicalAddress(host);
     return address === undefined ? undefined : this.#state.verdicts.doorAt({ address, port });
   }
 

@@ -2,6 +2,7 @@
 // checks each of them before it becomes part of a rule. Pure.
 
 import { createHash } from 'node:crypto';
+import { isIPv4 } from 'node:net';
 import { isWholeIn } from '../../common/runtime/parsed-values.ts';
 import type { Place } from '../model/guard-records.ts';
 import { canonicalAddress, parseNetwork } from '../model/network.ts';
@@ -97,7 +98,9 @@ const isFlag: Test = (value) => typeof value === 'boolean';
 const isPort: Test = (value) => isWholeIn(value, 1, 65_535);
 const isAddress: Test = (value) => typeof value === 'string' && canonicalAddress(value) === value;
 const areUsers = listOf((value) => isWholeIn(value, 0, userIdMax));
-const areNetworks = listOf((value) => typeof value === 'string' && parseNetwork(value)?.text === value);
+const areNetworks = listOf(
+  (value) => typeof value === 'string' && (isIPv4(value) || parseNetwork(value)?.text === value),
+);
 const arePlaces = listOf(recordOf<Place>({ address: isAddress, port: isPort }));
 const isDoor = recordOf<Door>({
   id: (value) => isWholeIn(value, 0, 2 ** 32 - 1),

@@ -1,5 +1,6 @@
 // Networks of IPv4 or IPv6 addresses as text: `10.9.0.0/24`, `fd00::/8`. A single address is a network too. Pure.
 
+import { isIPv4 } from 'node:net';
 import { addressOctets, unmappedAddress } from '../../common/host/address-octets.ts';
 
 export interface Network {
@@ -27,6 +28,7 @@ export function parseNetwork(text: string): Network | undefined {
 
 /** The one spelling of an address, without a zone. Undefined for anything else. */
 export function canonicalAddress(text: string): string | undefined {
+  if (isIPv4(text)) return text;
   return text.includes('/') ? undefined : parseNetwork(text.split('%')[0]!)?.text;
 }
 

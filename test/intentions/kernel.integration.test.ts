@@ -1,6 +1,6 @@
 // The real guard and the real kernel, with plans that the test sends in the place of a host.
 
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { messagesOf } from '../../registry/intentions/guard-socket.ts';
@@ -224,7 +224,9 @@ test('the plan outlives a reload of the firewall, an old saved ruleset, the guar
     await intruder.ended;
     await expect(false);
   }
-  await guard.end('SIGTERM');
+  const [monitor] = /\d+/.exec(readFileSync(`/proc/${guard.pid}/task/${guard.pid}/children`, 'utf8'));
+  await guard.end('SIGKILL');
+  await eventually('its monitor ends', () => !existsSync(`/proc/${monitor}/exe`));
   await expect(false);
   rmSync(join(directory, 'run'), { recursive: true });
   await machine.shell('nft flush ruleset');

@@ -74,10 +74,13 @@ export async function readAnswered(): Promise<Set<string>> {
 /** Calls `onChange` when rules of the table may have changed. Rejects when it can no longer tell. */
 export function watchTable(onChange: () => void, signal: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
-    const child = spawn('nft', ['monitor', 'rules'], {
+    // The end of its input ends the monitor, so it does not outlive a guard that is killed.
+    const script = 'exec 3<&0; (read -r _ <&3; kill 0) & exec nft monitor rules';
+    const child = spawn('/bin/sh', ['-c', script], {
       env: toolEnvironment(),
       signal,
-      stdio: ['ignore', 'pipe', 'ignore'],
+      detached: true,
+      stdio: ['pipe', 'pipe', 'ignore'],
     });
     // The reload of a large firewall overflows the queue of events.
     child.stdout.on('data', (chunk: Buffer) => (chunk.includes(table) || chunk.includes('ERROR')) && onChange());

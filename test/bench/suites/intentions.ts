@@ -49,8 +49,6 @@ export const intentions: Suite = {
     const app = await world.join('app', { hasGuard: false, flags: ['--callers=report'] });
     const scene = { run, n: run.quick ? quickCounts : counts, world, data, app };
     data.guard = data.machine.start([...asUnit, ...guardFlags, ...data.guardCommand.slice(1)]);
-    // After SIGKILL, its `nft monitor` would stay.
-    run.cleanup.teardown(() => data.guard.end('SIGTERM'));
     await data.guard.waitFor('ready');
     data.host.argv = data.host.argv.flatMap((word) => (word === process.execPath ? asUnit : word));
     await data.host.restart();
