@@ -30,7 +30,7 @@ export async function echo(
       ...${JSON.stringify(udpHosts)}.map((host) => dgram.createSocket('udp' + net.isIP(host), function (text, peer) {
         this.send(text, peer.port, peer.address, () => {});
       }).bind(port, host)),
-    ]).map((server) => events.once(server, 'listening'))).then(() => console.log('ready'))`;
+    ]).map((server) => new Promise((resolve) => server.on('listening', resolve)))).then(() => console.log('ready'))`;
   const running = machine.start([process.execPath, '-e', program]);
   await running.waitFor('ready');
   return running;
