@@ -44,6 +44,10 @@ export function runTool({ argv: [program = '', ...args], input }: Command): Prom
       { env, timeout: commandMsMax, maxBuffer: outputBytesMax },
       (error, out, err) => {
         if (error === null) return resolve(out);
+        // Some versions of nft cannot read their input from a socket, which is what Node gives them.
+        if (program === 'nft' && err.includes('"/dev/stdin"')) {
+          return resolve(runTool({ argv: ['sh', '-c', 'cat | "$0" "$@"', program, ...args], input: input ?? '' }));
+        }
         const text =
           error.code === 'ENOENT'
             ? `the program ${program} is not in PATH; install the package ${packages[program] ?? program}`
