@@ -2,13 +2,15 @@
 // key has no lease, because a host may be away for longer than that, for example to check its disk.
 // Most agents have none.
 
+import { type OrderedWriter, orderedWriter } from '../../common/client/ordered-writes.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import { jsonIn } from '../../common/runtime/json-in.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
-import { DeleteRangeRequest, PutRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { put, remove } from '../../common/wire/api/txn.ts';
 import { agentMemoryKey } from '../../registry/model/keeper-keys.ts';
 import { isMapping } from '../definitions/field-reader.ts';
 import { readUnsavedChanges, type UnsavedChanges, withinBytes } from '../store/unsaved-changes.ts';
@@ -44,10 +46,12 @@ export class AgentMemory {
   /** When it is written again, on the monotonic clock. */
   #rewriteAtMs = Number.POSITIVE_INFINITY;
   readonly #task: Task;
+  readonly #write: OrderedWriter;
 
   constructor(options: AgentMemoryOptions) {
     this.#options = options;
     this.#key = Buffer.from(agentMemoryKey(options.node));
+    this.#write = orderedWriter(options.service, () => outgoingCall({ timeoutMs: callTimeoutMs }));
     this.#task = new Task(options, {
       name: 'note what the next agent must know',
       fields: { consequence: 'a restart may undo what the disk has refused' },
@@ -84,7 +88,7 @@ export class AgentMemory {
     if (text !== this.#stored || clock.monotonicMs() >= this.#rewriteAtMs) {
       // A write that fails may have been applied.
       this.#rewriteAtMs = 0;
-      await this.#write(text);
+      await this.#write([text === '' ? remove(this.#key) : put(this.#key, text)]);
       this.#stored = text;
       this.#rewriteAtMs = Number.POSITIVE_INFINITY;
     }
@@ -102,14 +106,6 @@ export class AgentMemory {
       ...(unsaved === undefined ? {} : { lease: leaseId?.toString(16) }),
       ...(hasOwners ? { owners } : {}),
     });
-  }
-
-  async #write(text: string): Promise<void> {
-    const { service } = this.#options;
-    const call = outgoingCall({ timeoutMs: callTimeoutMs });
-    const key = this.#key;
-    if (text === '') await service.deleteRange(DeleteRangeRequest.create({ key }), call);
-    else await service.put(PutRequest.create({ key, value: Buffer.from(text) }), call);
   }
 }
 

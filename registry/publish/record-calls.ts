@@ -1,7 +1,8 @@
-// The calls that registration makes, in terms of keys and leases. Each has a deadline and none
-// retries; the loop in registrar.ts does that with its current state.
+// The calls that registration makes, in terms of keys and leases. Each has a deadline, and none
+// is repeated after an error; the loop in registrar.ts does that with its current state.
 
 import { Gatherer } from '../../common/client/gatherer.ts';
+import { orderedWriter } from '../../common/client/ordered-writes.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Call } from '../../common/wire/api/call.ts';
@@ -38,17 +39,14 @@ export interface RecordPut {
   readonly leaseId: bigint;
 }
 
-/** The puts of one turn share a transaction. */
+/** The puts of one turn share a transaction. One that was given up cannot overwrite a later one. */
 export function recordPutter(service: Service, clock: Clock): (put: RecordPut) => Promise<PutOutcome> {
-  const call = (): Call => outgoingCall({ timeoutMs: callTimeoutMs });
-  const gatherer = new Gatherer<PutRequest, PutOutcome>({
-    clock,
-    one: async (request) => outcomeOf(await service.put(request, call())),
-    async all(requests) {
-      const { header, responses } = await service.txn(TxnRequest.create({ success: requests.map(putWith) }), call());
-      return responses.map(({ responsePut }) => outcomeOf({ header, prevKv: responsePut?.prevKv }));
-    },
-  });
+  const write = orderedWriter(service, () => outgoingCall({ timeoutMs: callTimeoutMs }));
+  const all = async (requests: readonly PutRequest[]): Promise<PutOutcome[]> => {
+    const { header, responses } = await write(requests.map(putWith));
+    return responses.map(({ responsePut }) => outcomeOf({ header, prevKv: responsePut?.prevKv }));
+  };
+  const gatherer = new Gatherer<PutRequest, PutOutcome>({ clock, all, one: async (put) => (await all([put]))[0]! });
   return (put) => {
     const request = requestOf(put);
     return gatherer.send(request, request.key.length + request.value.length);
@@ -68,9 +66,9 @@ function outcomeOf({ header, prevKv }: Pick<PutResponse, 'header' | 'prevKv'>): 
   };
 }
 
-/** Undefined if the condition is not met. */
-export async function putIf(service: Service, put: RecordPut, condition: Compare): Promise<PutOutcome | undefined> {
-  const request = TxnRequest.create({ compare: [condition], success: [putWith(requestOf(put))] });
+/** Undefined if a condition is not met. */
+export async function putIf(service: Service, put: RecordPut, ...compare: Compare[]): Promise<PutOutcome | undefined> {
+  const request = TxnRequest.create({ compare, success: [putWith(requestOf(put))] });
   const { header, responses, succeeded } = await service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
   return succeeded ? outcomeOf({ header, prevKv: responses[0]?.responsePut?.prevKv }) : undefined;
 }

@@ -52,7 +52,8 @@ export async function putSuccessor(
     if (found === undefined && carried > 0)
       await service.txn(m.TxnRequest.create({ success: [remove(ownKey)] }), call());
     const value = found !== undefined || hasOwn ? withMarkHint(record.value) : record.value;
-    const outcome = await putIf(service, { ...record, value }, isOlder(marks, revision + 1));
+    const unchanged = [marks, record.key].map((keys) => isOlder(keys, revision + 1));
+    const outcome = await putIf(service, { ...record, value }, ...unchanged);
     if (outcome !== undefined) return outcome;
   }
   throw new Error(`the drains of ${former.service} keep changing`);

@@ -20,7 +20,7 @@ export class DistantCluster {
   losesAnswers = false;
   /** Puts of these keys fail on their way. */
   losesPut: (key: string) => boolean = () => false;
-  /** Refuses larger transactions, like a cluster with a lower --max-txn-ops. */
+  /** Refuses all transactions but those of one put, like a cluster with a lower --max-txn-ops. */
   refusesTransactions = false;
   /** Simulated time that a call takes, by its line in `calls`. */
   msOf: (call: string) => number = () => 1;
@@ -38,9 +38,9 @@ export class DistantCluster {
         this.#answer(`put ${request.key}`, () => this.#put([request.key.toString()], () => service.put(request, call))),
       txn: (request, call) => {
         const keys = request.success.flatMap(({ requestPut }) => requestPut?.key.toString() ?? []);
-        const isPuts = request.compare.length === 0 && keys.length === request.success.length;
+        const isPuts = keys.length === request.success.length;
         return this.#answer(isPuts ? `put ${keys.join(' ')}` : 'txn', () => {
-          if (this.refusesTransactions) throw apiError('tooManyOps');
+          if (this.refusesTransactions && !(isPuts && keys.length === 1)) throw apiError('tooManyOps');
           return this.#put(isPuts ? keys : [], () => service.txn(request, call));
         });
       },

@@ -7,8 +7,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { instanceRecord, type KeyedRecord, nodeRecord } from '../../../agent/state/desired-records.ts';
 import type { ClusterClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { isRead } from '../../../common/client/retry-policy.ts';
 import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
+import { decode } from '../../../common/wire/protobuf/codec.ts';
 import { keeperKey } from '../../../registry/model/key-kinds.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
@@ -29,7 +31,7 @@ import {
   slotName,
 } from './layout.ts';
 import { RealHost } from './real-host.ts';
-import { Relay, type Traffic } from './relay.ts';
+import { Relay, type Request, type Traffic } from './relay.ts';
 
 export const recordedIdentity = separateIdentity(90_000);
 const keeperIdentity = separateIdentity(91_000);
@@ -162,7 +164,7 @@ export class Rehearsal {
         const name = slotName(slot);
         const written = this.#relay.next(
           `a change of ${name}`,
-          ({ answer, body, path }) => path === methods.put.path && body.includes(name) && !!answer,
+          (request) => isPutOf(name, request) && !!request.answer,
         );
         await Promise.all([written, actor.setHealth(slot, isPassing)]);
       }
@@ -214,4 +216,9 @@ export class Rehearsal {
 
 function call(): ReturnType<typeof outgoingCall> {
   return outgoingCall({ timeoutMs: callTimeoutMs });
+}
+
+/** An audit names every slot too, but only reads. */
+export function isPutOf(slot: string, { body, path }: Pick<Request, 'body' | 'path'>): boolean {
+  return path === methods.txn.path && body.includes(slot) && !isRead('txn', decode(methods.txn.request, body));
 }

@@ -10,7 +10,7 @@ import { decode } from '../../../common/wire/protobuf/codec.ts';
 import { authorityKey, servicesPrefix } from '../../../registry/model/key-kinds.ts';
 import { median } from '../statistics.ts';
 import { instancesPerHost, serviceName, slotName } from './layout.ts';
-import { type Recording, recordedIdentity } from './rehearsal.ts';
+import { isPutOf, type Recording, recordedIdentity } from './rehearsal.ts';
 import { pingPath, plainPath, type Request } from './relay.ts';
 import { type Patch, patchesOf } from './substitution.ts';
 
@@ -114,10 +114,7 @@ export function scriptOf(recording: Recording): Script {
     idle: idle.requests.filter(isReplayed).map((request) => stepOf(request, idle.begunMs)),
     idleMs: idle.lastedMs,
     changes: Array.from({ length: instancesPerHost }, (_, slot) => {
-      // An audit names every slot too.
-      const writes = changes.requests.filter(
-        ({ body, path }) => path === methods.put.path && body.includes(slotName(slot)),
-      );
+      const writes = changes.requests.filter((request) => isPutOf(slotName(slot), request));
       if (writes.length !== 2) throw new Error(`two changes of ${slotName(slot)} took ${writes.length} requests`);
       return { fail: stepOf(writes[0]!, 0), pass: stepOf(writes[1]!, 0) };
     }),

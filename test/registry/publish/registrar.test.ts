@@ -346,7 +346,7 @@ test('two incarnations of one agent do not take turns: the newer one has it, the
   newer.setDesired(records({ '/a': 'newer' }));
   await clock.runFor(600_000);
   t.deepEqual(cluster.contents(), ['/a=newer']);
-  t.is(cluster.calls.filter((call) => call.startsWith('put')).length, 2);
+  t.is(cluster.keys.get('/a').version, 2);
   t.is(older.stateOf('/a'), 'yielded');
   t.deepEqual(warnings, [
     'replaced the registration of another agent or process: /a',
@@ -418,6 +418,29 @@ test('a put whose answer was lost is known as ours: it is deleted when it is no 
   cluster.losesAnswers = false;
   await clock.runFor(1_000);
   t.deepEqual(cluster.contents(), []);
+});
+
+test('a put that a frozen member applies late does not overwrite the next one', async (t) => {
+  const { clock, cluster, start } = world();
+  const registrar = start();
+  registrar.setDesired(records({ '/a': 'critical' }));
+  await clock.runFor(100);
+  const { txn } = cluster.service;
+  const frozen = [];
+  cluster.service.txn = (request, call) => {
+    frozen.push(() => txn(request, call));
+    throw apiError('timeout');
+  };
+  registrar.setDesired(records({ '/a': 'passing' }));
+  await clock.runFor(10);
+  cluster.service.txn = txn;
+  registrar.setDesired(records({ '/a': 'maintenance' }));
+  await clock.runFor(1_000);
+  t.deepEqual(cluster.contents(), ['/a=maintenance']);
+  t.true(frozen.length > 0);
+  for (const apply of frozen) void apply();
+  await clock.runFor(10);
+  t.deepEqual(cluster.contents(), ['/a=maintenance']);
 });
 
 test('a key that an audit finds changed is still deleted when it is no longer desired', async (t) => {
