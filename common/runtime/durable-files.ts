@@ -3,6 +3,7 @@
 
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
+import { directoryOpenFlags, rethrowSyncError } from './directory-sync.ts';
 
 /** The directory cannot be created or written to. The message names it. */
 export class DirectoryNotWritable extends Error {
@@ -57,11 +58,14 @@ async function isDirectory(directory: string): Promise<boolean> {
 }
 
 export async function syncDirectory(directory: string): Promise<void> {
-  const handle = await fs.open(directory, 'r');
+  let handle: fs.FileHandle | undefined;
   try {
+    handle = await fs.open(directory, directoryOpenFlags);
     await handle.sync();
+  } catch (error) {
+    rethrowSyncError(error);
   } finally {
-    await handle.close();
+    await handle?.close();
   }
 }
 

@@ -7,6 +7,7 @@ import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert, unreachable } from '../../../common/runtime/assert.ts';
+import { directoryOpenFlags, rethrowSyncError } from '../../../common/runtime/directory-sync.ts';
 import type { LogDiskOperation } from './log-disk.ts';
 
 /** A request to the thread; null asks it to end. */
@@ -81,11 +82,14 @@ function carryOut(operation: LogDiskOperation, syncMs: number[]): void {
       fs.unlinkSync(path.join(directory, operation.file));
       return;
     case 'syncDirectory': {
-      const handle = fs.openSync(directory, 'r');
+      let handle: number | undefined;
       try {
+        handle = fs.openSync(directory, directoryOpenFlags);
         fs.fsyncSync(handle);
+      } catch (error) {
+        rethrowSyncError(error);
       } finally {
-        fs.closeSync(handle);
+        if (handle !== undefined) fs.closeSync(handle);
       }
       return;
     }
