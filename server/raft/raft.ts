@@ -160,7 +160,9 @@ export class Raft {
    */
   tick(isPatient = false, graceTicks = 0): void {
     this.#ticks++;
-    this.#state.ownReads.expire(this.#ticks);
+    const { leader, outbox, ownReads } = this.#state;
+    for (const context of ownReads.takeOverdue(this.#ticks, this.#ticks + this.#electionTicks))
+      outbox.send(leader, { kind: 'readRequest', context });
     if (this.#leadership !== null) {
       if (!this.#leadership.tick(isPatient, graceTicks)) this.stepDown();
       return;

@@ -85,10 +85,10 @@ export class ReadRounds {
 interface OwnRead {
   readonly id: number;
   /**
-   * Tick at which the read is given up; Infinity if this member is the leader, because no message
-   * can get lost.
+   * Tick at which the request is sent again; Infinity if this member is the leader, because no
+   * message can get lost.
    */
-  readonly deadline: number;
+  deadline: number;
 }
 
 /** The requesting side: this member's own reads that are waiting for an answer. */
@@ -130,15 +130,17 @@ export class OwnReads {
   }
 
   /**
-   * Gives up reads that are so old that the request or the answer must have been lost. The oldest
-   * come first.
+   * Returns the reads whose request or answer may have been lost, and gives them the next deadline.
+   * They keep their contexts, because on a slow link the first answer is still on its way.
    */
-  expire(now: number): void {
+  takeOverdue(now: number, nextDeadline: number): bigint[] {
+    const overdue: bigint[] = [];
     for (const [context, read] of this.waiting) {
-      if (read.deadline > now) return;
-      this.waiting.delete(context);
-      this.#lost.push(read.id);
+      if (read.deadline > now) continue;
+      read.deadline = nextDeadline;
+      overdue.push(context);
     }
+    return overdue;
   }
 
   /** Leadership changed: the old leader may never answer. */

@@ -250,11 +250,19 @@ test('without a leader there are no reads; reads in progress are cancelled when 
   raft.requestRead(1);
   raft.requestRead(2);
   t.deepEqual(hear(raft, 3n, 2, heartbeat).lostReads, [1, 2]);
+});
+
+test('a read that takes an election timeout is requested again, and the first answer still counts', (t) => {
+  const raft = follower();
   raft.requestRead(3);
-  for (let tick = 0; tick < 9; tick++) raft.tick();
-  t.deepEqual(settle(raft).lostReads, []);
-  raft.tick();
-  t.deepEqual(settle(raft).lostReads, [3]);
+  const [question] = settle(raft).messages;
+  for (let tick = 0; tick < 9; tick++) raft.tick(true);
+  t.deepEqual(settle(raft).messages, []);
+  raft.tick(true);
+  t.like(settle(raft), { messages: [question], lostReads: [] });
+  t.deepEqual(hear(raft, 2n, 1, { kind: 'readAnswer', context: question.context, index: 4 }).reads, [
+    { id: 3, index: 4 },
+  ]);
 });
 
 test('a follower that applies too slowly accepts no more entries, and does not answer them', (t) => {
