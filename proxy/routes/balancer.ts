@@ -175,7 +175,14 @@ export class Balancer {
     const resolution = this.#resolve(destination);
     // Not knowing is no reason to end a connection.
     if (resolution?.kind === 'unavailable') return true;
-    return resolution?.kind === 'found' && this.#instancesOf(resolution.tier).rotation.has(load);
+    const nowMs = this.#options.clock.monotonicMs();
+    // As in `pick`, a farther tier counts while all nearer instances fail.
+    for (const tier of resolution?.kind === 'found' ? resolution.ranked : []) {
+      const { rotation } = this.#instancesOf(tier);
+      if (rotation.has(load)) return true;
+      for (const nearer of rotation.loads()) if (!nearer.hasFailed && nearer.frozenForMs(nowMs) === 0) return false;
+    }
+    return false;
   }
 
   /** Why `pick` has returned undefined for this destination. */

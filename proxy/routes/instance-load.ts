@@ -78,6 +78,11 @@ export class InstanceLoad {
     this.#slowestAtMs = nowMs;
   }
 
+  /** It has failed, and has not worked since. */
+  get hasFailed(): boolean {
+    return this.#pauses > 0;
+  }
+
   /** It has failed again after a pause, and has not worked since. */
   get hasFailedTrial(): boolean {
     return this.#pauses > 1;

@@ -311,6 +311,27 @@ test('the proxy tries the farther tiers when the near instances refuse it', asyn
   t.like(world.balancer.absence({ service: 'web', datacenter: 'dc4' }), { cause: 'unknown' });
 });
 
+test('a connection to a farther tier matches its name until a near instance works again', async (t) => {
+  const world = await ThreeSites.started('all', usual);
+  const [{ balancer }, web] = [world, { service: 'web' }];
+  balancer.pending(web);
+  await world.clock.runFor(100);
+  for (const port of [11, 12]) {
+    const near = balancer.pick(web, { tried: [] });
+    t.is(near.instance.port, port);
+    near.failed('unreachable', 'connection refused');
+    near.closed();
+  }
+  const far = balancer.pick(web, { tried: [] });
+  t.is(far.instance.port, 21);
+  await world.clock.runFor(60_000);
+  t.true(balancer.matches(web, far));
+  const near = balancer.pick(web, { tried: [] });
+  near.opened();
+  near.succeeded();
+  t.false(balancer.matches(web, far));
+});
+
 test('the dashboard of an idle host shows zones, links and what has failed over', async (t) => {
   const world = await ThreeSites.started('all', usual);
   const { resolver: sites } = world.registry;
