@@ -83,6 +83,7 @@ export class Attempts implements LegOwner, TimedLoop {
     const attempt = saved.instance && this.#context.balancer.adopt(saved.instance, saved.place.host);
     attempt?.countAsRequest(this.#work.isRequest);
     const leg = new Leg(this, saved.place, attempt);
+    leg.isOnTrial = this.#isGuess(leg);
     this.#journey.resume(saved, leg);
     this.legs = [leg];
     this.#takeSockets(true);
@@ -159,9 +160,15 @@ export class Attempts implements LegOwner, TimedLoop {
   }
 
   #isDenied(leg: Leg): boolean {
+    leg.isOnTrial &&= this.#isGuess(leg);
+    if (leg.isOnTrial) return false;
     const cause = this.#context.gate?.refusalOf(this.#plan.sender, leg, leg.attempt?.instance);
     if (cause !== undefined) this.#denial = { kind: 'denied', cause };
     return cause !== undefined;
+  }
+
+  #isGuess(leg: Leg): boolean {
+    return this.#context.gate?.isGuess(leg, leg.attempt?.instance) === true;
   }
 
   openAnother(): boolean {
@@ -185,6 +192,12 @@ export class Attempts implements LegOwner, TimedLoop {
 
   lost(leg: Leg, loss: Loss, cause: string): void {
     if (!this.legs.includes(leg)) return;
+    // A guard drops the SYN of a stranger, so any other loss is that of the instance.
+    if (leg.isOnTrial && !leg.isConnected && loss === 'timeout') {
+      leg.isOnTrial = false;
+      this.askGate();
+      if (this.#isOver) return;
+    }
     if (!leg.isConnected) leg.attempt?.failed('unreachable', cause);
     else if (loss === 'broken' || loss === 'timeout') leg.attempt?.failed(loss, cause);
     this.#end(leg);
@@ -251,6 +264,7 @@ export class Attempts implements LegOwner, TimedLoop {
 
   /** A refusal is no evidence against the instance, and another one may be at a port that is open. */
   #openAdmitted(leg: Leg): boolean {
+    leg.isOnTrial = this.#isGuess(leg);
     const isDenied = this.#isDenied(leg);
     if (isDenied) this.#end(leg);
     else this.#work.open(leg);

@@ -16,6 +16,8 @@ const tickMsMin = 25;
 const awayMsMax = 60_000;
 /** The same for an idle client if the instance is only missing, because a lease expires in any loss of packets. */
 const idleAwayMsMax = 5 * 60_000;
+/** How long a client waits for a refusal that its proxy expects. */
+const trialLimits = { connectMs: 300, lastConnectMs: 300 } as const;
 const awayLookMs = 5_000;
 /** After an instance has been frozen for this long, a safe request goes to another one as well. */
 const frozenHedgeMs = 60_000;
@@ -146,7 +148,7 @@ export class Deadlines {
   }
 
   #limitConnecting(leg: Leg): void {
-    const { connectMs, lastConnectMs = connectMs } = this.#limits;
+    const { connectMs, lastConnectMs = connectMs } = leg.isOnTrial ? trialLimits : this.#limits;
     if (this.#counted('connectMs', leg.silentMs) <= connectMs) return;
     const cause = (ms: number): string => `no connection within ${formatDuration(ms)}`;
     if (this.#counted('lastConnectMs', leg.silentMs) > lastConnectMs) leg.lost('timeout', cause(lastConnectMs));

@@ -34,6 +34,8 @@ export class Leg {
   /** The request may have reached the instance. */
   isConnected = false;
   isHeard = false;
+  /** An intention probably refuses it, and the instance's machine decides. */
+  isOnTrial = false;
   /** Bytes of the client, and of the instance. */
   bytesSent = 0;
   bytesReceived = 0;

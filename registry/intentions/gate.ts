@@ -16,7 +16,7 @@ export type Refused = Pick<Sighting, 'kind' | 'service' | 'wasRefused' | 'who'>;
 
 export interface GateView {
   readonly plan: Plan;
-  readonly machine: Pick<MachineFacts, 'addresses' | 'callers' | 'published'>;
+  readonly machine: Pick<MachineFacts, 'addresses' | 'callers' | 'probers' | 'published'>;
   readonly intentions: ReadonlyMap<string, StoredIntention>;
   readonly serviceOf: (door: Door) => string;
 }
@@ -26,10 +26,16 @@ export interface GateOptions {
   readonly onRefused: (refused: Refused) => void;
 }
 
+/** The programs of this machine that an intention allows. */
+interface Allowed extends ReturnType<typeof programsOf> {
+  readonly service: string;
+  readonly intention: StoredIntention;
+}
+
 interface State extends GateView {
   readonly verdicts: Verdicts;
   /** By service. */
-  readonly programs: Map<string, ReturnType<typeof programsOf>>;
+  readonly allowed: Map<string, Allowed>;
 }
 
 export class Gate {
@@ -44,7 +50,7 @@ export class Gate {
 
   /** With undefined, everybody passes. */
   set(view: GateView | undefined): void {
-    this.#state = view && { ...view, verdicts: new Verdicts(view.plan, view.machine.addresses), programs: new Map() };
+    this.#state = view && { ...view, verdicts: new Verdicts(view.plan, view.machine.addresses), allowed: new Map() };
     if (view !== undefined) for (const work of [...this.passed]) work.askGate();
   }
 
@@ -76,16 +82,24 @@ export class Gate {
       if (!door.isRemote) return undefined;
     }
     // The receiver would drop the SYN, which takes long and looks like its fault.
-    const service = instance === undefined || instance.datacenter !== undefined ? '' : labelOfService(instance.service);
-    const { intentions, machine, programs } = state;
-    const intention = intentions.get(service);
-    if (intention === undefined) return undefined;
-    if (!programs.has(service))
-      programs.set(service, programsOf(machine, intention, [...machine.addresses, ...machine.published]));
-    const { containers, users } = programs.get(service)!;
+    const allowed = instance && this.#allowedAt(instance);
+    if (allowed === undefined) return undefined;
+    const { containers, intention, service, users } = allowed;
     const passes =
       users === undefined || (typeof sender === 'number' ? users.includes(sender) : containers.includes(sender ?? ''));
     return passes ? undefined : refuse(service, intention.mode === 'enforce');
+  }
+
+  /**
+   * Whether a refusal would only predict the receiver's verdict on this whole machine. The receiver may
+   * know it by another address, or may have been opened. It answers each SYN of a core node, which proves nothing.
+   */
+  isGuess(place: HostPort, instance: Pick<Instance, 'datacenter' | 'service'> | undefined): boolean {
+    const allowed = instance && this.#allowedAt(instance);
+    if (allowed?.intention.mode !== 'enforce' || this.#doorAt(place) !== undefined) return false;
+    const { addresses, probers } = this.#state!.machine;
+    const hasCallers = allowed.users?.length !== 0 || allowed.containers.length > 0;
+    return !hasCallers && !probers.some((address) => addresses.includes(address));
   }
 
   /** Why a check from the API may not go there. It may probe its own service on this machine. */
@@ -95,6 +109,19 @@ export class Gate {
     const service = this.#state!.serviceOf(door);
     if (!door.isRemote && service === labelOfService(check.service)) return undefined;
     return this.#refuse({ service, kind: 'check', who: check.id, wasRefused: door.isEnforced });
+  }
+
+  /** Undefined if no intention of this cluster applies to the instance. */
+  #allowedAt(instance: Pick<Instance, 'datacenter' | 'service'>): Allowed | undefined {
+    if (this.#state === undefined || instance.datacenter !== undefined) return undefined;
+    const { allowed, intentions, machine } = this.#state;
+    const service = labelOfService(instance.service);
+    const intention = intentions.get(service);
+    if (intention !== undefined && !allowed.has(service)) {
+      const programs = programsOf(machine, intention, [...machine.addresses, ...machine.published]);
+      allowed.set(service, { ...programs, intention, service });
+    }
+    return allowed.get(service);
   }
 
   #doorAt({ host, port }: HostPort): Door | undefined {

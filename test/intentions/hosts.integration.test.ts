@@ -203,3 +203,28 @@ test('a short job does not block enforce, a renamed host keeps what it has seen,
   await eventually('bob is refused', async () => (await surprises(app.machine, calls(false), bob)).length === 0);
   for (const each of open) t.true(await isAlive(each));
 });
+
+test('the virtual name works where the plain one does: behind NAT, and at a machine that was opened', async (t) => {
+  const world = await GuardedWorld.create(t);
+  const [data, app] = await Promise.all([world.join('data'), world.join('app', { isVirtual: true, hasGuard: false })]);
+  await Promise.all([echo(data.machine, [5432]), data.register('db', 5432)]);
+  await app.sees('db', 1);
+  await change(world, 'allow 10.0.0.1 db');
+  await world.shows(keys, /places/);
+  await change(world, 'mode db enforce');
+  const agree = (passes) =>
+    eventually(
+      `both names: ${passes}`,
+      async () => (await surprises(app.machine, everyWay(passes), alice)).length === 0,
+    );
+  await agree(false);
+  await world.shows('intention show db', /seen .* by app/);
+  await data.machine.run([...data.guardCommand, 'open']);
+  await agree(true);
+  await data.machine.run([...data.guardCommand, 'close']);
+  await agree(false);
+  await world.machine.shell(`nft 'table ip nat { chain out { type nat hook postrouting priority 100;
+    ip saddr ${app.address} ip daddr ${data.address} snat to 10.0.0.1; }; }'`);
+  await agree(true);
+  t.pass();
+});
