@@ -7,7 +7,7 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { nearestNames } from '../../common/config/nearest.ts';
 import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
 import { labelOfService, quoted } from '../../registry/model/dns-label.ts';
-import { parseAllowedNetwork } from '../../registry/model/intention.ts';
+import { parseAllowedNetwork, precedesIntentions } from '../../registry/model/intention.ts';
 import { authorityKey, guardCallersPrefix } from '../../registry/model/key-kinds.ts';
 import { parseNetwork } from '../../registry/model/network.ts';
 import { pagesOf, readServiceNames } from '../reads/registry-read.ts';
@@ -72,7 +72,7 @@ export async function requireRelease(session: Session, service: string): Promise
     session.global,
     members.map(({ clientUrls }) => clientUrls[0]),
   );
-  const old = releases.find((release) => /^0\.[0-4]\./.test(release ?? ''));
+  const old = releases.find(precedesIntentions);
   if (old) throw failure(`a core node runs ${old}, but intentions need 0.5.0 or newer; upgrade the core nodes first`);
 }
 

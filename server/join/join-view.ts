@@ -14,6 +14,8 @@ import { joinPrefix, nodesPrefix } from '../../registry/model/key-kinds.ts';
 
 export class JoinView {
   records = new KnownRecords();
+  /** Counts the changes of the records of nodes. A host writes its record at each start. */
+  nodeChanges = 0;
   /** By `foldedName`. */
   #registered = new NameIndex();
   #mirrors: readonly Mirror[] = [];
@@ -51,6 +53,7 @@ export class JoinView {
       prefix: nodesPrefix(),
       parse: () => true,
       onChange: (names) => {
+        this.nodeChanges++;
         if (names === undefined) this.#registered = new NameIndex();
         for (const name of names ?? nodes.values.keys())
           this.#registered.set(foldedName(name), name, nodes.values.has(name));
