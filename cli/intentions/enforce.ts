@@ -1,6 +1,7 @@
 // Sets the mode `enforce`, after checking that it cuts nobody (registry/intentions/DESIGN.md, rule 10).
 
 import { sleep } from '../../common/runtime/wait.ts';
+import { sightingKeptMs } from '../../registry/model/guard-records.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { timeText } from '../format/wall-time.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
@@ -8,7 +9,14 @@ import { placeOf } from '../service/place.ts';
 import type { Session } from '../session.ts';
 import { awaitConfirmations, confirmChange, type Wait } from './confirmation.ts';
 import { firstLines, unguardedCause } from './guard-state.ts';
-import { changeIntention, failure, failureFor, noIntention, readIntention } from './intention-record.ts';
+import {
+  changeIntention,
+  failure,
+  failureFor,
+  noIntention,
+  readCreationMs,
+  readIntention,
+} from './intention-record.ts';
 import { instanceReader, readStanding, type Standing } from './standing.ts';
 
 /** For hosts to guard their instances, if the intention is new. */
@@ -32,6 +40,7 @@ export async function enforce(session: Session, wait: Wait, isForced: boolean): 
         instances: await readInstances(),
       })
     : await checkedStanding(session, wait, readInstances);
+  const unseen = await unseenTexts(session, service);
   const change = await changeIntention(session, { service, isForced }, (current) => {
     if (current?.revision === standing.intention.revision) return { mode: 'enforce' };
     throw failure(`somebody has written the intention of ${service} during the check; run this command again`);
@@ -41,6 +50,7 @@ export async function enforce(session: Session, wait: Wait, isForced: boolean): 
     (it) => `readers now skip ${it.id} at ${placeOf(it)}, which is not guarded (${unguardedCause(standing, it)})`,
   );
   return confirmChange(session, { ...wait, change }, () => [
+    ...unseen,
     ...cutTexts(standing, 'this cuts'),
     ...firstLines(skipped),
   ]);
@@ -74,6 +84,13 @@ async function checkedStanding(
     `${service} stays in the mode ${intention.mode} for these reasons, which --force overrides`,
     reasons,
   );
+}
+
+async function unseenTexts(session: Session, service: string): Promise<readonly string[]> {
+  const sinceMs = await readCreationMs(session, service);
+  if (sinceMs === undefined || session.clock.wallMs() - sinceMs >= sightingKeptMs) return [];
+  const advice = `"rollcall intention show ${service}" lists who is refused`;
+  return [`callers have been observed only since ${timeText(sinceMs)}, so this may cut rare ones; ${advice}`];
 }
 
 function cutTexts({ refused }: Standing, verb: string): readonly string[] {

@@ -25,6 +25,12 @@ export async function readIntention(session: Session, service: string): Promise<
   return intentionIn(service, await readRecord(session, intentionsPrefix() + service));
 }
 
+/** Since when the guards look for its callers; undefined unless a command has made it. */
+export async function readCreationMs(session: Session, service: string): Promise<number | undefined> {
+  const { createdMs } = parseFields((await readRecord(session, intentionsPrefix() + service)).value);
+  return typeof createdMs === 'number' ? createdMs : undefined;
+}
+
 /** A new intention has the mode log. `patchOf` is called again after each conflict. Rejects if the record is unreadable. */
 export async function changeIntention(
   session: Session,
@@ -33,7 +39,8 @@ export async function changeIntention(
 ): Promise<IntentionChange> {
   const { after, before } = await rewrite(session, target, (record) => {
     const patch = patchOf(intentionIn(target.service, record));
-    const value = JSON.stringify({ mode: 'log', callers: [], networks: [], ...parseFields(record.value), ...patch });
+    const stored = record.modRevision === 0 ? { createdMs: session.clock.wallMs() } : parseFields(record.value);
+    const value = JSON.stringify({ mode: 'log', callers: [], networks: [], ...stored, ...patch });
     const parsed = parseIntention(value);
     if ('problem' in parsed) throw failure(`hosts could not read this intention: ${parsed.problem}`);
     return value;

@@ -13,6 +13,7 @@ import { drainedNodesPrefix } from '../../registry/model/key-kinds.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';
 import { isStoppedInConsul, whyStaysOut } from '../../registry/model/verdict.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
+import { readShutOutHosts, shutOutText } from '../reads/admission-read.ts';
 import { readNodes } from '../reads/node-read.ts';
 import type { ListedInstance } from '../reads/registry-read.ts';
 import { readRegistry, readRows } from '../reads/registry-read.ts';
@@ -148,6 +149,18 @@ async function refuseSuccessor(session: Session, { instance, key, lease }: Liste
   throw new ExitError(exitCodes.error, printableLine(`${text}; drain that`));
 }
 
+/** The instances that are left may be so new that some callers could only use the drained ones. */
+async function refuseShutOut(session: Session, drained: readonly Marked[]): Promise<void> {
+  for (const service of new Set(drained.flatMap((it) => ('isGuarded' in it && it.isGuarded ? it.service : [])))) {
+    const left = (await readInstances(session, service)).filter(isServing);
+    const [first = [], ...others] = left.map(await readShutOutHosts(session, service));
+    const hosts = first.filter((host) => others.every((each) => each.includes(host)));
+    if (hosts.length === 0) continue;
+    const text = `only new instances of ${service} are left, and ${shutOutText(hosts)}, or use --undo`;
+    throw new ExitError(exitCodes.error, printableLine(text));
+  }
+}
+
 async function undoProcess(session: Session, instance: Instance, request: DrainRequest): Promise<void> {
   if (instance.isNodeDrained) {
     const advice = `"rollcall node drain ${instance.drainedNode ?? instance.node} --undo" takes that back`;
@@ -212,6 +225,7 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
     throw new ExitError(exitCodes.error, `Consul's clients still get ${what}; ${rest}`);
   }
   await request.verify?.();
+  await refuseShutOut(session, instances);
   const ofKubernetes = kubernetesLine(instances.filter((it) => 'id' in it));
   if (ofKubernetes !== undefined) session.out.complain(ofKubernetes);
   const readers = count === 1 ? '1 DNS responder or proxy has' : `${count} DNS responders and proxies have`;

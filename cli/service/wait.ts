@@ -7,6 +7,7 @@ import { sleep } from '../../common/runtime/wait.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { problemOf, verdictOf } from '../../registry/model/verdict.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
+import { readShutOutHosts, type ShutOutHosts, shutOutText } from '../reads/admission-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, textFlag } from '../verb.ts';
@@ -36,8 +37,7 @@ export const serviceWait = defineVerb({
     }
     const isWanted = (instance: Instance): boolean =>
       (id === undefined || id === instance.id || id === instance.slot) && (tag === '' || instance.tags.includes(tag));
-    const instances = await awaited(session, { service, isWanted, count, timeoutMs: timeout });
-    const answered = instances.filter(isServing);
+    const { answered, instances, shutOut } = await awaited(session, { service, isWanted, count, timeoutMs: timeout });
     if (answered.length >= count) {
       const lines = answered.map(
         (each) => `${printableLine(`${session.words('answered')} ${service}/${each.id} at ${placeOf(each)}`)}\n`,
@@ -48,10 +48,12 @@ export const serviceWait = defineVerb({
       return 0;
     }
     const what = `${service}${id === undefined ? '' : `/${id}`}${tag === '' ? '' : ` with tag "${tag}"`}`;
+    const problemAt = (instance: Instance): string =>
+      isServing(instance) ? shutOutText(shutOut(instance)) : (problemOf(verdictOf(instance)) ?? instance.status);
     const problems = instances
-      .filter((instance) => !isServing(instance))
+      .filter((instance) => !answered.includes(instance))
       .slice(0, problemsShownMax)
-      .map((instance) => printableLine(`; ${instance.id}: ${problemOf(verdictOf(instance)) ?? instance.status}`));
+      .map((instance) => printableLine(`; ${instance.id}: ${problemAt(instance)}`));
     const why =
       instances.length > 0
         ? problems.join('')
@@ -70,8 +72,15 @@ interface Wish {
   readonly timeoutMs: number;
 }
 
+interface Found {
+  readonly instances: readonly Instance[];
+  /** Those that serve, and admit all their callers. */
+  readonly answered: readonly Instance[];
+  readonly shutOut: ShutOutHosts;
+}
+
 /** The wanted instances, as soon as enough of them are answered, or when the time is up. */
-async function awaited(session: Session, { service, isWanted, count, timeoutMs }: Wish): Promise<readonly Instance[]> {
+async function awaited(session: Session, { service, isWanted, count, timeoutMs }: Wish): Promise<Found> {
   const { clock } = session;
   const endMs = clock.monotonicMs() + timeoutMs;
   for (let pause: number = pauseMs.min; ; pause = Math.min(2 * pause, pauseMs.max)) {
@@ -79,7 +88,10 @@ async function awaited(session: Session, { service, isWanted, count, timeoutMs }
       const instances = (await readAllLayouts(session, service)).instances
         .map(({ instance }) => instance)
         .filter(isWanted);
-      if (instances.filter(isServing).length >= count || clock.monotonicMs() >= endMs) return instances;
+      const isGuarded = instances.some((instance) => instance.isGuarded);
+      const shutOut: ShutOutHosts = isGuarded ? await readShutOutHosts(session, service) : () => [];
+      const answered = instances.filter((instance) => isServing(instance) && shutOut(instance).length === 0);
+      if (answered.length >= count || clock.monotonicMs() >= endMs) return { instances, answered, shutOut };
     } catch (error) {
       // The cluster may be restarting or electing a leader, which a deploy must survive.
       if (isLasting((error as Error).cause as Error | undefined) || clock.monotonicMs() >= endMs) throw error;

@@ -265,7 +265,8 @@ export const rulesPrefix = declare('routing/rules/SERVICE', 'JSON', ['operator']
 });
 export const intentionsPrefix = declare('routing/intentions/SERVICE', 'JSON', ['operator'], 'data', {
   restore: 'named',
-  content: 'the [intention](intentions.md) of a service: its `mode`, and the `callers` and `networks` that it allows',
+  content:
+    'the [intention](intentions.md) of a service: its `mode`, the `callers` and `networks` that it allows, and `createdMs`',
 });
 export const guardCallersPrefix = declare('guard/callers/SERVICE/NODE', 'JSON', ['guard'], 'node', {
   content: 'the `addresses` of a host that declares a caller of this name',

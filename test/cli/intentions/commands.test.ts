@@ -109,7 +109,7 @@ test('enforce names everything that speaks against it, and with --force what it 
 });
 
 test('enforce waits for what the guards have seen but not reported yet', async (t) => {
-  const { report, run } = await guardedSite(t);
+  const { put, report, run, stored } = await guardedSite(t);
   await run('intention mode db log');
   const revision = async (): Promise<number> => JSON.parse((await run('intention list -w json')).stdout)[0].revision;
   const before = await revision();
@@ -119,9 +119,46 @@ test('enforce waits for what the guards have seen but not reported yet', async (
   await report('db-1', { seen: [sighting('address', '127.0.9.9')] });
   t.regex((await enforcing).stderr, /would cut 127.0.9.9/);
   await run('intention allow 127.0.9.9 db');
-  t.deepEqual(await run('intention mode db enforce'), {
-    exitCode: 0,
-    stdout: 'intention of db: mode enforce (was log)\n',
-    stderr: '',
-  });
+  const enforced = await run('intention mode db enforce');
+  t.like(enforced, { exitCode: 0, stdout: 'intention of db: mode enforce (was log)\n' });
+  t.regex(enforced.stderr, /^Warning: callers have been observed only since .*\n$/);
+  await put('routing/intentions/db', { ...(await stored()), mode: 'log', createdMs: Date.now() - 86_400_000 });
+  t.like(await run('intention mode db enforce'), { exitCode: 0, stderr: '' });
+});
+
+test('a deploy stops while a running host is not admitted at the new instance', async (t) => {
+  const { core, put, run } = await guardedSite(t);
+  const filter = (revision) =>
+    put('guard/callers/billing/app-1', { addresses: ['127.0.2.1'], filters: [{ service: 'db', revision }] });
+  await put('routing/intentions/db', { mode: 'enforce', callers: ['billing', 'report'] });
+  await filter(JSON.parse(await core.run('get', 'none', '-w', 'json')).header.revision);
+  await put('services/db/new', { node: 'db-2', address: '127.0.1.2', port: 80, isGuarded: true });
+  await put('guard/places/db/db-2~127.0.1.2~80', {});
+  t.is((await run('service wait db one --timeout=0s')).exitCode, 0);
+  for (const command of ['service wait db new --timeout=0s', 'service drain db one']) {
+    const { exitCode, stderr } = await run(command);
+    t.is(exitCode, 1);
+    t.regex(stderr, /the callers on app-1 are not admitted there/);
+  }
+  await filter(1_000_000);
+  for (const command of ['service wait db new', 'service drain db one']) t.is((await run(command)).exitCode, 0);
+});
+
+test('a host that goes back to 0.4.0 loses the callers that it has filtered, and no others', async (t) => {
+  const { core, put } = await guardedSite(t);
+  const start = async (node, lease, release) => {
+    await put(`registry/leases/${node}~${lease}`, { node, holder: 'agent', ttlSeconds: 15, since: 1, release });
+    await put(`nodes/${node}`, {});
+  };
+  const filtering = { addresses: ['127.0.4.1'], filters: confirmed() };
+  await put('guard/callers/report/app-2', { addresses: ['127.0.3.1'], isWhole: true, filters: [] });
+  await start('app-2', 1, '0.4.0');
+  await start('a-upgraded', 2, '0.4.0');
+  await put('guard/callers/billing/a-upgraded', filtering);
+  await start('a-upgraded', 3, '0.5.0');
+  await start('app-1', 4, '0.4.0');
+  const callers = async () =>
+    (await core.run('get', '--prefix', '--keys-only', '/rollcall/guard/callers/')).match(/\w+\/[\w-]+$/gm);
+  await eventually('the withdrawal', async () => !(await callers()).includes('billing/app-1'));
+  t.deepEqual(await callers(), ['billing/a-upgraded', 'report/app-2']);
 });
