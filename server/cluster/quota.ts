@@ -17,6 +17,7 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { AlarmRequestAlarmAction, AlarmType } from '../../common/wire/api/generated/messages.ts';
+import { entryVersionsPrefix, plainVersionsPrefix } from '../../registry/model/key-kinds.ts';
 import type { AlarmCommand } from '../commands/generated/commands.ts';
 import type { Alarms } from './alarms.ts';
 import type { Claim, Reserve } from './reserve.ts';
@@ -79,7 +80,7 @@ export class Quota {
   async #admitCaughtUp<T>(cost: number, write: () => Promise<T>, claim: Claim | undefined): Promise<T> {
     await this.#options.linearize();
     if (this.#admits(cost, claim)) return write();
-    if (!this.#options.alarms.noSpace) {
+    if (!this.#options.alarms.noSpace && !hasCopies(claim)) {
       this.#raise();
       await this.#proposing;
     }
@@ -144,4 +145,10 @@ export class Quota {
         this.#proposing = undefined;
       });
   }
+}
+
+/** The writer of earlier values repeats its change without them, which an alarm would refuse too. */
+function hasCopies(claim: Claim | undefined): boolean {
+  const isCopy = (key: string): boolean => key.startsWith(entryVersionsPrefix) || key.startsWith(plainVersionsPrefix);
+  return claim !== undefined && 'puts' in claim && claim.puts.some(({ key }) => isCopy(key.toString('latin1')));
 }

@@ -35,6 +35,7 @@ import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Callers, Check } from './callers.ts';
 import type { Headers } from './headers.ts';
+import { checkLook } from './look-limit.ts';
 import { RangeStream } from './range-stream.ts';
 import type { ReadTurns, SlicedWork } from './read-turns.ts';
 import { checkDeleteRange, checkPut, checkRange, checkTxn, isReadOnly, isSerializable } from './request-checks.ts';
@@ -107,7 +108,8 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
 
   put(request: PutRequest, call: Call): Promise<PutResponse> {
     checkPut(request);
-    const { quota } = this.#parts;
+    const { quota, store } = this.#parts;
+    checkLook(store, request);
     const command = { ...emptyCommand, put: request };
     const cost = putCost(request);
     if (quota.hasRoom(cost)) return this.#propose(command, call);
@@ -124,10 +126,12 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
     const onlyReads = isReadOnly(request);
     checkTxnWork(this.#parts.store, request, onlyReads);
     if (onlyReads) return this.#readTxn(request, call);
+    const puts = putsOf(request);
+    for (const each of puts) checkLook(this.#parts.store, each);
     const cost = txnCost(request);
     const write = (): Promise<TxnResponse> => this.#writeTxn(request, call);
     const { quota } = this.#parts;
-    return cost === 0 || quota.hasRoom(cost) ? write() : quota.admit(cost, write, { puts: putsOf(request) });
+    return cost === 0 || quota.hasRoom(cost) ? write() : quota.admit(cost, write, { puts });
   }
 
   /**

@@ -216,3 +216,23 @@ test('every kind of key that has a node in its name is charged to that host', (t
     isRegistration: true,
   });
 });
+
+test('a change whose earlier value does not fit raises no alarm, so it works without the copy', async (t) => {
+  const node = await open();
+  const change = put('/rollcall-kv/data/a', 'small');
+  const copy = put('/rollcall-kv/versions/61/1', 'v'.repeat(quotaBytes));
+  await t.throwsAsync(node.txn({ success: [change, copy] }), noSpace);
+  t.like(await node.txn({ success: [change] }), { succeeded: true });
+});
+
+test('the keys that a viewer may write are few and small', async (t) => {
+  const node = await open({ quotaBytes: 100 * quotaBytes });
+  const look = (at) => `/rollcall/usage/looks/${at}`;
+  await t.throwsAsync(node.put(look(0), large), { message: /too large/ });
+  await t.throwsAsync(node.txn({ failure: [put(look(0), large)] }), { message: /too large/ });
+  for (let at = 0; at < 1_000; at += 100)
+    await node.txn({ success: Array.from({ length: 100 }, (_, more) => put(look(at + more), '{}')) });
+  await t.throwsAsync(node.put(look('more'), '{}'), { message: /too many requests/ });
+  await node.put(look(0), '{}');
+  await node.put('/rollcall/usage/looks0', large);
+});
