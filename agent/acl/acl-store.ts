@@ -65,7 +65,12 @@ export class AclStore {
       const revision = await writeAcls(this.#options.service, write).catch((error) =>
         refuse(error, this.#options.node),
       );
-      if (revision !== undefined) return reached(this.#options, revision);
+      if (revision === undefined) continue;
+      // In a full store, removals leave the version as it is.
+      const isOver = (now: AclTable): boolean =>
+        now.revision > write.after ||
+        changes.every((it) => 'remove' in it && !now.get(it.list, it.remove)?.modRevision);
+      return reached(this.#options, revision, isOver);
     }
     throw new Refusal(429, 'the ACLs are being changed by others; try again');
   }
@@ -105,8 +110,9 @@ async function readVersion(service: Service): Promise<number | undefined> {
 async function reached(
   { clock, rules }: Pick<AclStoreOptions, 'clock' | 'rules'>,
   revision: number,
+  isOver: (table: AclTable) => boolean = () => true,
 ): Promise<AclTable> {
-  const isMet = (): boolean => rules.table.revision >= revision;
+  const isMet = (): boolean => rules.table.revision >= revision && isOver(rules.table);
   const isReached = await waitUntil(clock, { isMet, changes: rules.onChange, timeoutMs: catchUpMs });
   return isReached ? rules.table : noAnswer(catchUpMs);
 }

@@ -2,7 +2,8 @@
 // changed any ACL since. So names stay unique without an index.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { type RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import { type RequestOp, TxnRequest, type TxnResponse } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import { aclModeKey, aclVersionKey } from '../model/key-kinds.ts';
@@ -28,12 +29,19 @@ export interface AclWrite {
 /** Resolves with the next revision, or with undefined if the table was outdated. Rejects with the error of the cluster. */
 export async function writeAcls(service: Service, { after, changes, lastMode }: AclWrite): Promise<number | undefined> {
   const noted = changes.findLast((change) => 'mode' in change)?.mode ?? lastMode ?? '';
-  const request = TxnRequest.create({
-    compare: [isUnchanged(aclVersionKey, after)],
-    success: [put(aclVersionKey, Buffer.from(noted)), ...changes.flatMap(operationsOf)],
-  });
-  const { header, succeeded } = await service.txn(request, outgoingCall({ timeoutMs }));
-  return succeeded ? header!.revision : undefined;
+  const commit = async (...version: RequestOp[]): Promise<TxnResponse> => {
+    const success = [...version, ...changes.flatMap(operationsOf)];
+    const request = TxnRequest.create({ compare: [isUnchanged(aclVersionKey, after)], success });
+    return service.txn(request, outgoingCall({ timeoutMs }));
+  };
+  try {
+    const { header, succeeded } = await commit(put(aclVersionKey, Buffer.from(noted)));
+    return succeeded ? header!.revision : undefined;
+  } catch (error) {
+    // A revocation must not need room. It leaves the version as it is, because a full store takes no other change.
+    if (!isApiError(error, 'noSpace') || !changes.every((change) => 'remove' in change)) throw error;
+    return (await commit()).succeeded ? after : undefined;
+  }
 }
 
 function operationsOf(change: AclChange): readonly RequestOp[] {

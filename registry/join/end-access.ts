@@ -3,14 +3,14 @@
 
 import type { KeyRange } from '../../common/client/prefix-range.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { unless } from '../../common/wire/api/errors.ts';
+import { isApiError, unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { isAbsent } from '../../common/wire/api/txn.ts';
 import { endLeases } from '../etcd-roles/change-access.ts';
 import { agentUser } from '../etcd-roles/wanted-access.ts';
 import { guardedIn, servicesIn } from '../identity/host-rights.ts';
 import type { Change, KnownRecords } from '../identity/known-records.ts';
-import { hostsCalled, leftBehind, removal, revocation } from '../identity/removal.ts';
+import { dependents, hostsCalled, leftBehind, removal, revocation } from '../identity/removal.ts';
 import { clusterActor, noteKey } from '../model/change-note.ts';
 import type { RemovalRecord } from '../model/join-records.ts';
 import { hostRecordKey, removalKey, tokenRecordKey } from '../model/join-records.ts';
@@ -82,11 +82,17 @@ export async function forgetHosts(store: JoinStore, node: string, nowMs: number)
 
 /** False if the cluster has no such token. */
 export async function revokeToken(store: JoinStore, id: string, nowMs: number): Promise<boolean> {
-  const records = await changeRecords(
-    store,
-    [tokenRecordKey(id), prefixRange(hostsPrefix), prefixRange(removalsPrefix)],
-    (known) => (known.tokens.has(id) ? { writes: revocation(known, id, nowMs) } : undefined),
-  );
+  const which = [tokenRecordKey(id), prefixRange(hostsPrefix), prefixRange(removalsPrefix)];
+  const records = await changeRecords(store, which, (known) =>
+    known.tokens.has(id) ? { writes: revocation(known, id, nowMs) } : undefined,
+  ).catch((error: unknown) => {
+    if (!isApiError(error, 'noSpace')) throw error;
+    // A cluster that is out of space still deletes. That ends a token, but not a sync or link that has used it.
+    return changeRecords(store, which, (known) => {
+      if (dependents(known, id).length > 0) throw error;
+      return { writes: { [tokenRecordKey(id)]: undefined } };
+    });
+  });
   return records.tokens.has(id);
 }
 

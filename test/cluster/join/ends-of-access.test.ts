@@ -7,6 +7,7 @@ import { fetchText } from '../../../common/http/send-request.ts';
 import { pemOf } from '../../../common/join/machine-files.ts';
 import { keyOfLink } from '../../../common/join/shared-key.ts';
 import { pemTls } from '../../../common/tls/client-tls.ts';
+import { AlarmRequest, AlarmRequestAlarmAction, AlarmType } from '../../../common/wire/api/generated/messages.ts';
 import type { LinkAccess } from '../../../registry/model/datacenter-record.ts';
 import {
   aclPrefix,
@@ -18,7 +19,7 @@ import {
 } from '../../../registry/model/key-kinds.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
 import { eventually } from '../../harness/eventually.ts';
-import { coreNode, foundCluster, hostNode, type Machine } from '../../harness/joined-cluster.ts';
+import { call, coreNode, foundCluster, hostNode, type Machine } from '../../harness/joined-cluster.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
 import * as issuer from '../../registry/login/issuer.ts';
 
@@ -208,4 +209,33 @@ test.serial('cert rotate names the hand-made certificates that were used, also b
   const { stderr } = await runToEnd([...core.flags(), 'cert', 'rotate']);
   t.regex(stderr, /^Warning: .*\n {2}"billing", serial \w+, used from 127.0.0.1 on [\d-]+\n$/);
   t.regex(await core.run('cert', 'rotate', '--dry-run'), /in use: 0\./);
+});
+
+test.serial('tokens can be revoked while an alarm stops every put', async (t) => {
+  t.timeout(180_000);
+  const [core] = await foundCluster(t, 1);
+  const [root, leaked] = [(await core.run('acl', 'bootstrap')).trim(), await core.token('--services=leak')];
+  const host = await (await hostNode(t, 'host-4')).start(await core.token('--acl'));
+  await core.run('acl', 'enable');
+  const ask = (secret, method, path, body?) =>
+    fetch(`http://${host.endpoint}/v1/acl/${path}`, { method, body, headers: { 'X-Consul-Token': secret } });
+  const { AccessorID, SecretID } = await eventually('a token', async () => {
+    const response = await ask(root, 'PUT', 'token', '{}');
+    return response.ok && response.json();
+  });
+  t.is((await ask(SecretID, 'GET', 'token/self')).status, 200);
+  const alarm = AlarmRequest.create({
+    action: AlarmRequestAlarmAction.ACTIVATE,
+    memberId: 1n,
+    alarm: AlarmType.NOSPACE,
+  });
+  await core.client([core.endpoint], 'root-').alarm(alarm, call());
+
+  t.not((await ask(root, 'PUT', 'token', '{}')).status, 200);
+  t.is((await ask(root, 'DELETE', `token/${AccessorID}`)).status, 200);
+  t.is((await ask(SecretID, 'GET', 'token/self')).status, 403);
+  const id = /^(\w+) .*leak/m.exec(await core.run('join-token', 'list'))[1];
+  await core.run('join-token', 'revoke', id);
+  t.false((await core.run('join-token', 'list')).includes(id));
+  t.regex(await (await hostNode(t, 'host-5')).refusal(leaked), /token/);
 });
