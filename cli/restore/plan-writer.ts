@@ -1,8 +1,10 @@
 // Carries out a plan, one transaction at a time. Each write compares the revision that the plan has
 // seen, so a key that a client has changed or locked since then stays as it is, and is reported.
-// Deletions come last: a restore that is interrupted early has removed nothing.
+// Deletions come last: a restore that is interrupted early has removed nothing. Only a full
+// store gets them first, because they make the room.
 
-import { isTooLarge } from '../../common/wire/api/errors.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { isApiError, isTooLarge } from '../../common/wire/api/errors.ts';
 import { type Compare, type KeyValue, type RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import type { BackupKeys } from './backup-keys.ts';
@@ -39,10 +41,19 @@ export class PlanWriter {
     let keys = 0;
     // A key is in the request twice: in its comparison and in its operation.
     const bytesOf = ({ write, value }: Step): number => 2 * write.key.length + (value?.length ?? 0);
-    for await (const batch of batches(stepsOf(plan, backup), bytesOf)) {
-      await this.#send(batch);
-      keys += batch.length;
-      onProgress(keys);
+    const sendAll = async (steps: AsyncIterable<Step> | Iterable<Step>): Promise<void> => {
+      for await (const batch of batches(steps, bytesOf)) {
+        await this.#send(batch);
+        keys += batch.length;
+        onProgress(keys);
+      }
+    };
+    try {
+      await sendAll(stepsOf(plan, backup));
+    } catch (error) {
+      if (!isApiError(error, 'noSpace') || plan.deletions.length === 0) throw error;
+      await sendAll(stepsOf({ ...plan, puts: new Map() }, backup));
+      throw new Error(`${messageOf(error)}; the deletions are done, so repeat the command when the alarm has ended`);
     }
   }
 

@@ -8,6 +8,7 @@ import { PlanWriter } from '../../../cli/restore/plan-writer.ts';
 import { planRestore } from '../../../cli/restore/restore-plan.ts';
 import { isRead } from '../../../common/client/retry-policy.ts';
 import { openFileAccess } from '../../../common/snapshot/bbolt/file-access.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
 import { TestCluster } from '../../harness/cluster.ts';
@@ -61,6 +62,17 @@ test('a second run does what an interrupted one has left', async (t) => {
   const { stdout } = await cluster.restore();
 
   t.regex(stdout, /to create: 44, to replace: 0, to delete: 1, already equal: 256\n/);
+  t.deepEqual(await cluster.keys(), tree);
+});
+
+test('in a full store, a restore makes its deletions, so that the next run has room', async (t) => {
+  const cluster = await damagedCluster(t);
+
+  await t.throwsAsync(restoreWith(t, cluster, apiError('noSpace')), {
+    message: /space exceeded; the deletions are done/,
+  });
+
+  t.regex((await cluster.restore()).stdout, /to delete: 0,/);
   t.deepEqual(await cluster.keys(), tree);
 });
 
