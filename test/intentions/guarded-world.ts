@@ -1,7 +1,7 @@
 // A joined cluster whose machines each have a network namespace, a host and a guard. The core node routes
 // between them. Machine number N has the address 10.0.N.2.
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
 import { eventually } from '../harness/eventually.ts';
@@ -15,6 +15,8 @@ export interface HostWishes {
   readonly tokenFlags?: readonly string[];
   readonly hasGuard?: boolean;
   readonly isVirtual?: boolean;
+  /** For its data. If a host has joined there, it starts without a token. */
+  readonly directory?: string;
 }
 
 export class GuardedHost {
@@ -66,20 +68,23 @@ export class GuardedWorld {
   readonly #directory: string;
   #hosts = 0;
 
-  static async create(t: Scope): Promise<GuardedWorld> {
-    const world = new GuardedWorld(t, await IsolatedMachine.create(t));
+  static async create(
+    t: Scope,
+    { directory = temporaryDirectory(t), coreFlags = [] as string[] } = {},
+  ): Promise<GuardedWorld> {
+    const world = new GuardedWorld(t, await IsolatedMachine.create(t), directory);
     await world.machine.shell('echo 1 > /proc/sys/net/ipv4/ip_forward; ip address add 10.0.0.1/32 dev lo');
-    await world.startCore();
+    await world.startCore(...coreFlags);
     return world;
   }
 
-  private constructor(t: Scope, machine: IsolatedMachine) {
+  private constructor(t: Scope, machine: IsolatedMachine, directory: string) {
     this.#scope = t;
     this.machine = machine;
-    this.#directory = temporaryDirectory(t);
+    this.#directory = directory;
   }
 
-  async startCore(): Promise<void> {
+  async startCore(...flags: readonly string[]): Promise<void> {
     const urls = [
       ...['listen-client', 'advertise-client'].map((flag) => `--${flag}-urls=https://10.0.0.1:2379`),
       ...['listen-peer', 'initial-advertise-peer'].map((flag) => `--${flag}-urls=https://10.0.0.1:2380`),
@@ -91,6 +96,7 @@ export class GuardedWorld {
       '--name=core',
       `--data-dir=${this.#directory}`,
       ...urls,
+      ...flags,
     ]);
     await this.core.waitFor('ready');
   }
@@ -128,19 +134,27 @@ export class GuardedWorld {
 
   async join(
     node: string,
-    { flags = [], hasGuard = true, isVirtual, tokenFlags = [] }: HostWishes = {},
+    {
+      flags = [],
+      hasGuard = true,
+      isVirtual,
+      tokenFlags = [],
+      directory = temporaryDirectory(this.#scope),
+    }: HostWishes = {},
   ): Promise<GuardedHost> {
-    const [number, directory] = [++this.#hosts, temporaryDirectory(this.#scope)];
+    const number = ++this.#hosts;
     const machine = await this.machine.attach(`lan${number}`, `10.0.${number}`);
     await this.machine.shell(`ip route replace 10.0.${number}.0/24 dev lan${number} src 10.0.0.1`);
     await machine.shell('echo nameserver 127.0.0.1 > /etc/resolv.conf');
     const joined = new GuardedHost(machine, `10.0.${number}.2`, directory);
     if (isVirtual) await machine.shell(`${rollcall.join(' ')} virtual setup --range=${range} --interface=docker0`);
     if (hasGuard) await joined.startGuard();
-    const token = (await this.run(['join-token create', ...tokenFlags].join(' '))).trim();
+    const hasJoined = existsSync(join(directory, 'host/tls/machine.json'));
+    const token = hasJoined ? undefined : (await this.run(['join-token create', ...tokenFlags].join(' '))).trim();
     joined.host = await Unit.create(this.#scope, [
-      ...[...machine.prefix, ...rollcall, 'host', `--node=${node}`, `--join=${token}`, `--data-dir=${directory}/host`],
+      ...[...machine.prefix, ...rollcall, 'host', `--node=${node}`, `--data-dir=${directory}/host`],
       ...[`--guard-socket=${directory}/guard.sock`, '--dns-listen=0.0.0.0:53', '--dns-ttl=0s'],
+      ...(token ? [`--join=${token}`] : []),
       ...(isVirtual ? [`--virtual-range=${range}`] : []),
       ...flags,
     ]);

@@ -1,5 +1,5 @@
-// Data that earlier releases wrote opens whole. Each file in fixtures/ is from write-fixture.ts,
-// write-joined-fixture.ts or write-virtual-fixture.ts.
+// Data that earlier releases wrote opens whole. Each file in fixtures/ is from one of the scripts
+// whose names begin with `write-`.
 
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,6 +12,7 @@ import { dataFormat } from '../../common/runtime/data-format.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { openRegistryCopy } from '../../registry/follow/registry-copy.ts';
+import { historiesIn } from '../../registry/kv/kept-records.ts';
 import { parseHeldRecord } from '../../registry/model/held-record.ts';
 import { defaultPrefix, signInsPrefix } from '../../registry/model/key-kinds.ts';
 import { parseUsageRecord } from '../../registry/model/usage-record.ts';
@@ -20,7 +21,9 @@ import { missingIsolation } from '../harness/isolated-machine.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { execute, memoryDirectory, rollcallBin, temporaryDirectory } from '../harness/rollcall.ts';
 import { missingTools, testUnless } from '../harness/tools.ts';
+import { echo, surprises } from '../intentions/programs.ts';
 import { dial, resolve } from '../virtual/virtual-world.ts';
+import { database, outputsOf, startCore, startHosts, users } from './guarded-site.ts';
 import { base64, Installation, plain } from './installation.ts';
 import { type JoinedExpected, namespaceFlags } from './joined-site.ts';
 import { accessData, agentData, type Expected, history, loginData, routingData, storeData } from './stored-data.ts';
@@ -189,4 +192,38 @@ for (const name of named('virtual-')) {
     t.like(rights, expected.rights as object);
     t.like(rights, { services: { web: 200, db: 403 }, keys: { app: 200, other: 403 } });
   });
+}
+
+for (const name of named('guarded-')) {
+  testUnless(missingIsolation('ss', 'curl')).serial(
+    `${name}: an intention, rules, roles and earlier values stay`,
+    async (t) => {
+      const { directory, expected } = await extracted(t, name, temporaryDirectory(t));
+      const world = await startCore(t, join(directory, 'core'), '24h');
+      t.like(await outputsOf(world), expected.outputs);
+      const { kvs } = JSON.parse(
+        await world.run(`get --prefix /rollcall-kv/versions/ --rev=${expected.revision} -w json`),
+      );
+      const [history] = historiesIn(
+        kvs.map(({ key, mod_revision }) => ({ key: plain(key), modRevision: mod_revision })),
+      ).values();
+      t.is(plain(kvs.find(({ key }) => plain(key).startsWith(history.values[0].name)).value), 'blue');
+      const asAnn = (command) => world.attempt(`--user=ann:ann ${command}`);
+      t.like(await asAnn('service rules set db --slow-start=1s'), { code: 0 });
+      t.regex((await asAnn('service rules set web --slow-start=1s')).stderr, /denied/);
+
+      // Without the core, only the files of guards and hosts can decide.
+      await world.core.end('SIGKILL');
+      const { app, data } = await startHosts(world, directory);
+      await echo(data.machine, [database.port]);
+      const calls = (passes) => [{ ...database, passes }];
+      t.deepEqual(await surprises(app.machine, calls(true), users.billing), []);
+      t.deepEqual(await surprises(app.machine, calls(false), users.stranger), []);
+      t.deepEqual(await surprises(world.machine, calls(false)), []);
+      await world.startCore();
+      await app.sees('db', 1);
+      await world.run('intention revoke billing db --timeout=1m');
+      t.deepEqual(await surprises(app.machine, calls(false), users.billing), []);
+    },
+  );
 }

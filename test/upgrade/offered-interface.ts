@@ -23,6 +23,9 @@ import {
   routingCommands,
   routingRequests,
   routingSetup,
+  ruleCommands,
+  ruleCommandsWithTables,
+  ruleSetup,
   usageCommands,
   v3Calls,
 } from './sample-requests.ts';
@@ -187,6 +190,10 @@ export async function offeredInterface(t: Scope, bin: string): Promise<ReadonlyS
   if (lines.includes('command dashboard')) {
     await at.cli('dashboard', 'link');
     lines.push(...(await commandOutputs(at, dashboardCommands)));
+  }
+  if (lines.includes('command intention')) {
+    for (const command of ruleSetup) await at.cli(...command.split(' '));
+    lines.push(...(await commandOutputs(at, ruleCommands, ruleCommandsWithTables)));
   }
   for (const port of ['server', 'proxy'] as const) lines.push(...(await clusterRoutes(at, port)));
   for (const port of ['server', 'agent', 'proxy'] as const) lines.push(...(await metrics(at, port)));

@@ -117,6 +117,17 @@ export const routingRequests: readonly string[] = gets('/v1/health/service/web?p
 /** After a lookup of `web` and one of `wbe`; each has both JSON and a table. */
 export const usageCommands: readonly string[] = ['service callers web', 'service callers --missing'];
 
+export const ruleSetup: readonly string[] = [
+  'service rules set web --response-timeout=1m --balance=least',
+  'service split web v1=100',
+  'earlier-values keep app/',
+  'access grant ann operator:web --link',
+  'put /rollcall/routing/intentions/web {"mode":"log","callers":["billing"],"networks":["127.0.0.1"]}',
+];
+/** After `ruleSetup`. */
+export const ruleCommandsWithTables: readonly string[] = ['service rules show', 'intention list', 'access list'];
+export const ruleCommands: readonly string[] = [...ruleCommandsWithTables, 'intention show web', 'earlier-values keep'];
+
 /** After a link was created. */
 export const dashboardCommands: readonly string[] = ['dashboard sessions'];
 

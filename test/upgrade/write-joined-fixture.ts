@@ -5,10 +5,11 @@
 // protect nothing.
 
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { eventually } from '../harness/eventually.ts';
 import type { Scope } from '../harness/rollcall.ts';
+import { packFixture } from './fixture-archive.ts';
 import { withScope } from './installation.ts';
 import { type JoinedExpected, JoinedSite, namespaceFlags, type Secrets } from './joined-site.ts';
 
@@ -56,11 +57,7 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
   await running[2]!.end('SIGTERM');
   await Promise.all(running.map((each) => each.end('SIGKILL')));
   writeFileSync(join(directory, 'expected.json'), JSON.stringify(expected, undefined, 1));
-  // RocksDB's text logs are no data, and describe this machine.
-  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
-    if (/\/LOG(\.old\.\d+)?$/.test(name)) rmSync(join(directory, name));
-  }
-  execFileSync('tar', ['czf', file, '--numeric-owner', '--sort=name', '-C', directory, '.']);
+  packFixture(directory, file);
 }
 
 const [bin, file] = process.argv.slice(2);

@@ -3,16 +3,14 @@
 // with what it answered. It needs root. It runs with a host name and a boot id of its own, so the
 // fixture says nothing about this machine. Its tokens protect nothing.
 
-import { execFileSync } from 'node:child_process';
-import { readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { hostname } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join, resolve as resolvePath } from 'node:path';
 import { SignJWT } from 'jose';
 import { anonymousToken } from '../../registry/acl/acl-records.ts';
 import { eventually } from '../harness/eventually.ts';
 import { type Scope, temporaryDirectory } from '../harness/rollcall.ts';
 import { resolve } from '../virtual/virtual-world.ts';
-import { withScope } from './installation.ts';
+import { packFixture, runAsFixtureMachine } from './fixture-archive.ts';
 import { loginKeys, loginSetup } from './sample-requests.ts';
 import { ports, type VirtualExpected, VirtualSite, virtualNames } from './virtual-site.ts';
 
@@ -54,19 +52,9 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
   await host.end('SIGKILL');
   await core.end('SIGKILL');
   writeFileSync(join(directory, 'expected.json'), JSON.stringify(expected, undefined, 1));
-  // RocksDB's text logs are no data, and describe this machine.
-  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
-    if (/\/LOG(\.old\.\d+)?$/.test(name)) rmSync(join(directory, name));
-  }
-  execFileSync('tar', ['czf', file, '--numeric-owner', '--sort=name', '-C', directory, '.']);
+  packFixture(directory, file);
 }
 
 const [bin, file] = process.argv.slice(2);
 if (bin === undefined || file === undefined) throw new Error('usage: write-virtual-fixture.js BIN FILE.tar.gz');
-if (hostname() === 'fixture') await withScope((t) => writeFixture(t, resolvePath(bin), resolvePath(file)));
-else {
-  const setUp = `hostname fixture && mount -t tmpfs fixture /dev/shm && echo fixture > /dev/shm/boot-id &&
-    mount --bind /dev/shm/boot-id /proc/sys/kernel/random/boot_id && exec "$@"`;
-  const command = ['sh', '-c', setUp, 'sh', ...process.argv];
-  execFileSync('unshare', ['--uts', '--mount', ...command], { stdio: 'inherit', timeout: 600_000 });
-}
+await runAsFixtureMachine((t) => writeFixture(t, resolvePath(bin), resolvePath(file)));
