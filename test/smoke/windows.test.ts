@@ -44,7 +44,9 @@ test('a host on Windows joins, serves DNS and the proxy, and keeps its services 
   const host = await startHost();
   machine.start([process.execPath, '-e', 'http.createServer((_, it) => it.end("hello")).listen(7001, "127.0.0.1")']);
   const service = { Name: 'web', Port: 7001, Check: { HTTP: 'http://127.0.0.1:7001/', Interval: '1s' } };
-  await machine.shell(`curl -sf -X PUT http://127.0.0.1:8500/v1/agent/service/register -d '${JSON.stringify(service)}'`);
+  await machine.shell(
+    `curl -sf -X PUT http://127.0.0.1:8500/v1/agent/service/register -d '${JSON.stringify(service)}'`,
+  );
   await isServed('the service');
   t.regex(await admin('cert rotate'), /2 of 2 machines/);
   await host.end('SIGKILL');
