@@ -66,6 +66,11 @@ export async function bootMachine(
   packages: readonly string[],
   plugIn?: (pid: number) => Promise<unknown>,
 ): Promise<BootedMachine> {
+  return bootDebian(t, await installDebian(t, packages), plugIn);
+}
+
+/** Resolves with the root directory. */
+export async function installDebian(t: Scope, packages: readonly string[]): Promise<string> {
   const root = join(temporaryDirectory(t), 'debian');
   const include = ['systemd', 'systemd-sysv', 'dbus', ...packages].join();
   const mirror = 'http://deb.debian.org/debian';
@@ -75,6 +80,14 @@ export async function bootMachine(
   const isolated = ['--mount', '--propagation=private', 'debootstrap', ...args];
   const installed = await execute('unshare', isolated, { timeoutMs: installMs });
   if (installed.code !== 0) throw new Error(`debootstrap failed: ${installed.stdout.slice(-reasonCharsMax)}`);
+  return root;
+}
+
+export async function bootDebian(
+  t: Scope,
+  root: string,
+  plugIn?: (pid: number) => Promise<unknown>,
+): Promise<BootedMachine> {
   let current = await boot(t, root, plugIn);
   const reboot = async (): Promise<void> => {
     await current.end('reboot');

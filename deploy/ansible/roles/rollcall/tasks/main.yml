@@ -1,0 +1,58 @@
+# Every step asks the machine what is left to do, so the next run finishes one that was interrupted.
+
+- name: Check the play
+  ansible.builtin.assert:
+    quiet: true
+    that:
+      - rollcall_package is defined
+      - groups.rollcall_core | default([]) | length > 0
+      - ansible_play_batch | intersect(groups.rollcall_core) | length <= 1
+      - rollcall_variables | to_json is not search('\\\\n')
+    fail_msg: >-
+      Set rollcall_package, list the core nodes in the group rollcall_core, run them with "serial: 1",
+      and keep line breaks out of rollcall_settings.
+
+- name: Check that systemd-resolved runs, or else set rollcall_resolved to false
+  ansible.builtin.command: systemctl is-active systemd-resolved
+  changed_when: false
+  check_mode: false
+  when: rollcall_resolved | bool
+
+- name: Install the package
+  ansible.builtin.import_tasks: package.yml
+
+- name: With --check, stop at a machine that lacks this package
+  ansible.builtin.meta: end_host
+  when: ansible_check_mode and rollcall_installed.rc != 0
+
+- name: Write the settings
+  ansible.builtin.blockinfile:
+    path: /etc/rollcall/rollcall.env
+    block: |
+      {% for name, value in rollcall_variables | dictsort %}
+      {{ name }}={{ (value | lower if value is boolean else value | string) | to_json(ensure_ascii=false) }}
+      {% endfor %}
+  # The lines around the block may hold a token or a password.
+  diff: false
+
+- name: Run the units
+  ansible.builtin.include_tasks: unit.yml
+  loop: "{{ rollcall_units }}"
+  loop_control: { loop_var: rollcall_unit }
+
+- name: Take daily backups
+  ansible.builtin.systemd: { name: rollcall-backup.timer, enabled: true, state: started }
+  when: rollcall_is_core
+
+- name: Forward Rollcall's domain
+  ansible.builtin.import_tasks: resolved.yml
+  when: rollcall_resolved | bool
+
+- name: Wait until the machine reaches the cluster
+  ansible.builtin.command: rollcall endpoint health
+  register: rollcall_health
+  until: rollcall_health.rc == 0
+  retries: 30
+  delay: 2
+  changed_when: false
+  check_mode: false

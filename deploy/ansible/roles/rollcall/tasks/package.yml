@@ -1,0 +1,30 @@
+- name: Install the programs that virtual addresses and the guard need
+  ansible.builtin.package:
+    name: [nftables, "{{ 'iproute2' if rollcall_is_debian else 'iproute' }}"]
+
+- name: Copy the package
+  ansible.builtin.copy: { src: "{{ rollcall_package }}", dest: "{{ rollcall_copy }}", mode: "0644" }
+  diff: false
+
+- name: Compare it with the installed version
+  ansible.builtin.shell: >-
+    {% if rollcall_is_debian %}
+    [ "$(dpkg-query -Wf '${db:Status-Status} ${Version}' rollcall)" = "installed $(dpkg-deb -f {{ rollcall_copy }} Version)" ]
+    {% else %}
+    rpm -q "$(rpm -qp {{ rollcall_copy }})"
+    {% endif %}
+  register: rollcall_installed
+  failed_when: false
+  changed_when: false
+  check_mode: false
+
+- name: Install it, which restarts the units that run
+  when: rollcall_installed.rc != 0
+  block:
+    - ansible.builtin.import_tasks: majority.yml
+
+    # Unlike the module apt, this also finishes an interrupted installation.
+    - name: Run the package manager
+      ansible.builtin.command: >-
+        {{ 'apt-get -o DPkg::Lock::Timeout=120 --reinstall' if rollcall_is_debian else 'dnf' }} install -y {{ rollcall_copy }}
+      environment: { DEBIAN_FRONTEND: noninteractive }

@@ -1,0 +1,131 @@
+// The Ansible role on five booted Debians, over SSH: it installs, upgrades and repairs a fleet.
+// ROLLCALL_OLDER_DEB names the package of an earlier release. Without it, this one gets a lower version.
+
+import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type BootedMachine, bootDebian, installDebian, missingMachine } from '../harness/booted-machine.ts';
+import { eventually } from '../harness/eventually.ts';
+import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
+import { execute, temporaryDirectory } from '../harness/rollcall.ts';
+import { testUnless } from '../harness/tools.ts';
+import { buildPackages, missingBuilder } from './build-packages.ts';
+
+const test = testUnless(missingBuilder ?? (await missingMachine()) ?? missingIsolation('ansible-playbook', 'ssh'));
+const playbook = join(import.meta.dirname, '../../../deploy/ansible/rollcall.yml');
+const packages = ['iproute2', 'nftables', 'openssh-server', 'python3-apt', 'systemd-resolved'];
+const names = ['core-1', 'core-2', 'core-3', 'web-4', 'web-5'];
+const addressOf = (name: string): string => `10.0.9.1${name.at(-1)}`;
+const listOf = (some: readonly string[]) => ({
+  hosts: Object.fromEntries(some.map((name) => [name, { ansible_host: addressOf(name) }])),
+});
+const node = '/usr/lib/rollcall/bin/node';
+const servers = `http.createServer((_, it) => it.end()).listen(7001); net.createServer((it) => it.on("error", () => {}).pipe(it)).listen(7002)`;
+
+test('one command installs a fleet, upgrades it under load, and replaces a core node', async (t) => {
+  t.timeout(3_000_000);
+  const [out, operator] = [temporaryDirectory(t), await IsolatedMachine.create(t)];
+  await buildPackages(out, '--only=deb');
+  const newer = join(out, readdirSync(out).find((name) => name.endsWith('.deb'))!);
+  const older = process.env.ROLLCALL_OLDER_DEB ?? join(out, 'older.deb');
+  const image = await installDebian(t, packages);
+  const prepare = `cd ${out}; ssh-keygen -qN '' -t ed25519 -f key; install -D key.pub ${image}/root/.ssh/authorized_keys
+    ln -sf /run/systemd/resolve/stub-resolv.conf ${image}/etc/resolv.conf
+    for name in ${names.join(' ')}; do cp -a ${image} $name; echo $name > $name/etc/hostname; done
+    [ ! -e ${older} ] || exit 0
+    dpkg-deb -R ${newer} older; sed -i 's/^Version: .*/Version: 0.0.1/' older/DEBIAN/control; dpkg-deb -Znone -b older ${older}`;
+  t.like(await execute('sh', ['-ec', prepare], { timeoutMs: 300_000 }), { code: 0, stderr: '' });
+  await operator.shell('ip link add lan up type bridge; ip address add 10.0.9.1/24 dev lan');
+  const machines: Record<string, BootedMachine> = {};
+  for (const name of names) {
+    machines[name] = await bootDebian(t, join(out, name), (pid) =>
+      operator.shell(`ip link add v${pid} up master lan type veth peer name eth0 address 02:00:00:00:00:0${name.at(-1)} netns ${pid}
+        nsenter --net --target=${pid} sh -ec 'ip address add ${addressOf(name)}/24 dev eth0; ip link set eth0 up
+          ip route add default via 10.0.9.1'`),
+    );
+  }
+  const on = async (name: string, command: string): Promise<string> => {
+    const { code, stdout, stderr } = await machines[name]!.run(command);
+    t.is(code, 0, `${name}: ${command}:\n${stdout}${stderr}`);
+    return stdout;
+  };
+  const vars = {
+    ansible_user: 'root',
+    ansible_ssh_private_key_file: join(out, 'key'),
+    ansible_ssh_common_args: `-o StrictHostKeyChecking=accept-new -o UserKnownHostsFile=${out}/known`,
+    rollcall_host_rights: ['--kv'],
+  };
+  const children = { rollcall_core: listOf(names.slice(0, 3)), rollcall_hosts: listOf(names.slice(3)) };
+  writeFileSync(join(out, 'inventory.json'), JSON.stringify({ rollcall: { vars, children } }));
+  const play = async (variables: object, ...flags: string[]) => {
+    const args = ['-vvv', '--diff', '-i', join(out, 'inventory.json'), '-e', JSON.stringify(variables), ...flags];
+    const log = join(out, 'ansible.log');
+    const argv = ['-c', '"$@" > "$0" 2>&1', log, ...operator.prefix, 'ansible-playbook', ...args, playbook];
+    const env = { HOME: out, ANSIBLE_PIPELINING: 'true', LC_ALL: 'C.UTF-8' };
+    const { code } = await execute('sh', argv, { env, timeoutMs: 900_000 });
+    const output = readFileSync(log, 'utf8');
+    t.false(output.includes('rollcall1.'), 'no token appears in the output');
+    const changed = [...output.matchAll(/^(\S+) +: ok=\d+ +changed=[1-9]/gm)].map(([, name]) => name);
+    return { code, changed, end: output.slice(-5000) };
+  };
+  const succeed = async (variables: object, changed: readonly string[], ...flags: string[]): Promise<void> => {
+    const result = await play(variables, ...flags);
+    t.like(result, { code: 0, changed }, result.end);
+    t.log(`${JSON.stringify(variables)} ${flags.join(' ')} changed: ${changed}`);
+  };
+  const voters = async (): Promise<number> =>
+    (await on('core-2', 'rollcall member list')).match(/started.*false$/gm)?.length ?? 0;
+
+  await succeed({ rollcall_package: older }, names);
+  await succeed({ rollcall_package: older }, []);
+  t.is(await voters(), 3);
+  for (const name of names) await on(name, '! grep -r "^ROLLCALL_.*\\(JOIN\\|INIT\\)=" /etc/rollcall');
+  for (const name of ['core-3', 'web-4']) {
+    await on(
+      name,
+      `systemd-run --unit=web ${node} -e '${servers}' && cd /etc/rollcall/services &&
+      printf 'service: web\\nport: 7001\\n' > web.yaml && printf 'service: echo\\nport: 7002\\n' > echo.yaml`,
+    );
+  }
+  await on('core-1', 'rollcall put kept yes');
+  const loads = [];
+  for (const name of ['core-1', 'web-5']) {
+    await on(name, 'rollcall service wait web && rollcall service wait echo');
+    copyFileSync(join(import.meta.dirname, 'fleet-requests.js'), join(machines[name]!.root, 'srv/requests.mjs'));
+    await on(name, `systemd-run --unit=load -p StandardOutput=file:/srv/load.json ${node} /srv/requests.mjs`);
+    loads.push(() => on(name, 'systemctl stop load && cat /srv/load.json'));
+  }
+
+  await succeed({ rollcall_package: newer }, names);
+  const settings = { ROLLCALL_HOST_CALLERS: 'report', ROLLCALL_HOST_NODE_META: 'rack=a "b" $c' };
+  const wanted = { rollcall_package: newer, rollcall_guard: true, rollcall_settings: settings };
+  await succeed(wanted, names);
+  await succeed(wanted, []);
+  await succeed(wanted, [], '--check');
+  for (const stop of loads) {
+    const { asked, failed } = JSON.parse(await stop());
+    t.log(asked);
+    t.deepEqual(failed, []);
+  }
+  t.true((await on('core-1', 'rollcall get --prefix /rollcall/nodes/web-5')).includes(JSON.stringify('a "b" $c')));
+  await on('core-1', 'rollcall doctor');
+
+  // The first core node is reinstalled. While it is away, no other may restart.
+  await on('core-1', 'apt-get purge -y rollcall');
+  const pid = 'systemctl show --property=MainPID rollcall-server';
+  const before = await on('core-2', pid);
+  const changed = { ...wanted, rollcall_settings: { ...settings, ROLLCALL_LOG_LEVEL: 'info' } };
+  t.not((await play(changed, '--limit=core-2')).code, 0);
+  t.is(await on('core-2', pid), before);
+  // Without a majority, it must not found a second cluster.
+  await on('core-3', 'systemctl stop rollcall-server');
+  t.regex((await play(changed, '--limit=core-1')).end, /No core node works/);
+  await on('core-3', 'systemctl start rollcall-server');
+  await succeed(changed, names);
+  t.not(await on('core-2', pid), before);
+  t.is(await voters(), 3);
+  t.is(await on('core-1', 'rollcall get kept --print-value-only'), 'yes\n');
+
+  await machines['web-5']!.reboot();
+  const ask = `${node} -e 'fetch("http://web.virtual.rollcall.internal/").then((it) => console.log(it.status))'`;
+  await eventually('the name after a reboot', async () => (await machines['web-5']!.run(ask)).stdout === '200\n');
+});
