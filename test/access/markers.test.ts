@@ -2,7 +2,7 @@
 // finds none. The routes are those of docs/access.md, which routes.test.ts compares with the declared ones, so a
 // new route is visited too.
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { digestOf } from '../../registry/acl/acl-records.ts';
@@ -11,12 +11,13 @@ import { dataPrefix, journalPrefix, keyKinds } from '../../registry/model/key-ki
 import { eventually } from '../harness/eventually.ts';
 import { temporaryDirectory } from '../harness/rollcall.ts';
 import { idOf, linkedSites, peopleOf, putInstance, startHost, type Visitor } from './people.ts';
+import { listedRoutes } from './table.ts';
 
-const table = readFileSync(new URL('../../../docs/access.md', import.meta.url), 'utf8');
-const routesOf = (port: string) =>
-  [...table.matchAll(/^\| `(\/[^`]*)` \| ([^|]+) \| (?:public|read|write) \| (.*) \|$/gm)]
-    .filter(([, , methods, ports]) => /GET|any/.test(methods!) && ports!.includes(port))
-    .map(([, path]) => path!);
+const routesOf = (port: string): string[] =>
+  listedRoutes()
+    .filter(({ method, right }) => /GET|any/.test(method) && /public|read|write/.test(right))
+    .filter(({ ports }) => ports.includes(port))
+    .map(({ path }) => path);
 
 /** Each kind of marker is in a name, and with `-content` in what has that name. */
 const [ofCatalog, ofKeys, ofFar] = ['zzservice|zznode', 'zzkey|zzplain|zzevent|zzquery', 'zzfar'];

@@ -1,5 +1,6 @@
 // A table of who may do what, in Markdown. A row appears once if all its variants (transports,
-// listeners) have the same results, and otherwise once for each result.
+// listeners) have the same results, and otherwise once for each result. Calls and routes with the
+// same rights share a line.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,17 +24,39 @@ export function checkPage(t: ExecutionContext, tables: Readonly<Record<string, s
   t.is(isWriting ? wanted : current, wanted, 'if this is right, run this file with ROLLCALL_WRITE_ACCESS=1');
 }
 
-/** One row for each route, with all the ports that have it. */
+/** Routes share a row if they have the same method, right and ports. The largest parts of the API have rows of their own. */
 export function declarationTable(ports: Readonly<Record<string, readonly Declaration[]>>): string {
-  const rows = new Map<string, string[]>();
+  const routes = new Map<string, string[]>();
   for (const [port, declarations] of Object.entries(ports)) {
     for (const { method, path, right } of declarations) {
-      const row = `\`${path}\` | ${method === 'ALL' ? 'any' : method} | ${right}`;
-      rows.set(row, [...(rows.get(row) ?? []), port]);
+      const route = `${path} ${method === 'ALL' ? 'any' : method} ${right}`;
+      routes.set(route, [...(routes.get(route) ?? []), port]);
     }
   }
-  const lines = [...rows].map(([row, names]) => `${row} | ${names.join(', ')}`).sort();
-  return ['path | method | right | ports', '--- | --- | --- | ---', ...lines].map((line) => `| ${line} |\n`).join('');
+  const rows = new Map<string, { readonly paths: string[]; readonly rights: string }>();
+  for (const route of [...routes.keys()].sort()) {
+    const [path, method, right] = route.split(' ') as [string, string, string];
+    const rights = `${method} | ${right} | ${routes.get(route)!.join(', ')}`;
+    const key = `${/^\/v1\/(acl|agent|catalog|health)\//.exec(path)?.[0] ?? ''} ${rights}`;
+    rows.set(key, { paths: [...(rows.get(key)?.paths ?? []), `\`${path}\``], rights });
+  }
+  const lines = [...rows.values()].map(({ paths, rights }) => `${paths.join(', ')} | ${rights}`);
+  return ['paths | method | right | ports', '--- | --- | --- | ---', ...lines].map((line) => `| ${line} |\n`).join('');
+}
+
+export interface ListedRoute {
+  readonly path: string;
+  readonly method: string;
+  readonly right: string;
+  readonly ports: readonly string[];
+}
+
+/** The routes in the tables that `declarationTable` has written to the page. */
+export function listedRoutes(): ListedRoute[] {
+  const rows = readFileSync(page, 'utf8').matchAll(/^\| `(\/[^|]*)` \| (\w+) \| (\w+) \| ([^|]+) \|$/gm);
+  return [...rows].flatMap(([, paths, method, right, ports]) =>
+    paths!.split('`, `').map((path) => ({ path, method: method!, right: right!, ports: ports!.split(', ') })),
+  );
 }
 
 interface Place {
@@ -60,10 +83,7 @@ export class MarkdownTable {
   }
 
   text(): string {
-    const lines = [
-      [this.#title, ...this.#columns],
-      ['---', ...this.#columns.map(() => '---')],
-    ];
+    const rows = new Map<string, { readonly names: readonly string[]; readonly result: string }>();
     for (const [row, variants] of this.#rows) {
       const byResult = new Map<string, string[]>();
       for (const [variant, cells] of variants) {
@@ -71,9 +91,17 @@ export class MarkdownTable {
         byResult.set(result, [...(byResult.get(result) ?? []), variant]);
       }
       for (const [result, names] of byResult) {
-        lines.push([byResult.size === 1 ? row : `${row} (${names.join('; ')})`, result]);
+        const name = byResult.size === 1 ? row : `${row} (${names.join('; ')})`;
+        // A name with a comma of its own would be hard to read in a list.
+        const key = name.includes(',') ? `${name} ${result}` : result;
+        rows.set(key, { names: [...(rows.get(key)?.names ?? []), name], result });
       }
     }
+    const lines = [
+      [this.#title, ...this.#columns],
+      ['---', ...this.#columns.map(() => '---')],
+      ...[...rows.values()].map(({ names, result }) => [names.join(', '), result]),
+    ];
     return lines.map((cells) => `| ${cells.join(' | ')} |\n`).join('');
   }
 }
