@@ -16,10 +16,11 @@ import {
   tlsKeys,
 } from '../agent/definitions/definition-keys.ts';
 import { options as runOptions } from '../agent/run-options.ts';
-import { loadRole, roleNames, roles, roleTable, syncNames } from '../bin/roles.ts';
+import { clientOptions } from '../common/config/client-options.ts';
 import { markdownTable } from '../common/config/option-text.ts';
-import { keyKinds } from '../registry/model/key-kinds.ts';
+import { type KeyKind, keyKinds } from '../registry/model/key-kinds.ts';
 import { metricTables } from './metrics-reference.ts';
+import { settingTables } from './settings-reference.ts';
 
 export interface GeneratedFile {
   /** From the project's root. */
@@ -30,11 +31,6 @@ export interface GeneratedFile {
 const root = join(import.meta.dirname, '..', '..');
 
 export async function referencePages(): Promise<GeneratedFile[]> {
-  const settings = new Map<string, string>();
-  for (const name of [...roleNames, ...syncNames]) {
-    const table = roleTable(await loadRole(name));
-    settings.set(name, markdownTable({ command: `rollcall ${name}`, table, prefixes: roles[name].prefixes }));
-  }
   const keys = new Map([
     ['service keys', keyTable(serviceKeys)],
     ['port keys', keyTable(portKeys)],
@@ -44,12 +40,13 @@ export async function referencePages(): Promise<GeneratedFile[]> {
     ['http keys', keyTable(httpKeys)],
     ['tls keys', keyTable(tlsKeys)],
   ]);
-  const run = new Map([['run flags', markdownTable({ command: 'rollcall run', table: runOptions, prefixes: [] })]]);
+  const own = Object.fromEntries(Object.entries(runOptions).filter(([flag]) => !Object.hasOwn(clientOptions, flag)));
+  const run = new Map([['run flags', markdownTable({ command: 'rollcall run', table: own, prefixes: [] })]]);
   return [
-    pageWith('docs/settings.md', settings),
+    pageWith('docs/settings.md', await settingTables()),
     pageWith('docs/registration.md', keys),
     pageWith('docs/run.md', run),
-    pageWith('docs/registry-keys.md', new Map([['kinds of keys', kindTable()]])),
+    pageWith('docs/registry-keys.md', kindTables()),
   ];
 }
 
@@ -73,13 +70,32 @@ function pageWith(path: string, tables: ReadonlyMap<string, string>): GeneratedF
   return { path, text };
 }
 
-function kindTable(): string {
-  const rows = keyKinds.map((kind) => {
+/** Keys that hold an operator's data get a row each. Of Rollcall's own state, an operator needs only the writers. */
+function kindTables(): Map<string, string> {
+  const isState = ({ lifetime, restore }: KeyKind): boolean => lifetime !== 'data' && restore === 'never';
+  return new Map([
+    ['kinds of keys', kindTable(keyKinds.filter((kind) => !isState(kind)))],
+    ['keys of state', writerTable(keyKinds.filter(isState))],
+  ]);
+}
+
+function kindTable(kinds: readonly KeyKind[]): string {
+  const rows = kinds.map((kind) => {
     const { content, encoding, lifetime, rest, writers } = kind;
-    const secrets = kind.secrets.map((name) => `; \`${name}\` is secret, and no dashboard shows it`).join('');
+    const secrets = kind.secrets.map((name) => `; \`${name}\` is secret`).join('');
     return `| \`${kind.prefix}${rest}\` | ${encoding} | ${writers.join(', ')} | ${lifetime} | ${kind.restore} | ${content}${secrets} |\n`;
   });
   return `| key | value | written by | lifetime | restore | content |\n|---|---|---|---|---|---|\n${rows.sort().join('')}`;
+}
+
+function writerTable(kinds: readonly KeyKind[]): string {
+  const byWriters = new Map<string, string[]>();
+  for (const { prefix, rest, writers } of kinds) {
+    const who = writers.join(', ');
+    byWriters.set(who, [...(byWriters.get(who) ?? []), `\`${prefix}${rest}\``]);
+  }
+  const rows = [...byWriters].map(([who, keys]) => `| ${who} | ${keys.sort().join(', ')} |\n`);
+  return `| written by | keys |\n|---|---|\n${rows.sort().join('')}`;
 }
 
 function keyTable(keys: Readonly<Record<string, DefinitionKey>>): string {

@@ -15,9 +15,13 @@ import {
   tlsKeys,
 } from '../../agent/definitions/definition-keys.ts';
 import { parseDefinitions } from '../../agent/definitions/parse-definitions.ts';
+import { loadRole, roleNames, roleTable, syncNames } from '../../bin/roles.ts';
+import { defaultTextOf } from '../../common/config/option-text.ts';
 import { referencePages } from '../../deploy/reference.ts';
+import { rolesOfTables } from '../../deploy/settings-reference.ts';
 import { formatInstance } from '../../registry/model/instance.ts';
 import { parseInstance } from '../../registry/model/key-layout.ts';
+import { listedRoutes } from '../access/table.ts';
 import { projectFiles } from './project-files.ts';
 
 const root = join(import.meta.dirname, '..', '..', '..');
@@ -25,6 +29,42 @@ const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
 test('the tables of settings and definition keys are what the code says (npm run generate)', async (t) => {
   for (const { path, text } of await referencePages()) t.is(read(path), text, path);
+});
+
+interface SettingRow {
+  readonly flags: readonly string[];
+  readonly roles: readonly string[];
+  readonly defaults: string;
+  readonly meaning: string;
+}
+
+function settingRows(): SettingRow[] {
+  const tables = read('docs/settings.md').matchAll(/<!-- generated: (.*?) -->(.*?)<!-- end -->/gs);
+  return [...tables].flatMap(([, name, table]) =>
+    [...table!.matchAll(/^\| (`--.*) \|$/gm)].map(([, row]) => {
+      const cells = row!.split(' | ');
+      const roles = rolesOfTables.get(name!) ?? cells[1]!.split(', ');
+      return { flags: cells[0]!.match(/(?<=`--)[\w-]+/g)!, roles, defaults: cells.at(-2)!, meaning: cells.at(-1)! };
+    }),
+  );
+}
+
+test('each flag of each role has one row with its default, and no row repeats another', async (t) => {
+  const rows = settingRows();
+  for (const role of [...roleNames, ...syncNames]) {
+    for (const [flag, option] of Object.entries(roleTable(await loadRole(role)))) {
+      if (option.hidden === true) continue;
+      // In the tables of its DNS responder and its proxy, the host has only the first flag of a row.
+      const found = rows.filter(
+        ({ flags, roles }) =>
+          roles.includes(role) && (role === 'host' && roles.length === 2 ? flags[0] === flag : flags.includes(flag)),
+      );
+      t.is(found.length, 1, `${role} --${flag}`);
+      t.true(found[0]?.defaults.includes(defaultTextOf(option)), `${role} --${flag}`);
+    }
+  }
+  const texts = rows.map(({ flags, meaning }) => `${flags[0]} ${meaning}`);
+  t.deepEqual(texts, [...new Set(texts)]);
 });
 
 const examples = (keys: Readonly<Record<string, DefinitionKey>>): Record<string, unknown> =>
@@ -86,10 +126,10 @@ test("the page lists the agent's routes, all of them and no others", (t) => {
   // Described in the row of `pass`.
   const described = ['PUT /v1/agent/check/warn/web', 'PUT /v1/agent/check/fail/web'];
   // test/access writes this table from the declarations.
-  const declared = [...read('docs/access.md').matchAll(/^\| `(\S+)` \| (\w+) \| \w+ \| .*agent \|$/gm)];
+  const declared = listedRoutes().filter(({ ports }) => ports.includes('agent'));
   const all = declared.map(
-    ([, path, method]) =>
-      `${method} ${path!
+    ({ method, path }) =>
+      `${method} ${path
         .replace(/[{}]/g, '')
         .replace(':file', 'page.js')
         .replace(':verb', 'remove')
