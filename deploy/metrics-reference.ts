@@ -92,7 +92,13 @@ async function registeredDuring(work: () => Promise<void>): Promise<Rows> {
   return rows;
 }
 
+/** These have the meaning that etcd, gRPC and Prometheus' libraries document, so the page only names them. */
+const standardName = /^(etcd|grpc|os|process)_/;
+
 function table(rows: readonly (readonly [name: string, row: string])[]): string {
-  const sorted = rows.toSorted(([one], [other]) => (one < other ? -1 : 1)).map(([, row]) => row);
-  return `${['| metric | type | labels | meaning |', '|---|---|---|---|', ...sorted].join('\n')}\n`;
+  const sorted = rows.toSorted(([one], [other]) => (one < other ? -1 : 1));
+  const own = sorted.filter(([name]) => !standardName.test(name)).map(([, row]) => row);
+  const standard = sorted.filter(([name]) => standardName.test(name)).map(([name]) => `\`${name}\``);
+  const list = standard.length === 0 ? [] : ['', 'These metrics have the names that etcd uses:', standard.join(',\n')];
+  return `${['| metric | type | labels | meaning |', '|---|---|---|---|', ...own, ...list].join('\n')}\n`;
 }
