@@ -2,6 +2,7 @@
 
 import type { OptionValues } from '../../common/config/option.ts';
 import { PutRequest } from '../../common/wire/api/generated/messages.ts';
+import { putKeepingLock } from '../entry-puts.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import { parseInt64 } from '../format/go-number.ts';
@@ -61,7 +62,7 @@ export const put = defineVerb({
       if (input.length > 0) stdinValue = input;
     }
     const request = putRequest(args, values, stdinValue);
-    session.printer.put(await orExit(session.client.put(request, session.call())));
+    session.printer.put(await orExit(putKeepingLock(session, request)));
     return 0;
   },
 });

@@ -34,7 +34,7 @@ export interface KvEntry extends KvContent {
   readonly modifyIndex: number;
 }
 
-const mark = Buffer.from('rollcall-kv {');
+export const mark: Buffer = Buffer.from('rollcall-kv {');
 const lineEnd = 0x0a;
 
 export function storedValue({ value, flags, lockIndex, holder }: KvContent): Buffer {

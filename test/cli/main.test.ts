@@ -31,6 +31,26 @@ withEtcd('a verb’s own flags are not read from variables', async (t) => {
   t.deepEqual(got, { exitCode: 0, stdout: '', stderr: '' });
 });
 
+withEtcd('put keeps the lock of an entry of Consul’s KV, and txn refuses to drop it', async (t) => {
+  const etcd = await Etcd.start(t);
+  const env = { ROLLCALL_ENDPOINTS: etcd.endpoint };
+  const key = '/rollcall-kv/data/lock';
+  const line = (flags: number, session: string): string =>
+    `rollcall-kv {"flags":"${flags}","lockIndex":3,"session":"${session}","behavior":"release","delayMs":0}\n`;
+  const stored = async (): Promise<string> => (await runToEnd(['get', '--print-value-only', key], { env })).stdout;
+  for (const value of ['plain', 'zebra', `${line(7, 'holder')}a`]) {
+    t.is((await runToEnd(['put', key, value], { env })).stdout, 'OK\n');
+    t.is(await stored(), `${value}\n`);
+  }
+  await runToEnd(['put', key, 'b'], { env });
+  t.is(await stored(), `${line(7, 'holder')}b\n`);
+  await runToEnd(['put', key, `${line(8, 'earlier')}c`], { env });
+  const refused = await runToEnd(['txn'], { env, stdin: `\nput ${key} d\n\n\n` });
+  t.is(refused.exitCode, 1);
+  t.regex(refused.stderr, /is locked by the session holder/);
+  t.is(await stored(), `${line(8, 'holder')}c\n`);
+});
+
 test('verbs may be cut short where that is unique', (t) => {
   t.true(isVerb('compact'));
   t.true(isVerb('service'));

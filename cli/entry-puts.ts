@@ -1,0 +1,65 @@
+// Keeps `put` and `txn` from dropping the lock of an entry of Consul's KV. The lock is a part of the
+// stored value, so a bare put would free the key for a second holder. Other keys cost no extra call.
+
+import { unless } from '../common/wire/api/errors.ts';
+import {
+  type KeyValue,
+  type PutRequest,
+  type PutResponse,
+  RangeRequest,
+  TxnRequest,
+} from '../common/wire/api/generated/messages.ts';
+import { isAbsent, putWith } from '../common/wire/api/txn.ts';
+import { entryName } from '../dashboard/key-scope.ts';
+import { hasSameHead } from '../registry/kv/same-head.ts';
+import { readStoredValue, storedValue } from '../registry/model/kv-entry.ts';
+import { ExitError, exitCodes } from './exit-error.ts';
+import { goQuote } from './format/go-quote.ts';
+import type { Session } from './session.ts';
+
+/** Sessions may lock and unlock the key at the same time. */
+const attemptsMax = 20;
+
+export async function putKeepingLock(session: Session, request: PutRequest): Promise<PutResponse> {
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const kvs = await replacedBy(session, request);
+    if (kvs === undefined) return session.client.put(request, session.call());
+    const [kv] = kvs;
+    const change = TxnRequest.create({
+      compare: kv === undefined ? [isAbsent(request.key)] : hasSameHead(kv),
+      success: [putWith({ ...request, value: kv === undefined ? request.value : withLockOf(kv, request.value) })],
+    });
+    const { header, responses, succeeded } = await session.client.txn(change, session.call());
+    if (succeeded) return { ...responses[0]!.responsePut!, header };
+  }
+  throw new ExitError(exitCodes.error, 'other clients change the lock of this key all the time; nothing was changed');
+}
+
+/** A transaction is sent as it was written, so it cannot be made to keep a lock. */
+export async function refuseDroppedLocks(session: Session, { failure, success }: TxnRequest): Promise<void> {
+  for (const { requestPut } of [...success, ...failure]) {
+    const [kv] = (requestPut && (await replacedBy(session, requestPut))) ?? [];
+    const holder = kv && readStoredValue(kv.value).holder;
+    if (holder === undefined || holder.session === readStoredValue(requestPut!.value).holder?.session) continue;
+    const advice = 'use the put command, which keeps the lock';
+    throw new ExitError(exitCodes.error, `${goQuote(kv!.key)} is locked by the session ${holder.session}; ${advice}`);
+  }
+}
+
+/** Undefined if the put replaces no value of an entry, or if the user may only write. */
+async function replacedBy(
+  session: Session,
+  { ignoreValue, key }: PutRequest,
+): Promise<readonly KeyValue[] | undefined> {
+  if (ignoreValue || entryName(key) === undefined) return undefined;
+  const request = RangeRequest.create({ key });
+  return (await unless(['permissionDenied'], async () => session.client.range(request, session.call())))?.kvs;
+}
+
+/** `given` may begin with the line that `get` has shown. Its flags count, but its lock may be outdated. */
+function withLockOf(kv: KeyValue, given: Buffer): Buffer {
+  const [now, wanted] = [readStoredValue(kv.value), readStoredValue(given)];
+  if (now.lockIndex === 0 && now.holder === undefined) return given;
+  const hasLine = wanted.value.length < given.length;
+  return storedValue({ ...now, value: wanted.value, flags: hasLine ? wanted.flags : now.flags });
+}
