@@ -36,6 +36,8 @@ export interface Effects {
   readonly changes: KvOutcome['changes'];
   /** The prefixes that are deleted as a whole. */
   readonly trees: readonly string[];
+  /** The keys whose values may have changed since the read. */
+  readonly overwritten?: ReadonlySet<string>;
 }
 
 export class KeepingWrites {
@@ -60,17 +62,39 @@ export class KeepingWrites {
     return { revision, rows: rows.slice(0, -1), chosen: parseKeptPrefixes(rows.at(-1)!.value) };
   }
 
-  async commit(change: TxnParts, basis: ChangeBasis, { changes, trees }: Effects): Promise<TxnResponse> {
+  async commit(
+    change: TxnParts,
+    basis: ChangeBasis,
+    { changes, overwritten = new Set(), trees }: Effects,
+  ): Promise<TxnResponse> {
     const parts = chosenParts({ chosen: basis.chosen, trees });
     const deleted = await this.#valuesIn(parts, basis.revision);
     const ending = new Map([...endingValues(basis, changes), ...deleted]);
+    const unknown = [...overwritten].filter((key) => basis.chosen.some((it) => key.startsWith(it))).map(dataKey);
+    for (const key of unknown) ending.delete(key);
     const response = await this.#send(change, [...ending.values()]);
     const before = (response.header?.revision ?? 0) - 1;
     const hasDeleted = response.responses.some(({ responseDeleteRange }) => responseDeleteRange?.deleted);
     if (parts.length > 0 && hasDeleted && before > basis.revision) {
       await this.#keepLate(parts, before, basis).catch(() => this.#notKept(dataKey(parts[0]!)));
     }
+    if (unknown.length > 0 && response.succeeded) {
+      await this.#keepOverwritten(unknown, { ...basis, revision: before }, changes).catch(() =>
+        this.#notKept(unknown[0]!),
+      );
+    }
     return response;
+  }
+
+  /** Keeps the values that the keys had at `revision`, the one before their change. */
+  async #keepOverwritten(
+    keys: readonly string[],
+    { chosen, revision }: ChangeBasis,
+    changes: Effects['changes'],
+  ): Promise<void> {
+    const { rows } = await readKeys(this.#service, keys, { revision });
+    const ending = new Map(endingValues({ chosen, revision, rows }, changes));
+    if (ending.size > 0) await this.#send(noParts, [...ending.values()]);
   }
 
   /** Keeps what others have written into the trees between the read and the deletion. */

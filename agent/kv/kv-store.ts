@@ -9,18 +9,21 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
-import type { Compare, RequestOp } from '../../common/wire/api/generated/messages.ts';
+import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { TxnParts } from '../../common/wire/api/txn.ts';
-import { isAbsent, isOlder, isUnchanged, noParts, put, remove } from '../../common/wire/api/txn.ts';
+import { isAbsent, noParts, put, remove } from '../../common/wire/api/txn.ts';
 import { entryOf, type Reading, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
 import { type KvEntry, type LockHolder, storedValue } from '../../registry/model/kv-entry.ts';
 import { dataKey, delayKey, keyBytes, lockKey, sessionKey } from '../../registry/model/kv-layout.ts';
+import { conditionsOf, overwrittenKeys } from './change-conditions.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import { type ChangeBasis, KeepingWrites } from './keeping-writes.ts';
+import { KeyTurns } from './key-turns.ts';
 import type { RecentDeletions } from './recent-deletions.ts';
 import {
   isReadOperation,
+  isTree,
   type KvOperation,
   type KvOutcome,
   type KvState,
@@ -77,8 +80,7 @@ export class KvStore {
   readonly #writes: KeepingWrites;
   /** Reads that have not begun. Requests that arrive in the same turn share them. */
   readonly #planned = new Map<string, PlannedRead>();
-  /** Changes that met another one run one at a time, so that each of them succeeds in the end. */
-  #contended: Promise<unknown> = Promise.resolve();
+  readonly #turns = new KeyTurns();
 
   constructor(options: KvStoreOptions) {
     this.#options = options;
@@ -113,18 +115,17 @@ export class KvStore {
     const [only] = operations;
     if (operations.length === 1 && only?.verb === 'delete-tree') return this.#deleteTree(only.key);
     // A client need not wait for the answer to a change, so only the retries end with it.
-    const outcome = await this.attempt(operations, noParts, operations.every(isReadOperation) ? reading : {});
-    if (outcome !== undefined) return outcome;
-    const retried = this.#contended.then(() => this.#retry(operations, reading));
-    // The caller gets the error; the next retry begins anyway.
-    this.#contended = retried.catch(() => {});
-    return retried;
+    const outcome =
+      (await this.attempt(operations, noParts, operations.every(isReadOperation) ? reading : {})) ??
+      (await this.attempt(operations, noParts, reading, { isContended: true }));
+    const keys = operations.map(({ key }) => key);
+    return outcome ?? this.#turns.run(keys, () => this.#retry(operations, reading));
   }
 
   async #retry(operations: readonly KvOperation[], reading: Reading): Promise<KvOutcome> {
     const { clock, random } = this.#options;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const outcome = await this.attempt(operations, noParts, reading);
+      const outcome = await this.attempt(operations, noParts, reading, { isContended: true });
       if (outcome !== undefined) return outcome;
       // Agents that wait for each other must not meet again.
       await sleep(clock, random.next() * Math.min(attempt, pauseMsMax));
@@ -134,17 +135,19 @@ export class KvStore {
 
   /**
    * Tries the operations once, in one transaction with changes of others (`more`). Resolves with undefined if
-   * something was changed at the same time.
+   * something was changed at the same time. With `isContended`, a new value of a key that is only overwritten
+   * does not count.
    */
   async attempt(
     operations: readonly KvOperation[],
     more = noParts,
     reading: Reading = {},
+    { isContended = false }: { readonly isContended?: boolean } = {},
   ): Promise<KvOutcome | undefined> {
     const state = await this.#read(operations, reading);
     const outcome = { ...runOperations(state, operations), readAt: state.revision };
     if (outcome.failures.length > 0 || outcome.changes.size + more.success.length === 0) return outcome;
-    const revision = await this.#write(state, operations, outcome, more);
+    const revision = await this.#write(state, operations, outcome, more, isContended);
     return revision === undefined ? undefined : withRevision(outcome, revision);
   }
 
@@ -207,10 +210,13 @@ export class KvStore {
   async #write(
     state: ReadState,
     operations: readonly KvOperation[],
-    { changes }: KvOutcome,
+    outcome: KvOutcome,
     more: TxnParts,
+    isContended: boolean,
   ): Promise<number | undefined> {
-    const compare = [...more.compare, ...this.#conditions(state, operations)];
+    const { changes } = outcome;
+    const overwritten = isContended ? overwrittenKeys(state, operations, changes) : new Set<string>();
+    const compare = [...more.compare, ...conditionsOf(state, operations, overwritten)];
     const success: RequestOp[] = [...more.success];
     const written = [...changes].filter(([, entry]) => entry !== undefined).map(([key]) => key);
     const emptied = operations
@@ -233,6 +239,8 @@ export class KvStore {
       compare.push(isAbsent(keyBytes(delayKey(key))));
     }
     if (compare.length > partsMax || success.length > partsMax) {
+      // An index is one condition, and flags and lock are up to three.
+      if (isContended) return this.#write(state, operations, outcome, more, false);
       throw new KvLimitError(
         `the transaction needs more than ${partsMax} conditions or changes in the cluster; ` +
           'lock and unlock count twice, and get-tree counts every key',
@@ -240,7 +248,8 @@ export class KvStore {
     }
     const { deletions } = this.#options;
     try {
-      const { header, succeeded } = await this.#writes.commit({ compare, success }, state, { changes, trees: emptied });
+      const effects = { changes, trees: emptied, overwritten };
+      const { header, succeeded } = await this.#writes.commit({ compare, success }, state, effects);
       if (!succeeded) return undefined;
       const revision = header?.revision ?? 0;
       for (const [key, entry] of changes) if (entry === undefined) deletions.key(dataKey(key), revision);
@@ -249,17 +258,6 @@ export class KvStore {
       if (isApiError(error, 'leaseNotFound')) return undefined;
       throw error;
     }
-  }
-
-  /** Nothing that the operations depend on has changed. A deleted tree depends on nothing. */
-  *#conditions(state: ReadState, operations: readonly KvOperation[]): Iterable<Compare> {
-    const keys = new Set(operations.filter(({ verb }) => !isTree(verb)).map(({ key }) => key));
-    for (const { verb, key: prefix } of operations) {
-      if (verb !== 'get-tree') continue;
-      yield isOlder(prefixRange(keyBytes(dataKey(prefix))), state.revision + 1);
-      for (const key of state.entries.keys()) if (key.startsWith(prefix)) keys.add(key);
-    }
-    for (const key of keys) yield isUnchanged(keyBytes(dataKey(key)), state.entries.get(key)?.modifyIndex ?? 0);
   }
 
   /** Reads until no key is locked by a session that has ended. */
@@ -337,10 +335,6 @@ export class KvStore {
     this.#planned.set(name, planned);
     return planned;
   }
-}
-
-function isTree(verb: KvOperation['verb']): boolean {
-  return verb === 'get-tree' || verb === 'delete-tree';
 }
 
 function withRevision(outcome: KvOutcome, revision: number): KvOutcome {

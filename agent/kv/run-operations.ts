@@ -29,6 +29,10 @@ export function isReadOperation({ verb }: KvOperation): boolean {
   return verb.startsWith('get') || verb.startsWith('check');
 }
 
+export function isTree(verb: KvVerb): boolean {
+  return verb === 'get-tree' || verb === 'delete-tree';
+}
+
 /** The part of the store that some operations concern, at one revision. */
 export interface KvState {
   readonly entries: ReadonlyMap<string, KvEntry>;

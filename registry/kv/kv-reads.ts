@@ -54,9 +54,13 @@ export class TreeTooLargeError extends Error {
 }
 
 /** Reads the keys that exist among these; by default, with every acknowledged write. */
-export async function readKeys(service: Service, keys: readonly string[], reading: Reading = {}): Promise<Rows> {
+export async function readKeys(
+  service: Service,
+  keys: readonly string[],
+  { revision = 0, ...reading }: Reading & { readonly revision?: number } = {},
+): Promise<Rows> {
   const rows: StoredRow[] = [];
-  let at = 0;
+  let at = revision;
   for (let start = 0; start < keys.length; start += keysPerCall) {
     const ranges = keys
       .slice(start, start + keysPerCall)

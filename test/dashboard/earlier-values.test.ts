@@ -170,6 +170,20 @@ test('a value that is written just before the deletion of its tree is kept too',
   );
 });
 
+test('a write that has lost a race keeps the value that it replaces, not the one that it has read', async (t) => {
+  const agents = new KvAgents(t);
+  const { etcd } = agents;
+  etcd.put(keptPrefixesKey, '{"prefixes":["a/"]}');
+  let count = 0;
+  agents.race(() => etcd.put(dataKey('a/k'), `near ${++count}`));
+  await agents.run(agents.start('host-a'), { verb: 'set', key: 'a/k', value: Buffer.from('far') });
+  const copies = Object.entries(etcd.values).filter(([key]) => key.startsWith(entryVersionsPrefix));
+  t.deepEqual(
+    copies.map(([, value]) => value),
+    ['near 2'],
+  );
+});
+
 test('the lease of a key names and counts only the keys that the reader sees', async (t) => {
   const { node, read } = await start();
   const { id } = await node.grant(60);

@@ -228,7 +228,10 @@ test('a change that meets others is not tried again for a client that has left',
     },
   } satisfies Partial<typeof etcd.service>);
   const change = operation({ verb: 'set', key: 't/a', value: Buffer.from('mine') });
-  await t.throwsAsync(clock.outcome(kv.store.run([change], { signal: client.signal })), { any: true });
+  await t.throwsAsync(
+    clock.outcome(kv.store.run([operation({ verb: 'get', key: 't/a' }), change], { signal: client.signal })),
+    { any: true },
+  );
   t.is(writes, 3);
 });
 

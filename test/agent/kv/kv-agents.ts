@@ -52,6 +52,20 @@ export class KvAgents {
     for (const listener of this.#ofNodes) listener();
   }
 
+  /** Calls `other` just before each write of an entry, like a writer that is nearer to the cluster. */
+  race(other: () => unknown): void {
+    const { txn } = this.etcd.service;
+    let isRacing = false;
+    this.etcd.service.txn = async (request, call) => {
+      if (!isRacing && request.compare.length > 0) {
+        isRacing = true;
+        await other();
+        isRacing = false;
+      }
+      return txn(request, call);
+    };
+  }
+
   /** The id of a new session. */
   async session(kv: ConsulKv, body: object = {}, node = 'host-a'): Promise<string> {
     const read = readSettings(body, node);

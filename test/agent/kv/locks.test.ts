@@ -6,7 +6,8 @@ import { seededRandom } from '../../../common/runtime/random.ts';
 import { EventEventType } from '../../../common/wire/api/generated/messages.ts';
 import { dataPrefix, sessionsPrefix } from '../../../registry/model/key-kinds.ts';
 import { readStoredValue } from '../../../registry/model/kv-entry.ts';
-import { KvAgents } from './kv-agents.ts';
+import { dataKey } from '../../../registry/model/kv-layout.ts';
+import { KvAgents, operation } from './kv-agents.ts';
 
 test('of two sessions that lock a key through two agents at once, one gets it', async (t) => {
   const agents = new KvAgents(t);
@@ -118,6 +119,65 @@ test('a check that fails while the cluster is away ends its session later', asyn
   etcd.down = undefined;
   await clock.runFor(10_000);
   t.deepEqual((await clock.outcome(kv.sessions.all())).sessions, []);
+});
+
+test('a writer that is always faster does not keep another from setting, locking or deleting a key', async (t) => {
+  for (const text of ['near', 'very near']) {
+    const agents = new KvAgents(t);
+    const [near, far] = [agents.start('host-a'), agents.start('host-b')];
+    const session = await agents.session(far, {}, 'host-b');
+    let count = 0;
+    agents.race(() => near.store.run([operation({ verb: 'set', key: 'k', value: Buffer.from(`${text} ${count++}`) })]));
+    for (const verb of ['set', 'lock', 'set', 'unlock'] as const) {
+      const { revision } = await agents.run(far, { verb, key: 'k', session, value: Buffer.from(verb) });
+      const [entry] = (await agents.clock.outcome(near.store.key('k'))).entries;
+      t.like(entry, { value: Buffer.from(verb), modifyIndex: revision });
+    }
+    await agents.run(far, { verb: 'delete', key: 'k' });
+    t.false(agents.etcd.rows.has(dataKey('k')));
+    t.is(count, 10, 'two attempts each');
+  }
+});
+
+test('a write that has lost a race keeps a lock that is taken or passed on during its next attempts', async (t) => {
+  for (const value of [Buffer.from('a'), Buffer.from('z')]) {
+    const agents = new KvAgents(t);
+    const [near, far] = [agents.start('host-a'), agents.start('host-b')];
+    const [one, two] = [await agents.session(near), await agents.session(near)];
+    const steps = [
+      [operation({ verb: 'set', key: 'lock', value })],
+      [operation({ verb: 'lock', key: 'lock', session: one, value })],
+      [
+        operation({ verb: 'unlock', key: 'lock', session: one }),
+        operation({ verb: 'lock', key: 'lock', session: two }),
+      ],
+    ];
+    agents.race(() => near.store.run(steps.shift() ?? []));
+    await agents.run(far, { verb: 'set', key: 'lock', value: Buffer.from('far') });
+    const [entry] = (await agents.clock.outcome(near.store.key('lock'))).entries;
+    t.like(entry, { value: Buffer.from('far'), lockIndex: 2, holder: { session: two } });
+  }
+});
+
+test('a change that loses every race delays no change of another key', async (t) => {
+  const agents = new KvAgents(t);
+  const { clock, etcd } = agents;
+  const kv = agents.start('host-a');
+  let count = 0;
+  const { txn } = etcd.service;
+  etcd.service.txn = (request, call) => {
+    const key = request.compare[0]?.key.toString();
+    if (key === dataKey('hot')) etcd.put(key, String(etcd.revision));
+    if (key === dataKey('calm') && count < 3) etcd.put(key, String(count++));
+    return txn(request, call);
+  };
+  const change = (key: string): Promise<unknown> =>
+    kv.store.run([operation({ verb: 'get-or-empty', key }), operation({ verb: 'set', key })]);
+  const ended: string[] = [];
+  const hot = change('hot').catch(() => ended.push('hot'));
+  await clock.runFor(50);
+  await clock.outcome(Promise.all([hot, change('calm').then(() => ended.push('calm'))]));
+  t.deepEqual(ended, ['calm', 'hot']);
 });
 
 /** Fails if a lock ever passed from one session to another, or to one that did not exist. */
