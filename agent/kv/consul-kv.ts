@@ -17,7 +17,7 @@ import { StaleReads } from './stale-reads.ts';
 import { StoreContact } from './store-contact.ts';
 import { WaitGuard } from './wait-guard.ts';
 
-export interface ConsulKvOptions extends Omit<SessionKeeperOptions, 'sessions'> {
+export interface ConsulKvOptions extends Omit<SessionKeeperOptions, 'sessions' | 'onSessions'> {
   readonly nodes: NodeStates;
 }
 
@@ -56,6 +56,7 @@ export class ConsulKv {
       reach: (revision) => changes.reach(revision),
     });
     const onSession = (session: Session, revision: number): void => this.remoteSessions.seen(session, revision);
+    const witness = (revision: number): void => void changes.follow(revision);
     const parts = { ...options, service, endedLocks, onSession };
     this.node = options.node;
     this.clock = clock;
@@ -64,9 +65,9 @@ export class ConsulKv {
     this.changes = changes;
     this.staleReads = new StaleReads(clock, contact);
     this.guard = new WaitGuard({ age, clock, contact });
-    this.store = new KvStore({ ...parts, deletions: changes.deletions });
+    this.store = new KvStore({ ...parts, deletions: changes.deletions, onLocking: witness });
     this.sessions = new SessionStore({ ...parts, onCreated: () => this.keeper.lookAgain() });
-    this.keeper = new SessionKeeper({ ...options, sessions: this.sessions });
+    this.keeper = new SessionKeeper({ ...options, sessions: this.sessions, onSessions: witness });
     this.remoteSessions = new RemoteSessions({ ...options, changes, sessions: this.sessions });
   }
 

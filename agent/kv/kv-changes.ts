@@ -1,6 +1,6 @@
 // Follows keys, locks and sessions in the cluster: one watch for all clients of this agent. It
 // wakes the requests that wait for a change, and frees the locks of sessions that end. It keeps no
-// copy of the data, and starts when the first client reads something. No revision is trusted across
+// copy of the data, and starts with the first read, lock or session. No revision is trusted across
 // a loss of the watch: a restored cluster that has passed it looks like the old one.
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
@@ -14,6 +14,7 @@ import { toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import type { Event, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { dataPrefix, kvPrefix, locksPrefix, sessionsPrefix } from '../../registry/model/key-kinds.ts';
+import { readStoredValue } from '../../registry/model/kv-entry.ts';
 import { dataKey } from '../../registry/model/kv-layout.ts';
 import { RecentDeletions } from './recent-deletions.ts';
 import { StorePulse } from './store-pulse.ts';
@@ -250,7 +251,8 @@ export class KvChanges implements WatchedView {
       if (key.startsWith(dataPrefix)) {
         written.set(key, kv.modRevision);
         this.pulse.changed(kv.modRevision);
-        this.#forgetUnlocked(key);
+        // A write that has raced with the end of the session still names it.
+        if (this.#unlocked.has(key) && readStoredValue(kv.value).holder === undefined) this.#forgetUnlocked(key);
       }
       for (const listeners of this.#concerned(key)) touched.add(listeners);
     }

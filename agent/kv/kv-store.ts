@@ -56,6 +56,8 @@ export interface KvStoreOptions {
   readonly deletions: RecentDeletions;
   /** Gets the session of each lock that is read, and the revision at which it existed. */
   readonly onSession: (session: Session, revision: number) => void;
+  /** A session that existed at this revision asks for a lock. */
+  readonly onLocking: (revision: number) => void;
 }
 
 export interface KvEntries {
@@ -145,6 +147,7 @@ export class KvStore {
     { isContended = false }: { readonly isContended?: boolean } = {},
   ): Promise<KvOutcome | undefined> {
     const state = await this.#read(operations, reading);
+    if (state.sessions.size > 0) this.#options.onLocking(state.revision);
     const outcome = { ...runOperations(state, operations), readAt: state.revision };
     if (outcome.failures.length > 0 || outcome.changes.size + more.success.length === 0) return outcome;
     const revision = await this.#write(state, operations, outcome, more, isContended);

@@ -36,6 +36,8 @@ export interface SessionKeeperOptions extends TaskEnvironment {
   readonly sessions: Pick<SessionStore, 'end'>;
   /** The checks of this node and of its services, by id. */
   readonly checks: () => ReadonlyMap<string, CheckStatus>;
+  /** This node has sessions at this revision. */
+  readonly onSessions: (revision: number) => void;
 }
 
 export class SessionKeeper {
@@ -130,6 +132,7 @@ export class SessionKeeper {
       parse: (kv) => readSession({ ...kv, key: kv.key.toString('latin1') }),
       onChange: (names) => {
         this.#sessions = followed.values;
+        if (this.#sessions.size > 0) this.#options.onSessions(followed.revision);
         if (names === undefined) mayBeOutdated = false;
         if (names === undefined && this.#sessions.size > 0) void this.renew();
         this.checksChanged();

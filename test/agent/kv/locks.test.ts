@@ -42,6 +42,41 @@ test('a session ends after twice its TTL, and its lock after that, with a delay'
   t.true(await agents.locks(b, two));
 });
 
+for (const witness of ['took the lock', 'has the session, and has restarted'] as const) {
+  test(`a lock delay runs although nobody reads the key, if the agent lives that ${witness}`, async (t) => {
+    const agents = new KvAgents(t);
+    const { clock, etcd } = agents;
+    const first = agents.start('host-a');
+    const node = witness === 'took the lock' ? 'host-gone' : 'host-a';
+    const creator = agents.start('host-b');
+    const session = await agents.session(creator, { TTL: '10s' }, node);
+    creator.close();
+    t.true(await agents.locks(first, session));
+    if (node === 'host-a') {
+      first.close();
+      agents.start('host-a');
+    }
+    await clock.runFor(20_100);
+    // The model notices expired leases with the next call.
+    etcd.put('/other', '');
+    await clock.runFor(16_000);
+    const next = agents.start('host-c');
+    t.true(await agents.locks(next, await agents.session(next, {}, 'host-c')));
+  });
+}
+
+test('a write that races with the end of a session does not put off its lock delay', async (t) => {
+  const agents = new KvAgents(t);
+  const { clock, etcd } = agents;
+  const kv = agents.start('host-a');
+  await agents.locks(kv, await agents.session(kv));
+  await agents.holder(kv);
+  etcd.leases.clear();
+  etcd.put(dataKey('lock'), `${etcd.values[dataKey('lock')]} and more`);
+  await clock.runFor(16_000);
+  t.true(await agents.locks(kv, await agents.session(kv)));
+});
+
 test('a client that waits for a lock hears at once that its session has ended', async (t) => {
   const agents = new KvAgents(t);
   const { clock, etcd } = agents;
