@@ -43,11 +43,11 @@ export class ConsulKv {
     const endedLocks = new EndedLocks({ clock, service, delayMsOf: (holder) => this.remoteSessions.delayMsOf(holder) });
     const changes = new KvChanges({
       ...options,
-      onUnlocked: (key, session) => {
-        const failed = (error: unknown): void =>
+      onUnlocked: (key, session) =>
+        endedLocks.free(key, session).catch((error: unknown) => {
           log.warn('could not free the lock of an ended session; the next reader does', { error: messageOf(error) });
-        endedLocks.free(key, session).catch(failed);
-      },
+          return false;
+        }),
     });
     const age = new ViewAge({
       clock,

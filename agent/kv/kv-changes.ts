@@ -15,7 +15,7 @@ import type { Event, ResponseHeader } from '../../common/wire/api/generated/mess
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { dataPrefix, kvPrefix, locksPrefix, sessionsPrefix } from '../../registry/model/key-kinds.ts';
 import { readStoredValue } from '../../registry/model/kv-entry.ts';
-import { dataKey } from '../../registry/model/kv-layout.ts';
+import { dataKey, sessionKey } from '../../registry/model/kv-layout.ts';
 import { RecentDeletions } from './recent-deletions.ts';
 import { StorePulse } from './store-pulse.ts';
 
@@ -43,8 +43,8 @@ export type ChangeListener = (revision: number) => void;
 
 export interface KvChangesOptions extends TaskEnvironment {
   readonly service: Service;
-  /** The session that held this key has ended, or released it. */
-  readonly onUnlocked: (key: string, session: string) => void;
+  /** The session that held this key has ended, or released it. Resolves with whether the key is free of it. */
+  readonly onUnlocked: (key: string, session: string) => Promise<boolean>;
 }
 
 export class WatchBehindError extends Error {
@@ -148,12 +148,13 @@ export class KvChanges implements WatchedView {
   /**
    * The index of an answer: the last revision that changed it, deletions included. Never 0.
    * `modified` are the revisions at which its parts were written, `revision` that at which it was
-   * read.
+   * read. `ended` are the sessions whose locks it leaves out although they are still stored.
    */
-  indexOf(topic: Topic, revision: number, modified: readonly number[]): number {
+  indexOf(topic: Topic, revision: number, modified: readonly number[], ended: readonly string[] = []): number {
     const { key, isTree } = topic;
-    if (!isTree && modified.length > 0) return modified[0]!;
+    if (!isTree && modified.length > 0 && ended.length === 0) return modified[0]!;
     let index = isTree ? this.deletions.ofTree(key) : this.deletions.ofKey(key);
+    for (const id of ended) index = Math.max(index, this.deletions.ofKey(sessionKey(id)));
     for (const each of modified) if (each > index) index = each;
     if (this.isEmptyTree(topic, modified)) index = Math.max(index, this.pulse.revision);
     // Keys that were deleted after the answer was read are still in it. With the index of their
@@ -245,7 +246,7 @@ export class KvChanges implements WatchedView {
       if (key.startsWith(locksPrefix)) {
         // A client that releases a lock writes its key at the same revision.
         const isReleased = (written.get(lockedKey(key)) ?? 0) >= kv.modRevision;
-        if (isDeleted && !isReleased) this.#lockEnded(key);
+        if (isDeleted && !isReleased) this.#lockEnded(key, kv.modRevision);
         continue;
       }
       if (key.startsWith(dataPrefix)) {
@@ -270,7 +271,7 @@ export class KvChanges implements WatchedView {
     }
   }
 
-  #lockEnded(lock: string): void {
+  #lockEnded(lock: string, revision: number): void {
     const key = lockedKey(lock);
     const session = lock.slice(locksPrefix.length, lock.length - key.length + dataPrefix.length - 1);
     const { clock, onUnlocked, random } = this.#options;
@@ -278,7 +279,10 @@ export class KvChanges implements WatchedView {
     this.#forgetUnlocked(key);
     const timer = clock.after(random.next() * (hasWaiting ? freeSoonMs : freeLaterMs), () => {
       this.#unlocked.delete(key);
-      onUnlocked(key.slice(dataPrefix.length), session);
+      void onUnlocked(key.slice(dataPrefix.length), session).then((isFree) => {
+        // No write of the key will wake its clients.
+        if (!isFree) for (const listeners of [...this.#concerned(key)]) call(listeners, revision);
+      });
     });
     this.#unlocked.set(key, timer);
   }

@@ -64,6 +64,8 @@ export interface KvEntries {
   readonly entries: readonly KvEntry[];
   /** At which they were read. */
   readonly revision: number;
+  /** The sessions whose locks are left out although they are still stored. */
+  readonly ended?: readonly string[];
 }
 
 interface ReadState extends KvState, ChangeBasis {
@@ -200,7 +202,7 @@ export class KvStore {
       }
       const settled = await this.#withoutEnded([...entries.values()], reading, operations);
       if (settled === undefined) continue;
-      const byKey = new Map(settled.map((entry) => [entry.key, entry]));
+      const byKey = new Map(settled.entries.map((entry) => [entry.key, entry]));
       return { entries: byKey, sessions: holders, leases, delayed, revision, rows, chosen };
     }
     throw new Error(endingLocks);
@@ -267,8 +269,8 @@ export class KvStore {
   async #settled(read: (reading: Reading) => Promise<Rows>, reading: Reading): Promise<KvEntries> {
     for (let reads = 0; reads < readsMax; reads++) {
       const { rows, revision } = await read(reading);
-      const entries = await this.#withoutEnded(rows.map(entryOf), reading);
-      if (entries !== undefined) return { entries, revision };
+      const settled = await this.#withoutEnded(rows.map(entryOf), reading);
+      if (settled !== undefined) return { ...settled, revision };
     }
     throw new Error(endingLocks);
   }
@@ -281,14 +283,14 @@ export class KvStore {
     entries: readonly KvEntry[],
     reading: Reading,
     operations: readonly KvOperation[] = [],
-  ): Promise<readonly KvEntry[] | undefined> {
+  ): Promise<Omit<KvEntries, 'revision'> | undefined> {
     const { endedLocks, onSession, service } = this.#options;
     const wanted = new Set(entries.flatMap(({ holder }) => (holder === undefined ? [] : sessionKey(holder.session))));
-    if (wanted.size === 0) return entries;
+    if (wanted.size === 0) return { entries };
     const { revision, rows } = await readKeys(service, [...wanted], reading);
     for (const row of rows) onSession(readSession(row), revision);
     const found = new Set(rows.map(({ key }) => key));
-    if (found.size === wanted.size) return entries;
+    if (found.size === wanted.size) return { entries };
     const hasEnded = ({ holder }: KvEntry): boolean => holder !== undefined && !found.has(sessionKey(holder.session));
     const changes = operations.filter((operation) => !isReadOperation(operation));
     if (!reading.isStale) {
@@ -301,7 +303,10 @@ export class KvStore {
     const kept = entries.filter(
       (entry) => !hasEnded(entry) || entry.holder?.behavior !== 'delete' || changes.length > 0,
     );
-    return kept.map((entry) => (hasEnded(entry) ? { ...entry, holder: undefined } : entry));
+    return {
+      entries: kept.map((entry) => (hasEnded(entry) ? { ...entry, holder: undefined } : entry)),
+      ended: [...new Set(entries.filter(hasEnded).map(({ holder }) => holder!.session))],
+    };
   }
 
   async #shared(

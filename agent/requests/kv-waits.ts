@@ -58,7 +58,7 @@ export class KvWaits {
   }
 
   /** Reads, and if the client knows the answer already, waits for a change and reads again. */
-  async answer<T extends { readonly revision: number }>(
+  async answer<T extends Pick<KvEntries, 'revision' | 'ended'>>(
     context: Context,
     { isFiltered, isLocked, isSmall, modified, read, ...topic }: KvRead<T>,
   ): Promise<Indexed<T>> {
@@ -78,7 +78,7 @@ export class KvWaits {
       // Only a cluster that has lost history answers with less than it has announced.
       if (aged.ageMs === 0 && revision < Math.min(heard, changes.revision)) changes.restart();
       const isFollowed = changes.follow(revision) && revision >= heard;
-      const index = changes.indexOf(topic, revision, modified(aged.answer));
+      const index = changes.indexOf(topic, revision, modified(aged.answer), aged.answer.ended);
       return { ...aged, isFollowed, index: withRights(index, known <= revision ? known : 0) };
     };
     if (known === 0) return look();

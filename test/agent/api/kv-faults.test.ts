@@ -169,6 +169,35 @@ test('a lock is freed although the cluster has lost the lease of its delay', asy
   t.is(await agents.holder(kv), undefined);
 });
 
+for (const key of ['l/k', 'l/']) {
+  for (const Behavior of ['release', 'delete']) {
+    test(`in a full store, a wait for ${key} ends with the session that would ${Behavior} it`, async (t) => {
+      const { agents, clock, etcd, kv, get } = serving(t);
+      const session = await agents.session(kv, { Behavior });
+      await agents.locks(kv, session, 'l/k');
+      const known = (await clock.outcome(get(key))).index;
+      const { txn } = etcd.service;
+      etcd.service.txn = (request, call) =>
+        request.success.some(({ requestPut }) => requestPut) ? Promise.reject(apiError('noSpace')) : txn(request, call);
+      const wait = (index: number): ReturnType<typeof get> => get(key, { index: String(index), wait: '20s' });
+      const waiting = wait(known);
+      await clock.runFor(2_000);
+      await clock.outcome(kv.sessions.end((await clock.outcome(kv.sessions.get(session))).sessions[0]!));
+      const endedMs = clock.monotonicMs();
+      const { entries, index } = await clock.outcome(waiting);
+      t.is(entries[0]?.holder, undefined);
+      t.true(index > known);
+      t.is((await clock.outcome(wait(known))).index, index, 'for a client that was between two waits');
+      t.true(clock.monotonicMs() - endedMs < 1_000);
+      t.is((await clock.outcome(wait(index))).index, index);
+      t.true(clock.monotonicMs() - endedMs >= 20_000, 'the next wait lasts');
+      t.regex(etcd.values[dataKey('l/k')]!, new RegExp(session));
+      etcd.service.txn = txn;
+      t.false(await agents.locks(kv, await agents.session(kv), 'l/k'), 'the delay');
+    });
+  }
+}
+
 test('a stale read is current while the cluster works, and says its age without a majority', async (t) => {
   const { clock, get, loseMajority, waiting } = serving(t);
   t.like(await clock.outcome(get('t/a', { stale: '' })), { text: 'old', ageMs: 0 });
