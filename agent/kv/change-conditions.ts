@@ -23,7 +23,7 @@ export function overwrittenKeys(
   return new Set([...changes.keys()].filter((key) => state.entries.has(key) && !isUsed(key)));
 }
 
-/** Nothing that the operations depend on has changed. A deleted tree depends on nothing. */
+/** Nothing that the operations depend on has changed. A deleted tree depends on nothing, and a listed one may shrink. */
 export function* conditionsOf(
   state: KvState & Rows,
   operations: readonly KvOperation[],
@@ -33,7 +33,6 @@ export function* conditionsOf(
   for (const { verb, key: prefix } of operations) {
     if (verb !== 'get-tree') continue;
     yield isOlder(prefixRange(keyBytes(dataKey(prefix))), state.revision + 1);
-    for (const key of state.entries.keys()) if (key.startsWith(prefix)) keys.add(key);
   }
   for (const key of keys) {
     const stored = keyBytes(dataKey(key));

@@ -24,6 +24,7 @@ import {
 } from '../../registry/kv/kv-reads.ts';
 import { keptPrefixesKey } from '../../registry/model/key-kinds.ts';
 import { dataKey, keyBytes } from '../../registry/model/kv-layout.ts';
+import { unpacked } from './change-request.ts';
 import type { KvOutcome } from './run-operations.ts';
 
 /** What a change has read. */
@@ -34,7 +35,7 @@ export interface ChangeBasis extends Rows {
 
 export interface Effects {
   readonly changes: KvOutcome['changes'];
-  /** The prefixes that are deleted as a whole. */
+  /** The prefixes that are deleted as a whole, except for the keys that `changes` writes. */
   readonly trees: readonly string[];
   /** The keys whose values may have changed since the read. */
   readonly overwritten?: ReadonlySet<string>;
@@ -69,12 +70,13 @@ export class KeepingWrites {
   ): Promise<TxnResponse> {
     const parts = chosenParts({ chosen: basis.chosen, trees });
     const deleted = await this.#valuesIn(parts, basis.revision);
+    for (const [key, entry] of changes) if (entry !== undefined) deleted.delete(dataKey(key));
     const ending = new Map([...endingValues(basis, changes), ...deleted]);
     const unknown = [...overwritten].filter((key) => basis.chosen.some((it) => key.startsWith(it))).map(dataKey);
     for (const key of unknown) ending.delete(key);
     const response = await this.#send(change, [...ending.values()]);
     const before = (response.header?.revision ?? 0) - 1;
-    const hasDeleted = response.responses.some(({ responseDeleteRange }) => responseDeleteRange?.deleted);
+    const hasDeleted = unpacked(response.responses).some(({ responseDeleteRange }) => responseDeleteRange?.deleted);
     if (parts.length > 0 && hasDeleted && before > basis.revision) {
       await this.#keepLate(parts, before, basis).catch(() => this.#notKept(dataKey(parts[0]!)));
     }

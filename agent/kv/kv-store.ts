@@ -9,14 +9,13 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
-import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
+import type { TxnResponse } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { TxnParts } from '../../common/wire/api/txn.ts';
-import { isAbsent, noParts, put, remove } from '../../common/wire/api/txn.ts';
+import { noParts, remove } from '../../common/wire/api/txn.ts';
 import { entryOf, type Reading, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
-import { type KvEntry, type LockHolder, storedValue } from '../../registry/model/kv-entry.ts';
-import { dataKey, delayKey, keyBytes, lockKey, sessionKey } from '../../registry/model/kv-layout.ts';
-import { conditionsOf, overwrittenKeys } from './change-conditions.ts';
+import type { KvEntry, LockHolder } from '../../registry/model/kv-entry.ts';
+import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
+import { type Change, changeRequest, partsMax, stateAtWrite } from './change-request.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import { type ChangeBasis, KeepingWrites } from './keeping-writes.ts';
 import { KeyTurns } from './key-turns.ts';
@@ -37,8 +36,6 @@ const attemptsMax = 100;
 const pauseMsMax = 20;
 /** How often a read starts again because it has found locks of sessions that have ended. */
 const readsMax = 10;
-/** etcd's default --max-txn-ops. */
-const partsMax = 128;
 
 const endingLocks = 'sessions that lock these keys end all the time';
 
@@ -152,8 +149,12 @@ export class KvStore {
     if (state.sessions.size > 0) this.#options.onLocking(state.revision);
     const outcome = { ...runOperations(state, operations), readAt: state.revision };
     if (outcome.failures.length > 0 || outcome.changes.size + more.success.length === 0) return outcome;
-    const revision = await this.#write(state, operations, outcome, more, isContended);
-    return revision === undefined ? undefined : withRevision(outcome, revision);
+    const change = { state, operations, changes: outcome.changes, more };
+    const response = await this.#write(change, isContended);
+    if (response === undefined) return undefined;
+    const hasListed = operations.some(({ verb }) => verb === 'get-tree');
+    const { results } = hasListed ? runOperations(stateAtWrite(change, response.responses), operations) : outcome;
+    return withRevision({ ...outcome, results }, response.header?.revision ?? 0);
   }
 
   /** Reads only the parts of the tree whose values are kept. */
@@ -208,57 +209,23 @@ export class KvStore {
     throw new Error(endingLocks);
   }
 
-  /**
-   * Returns the revision of the change, or undefined if it was refused because something has
-   * changed since.
-   */
-  async #write(
-    state: ReadState,
-    operations: readonly KvOperation[],
-    outcome: KvOutcome,
-    more: TxnParts,
-    isContended: boolean,
-  ): Promise<number | undefined> {
-    const { changes } = outcome;
-    const overwritten = isContended ? overwrittenKeys(state, operations, changes) : new Set<string>();
-    const compare = [...more.compare, ...conditionsOf(state, operations, overwritten)];
-    const success: RequestOp[] = [...more.success];
-    const written = [...changes].filter(([, entry]) => entry !== undefined).map(([key]) => key);
-    const emptied = operations
-      .filter(({ verb, key }) => verb === 'delete-tree' && !written.some((each) => each.startsWith(key)))
-      .map(({ key }) => key);
-    for (const prefix of new Set(emptied)) {
-      // The cluster refuses ranges that overlap with others.
-      if (!emptied.some((other) => other !== prefix && prefix.startsWith(other)))
-        success.push(remove(prefixRange(keyBytes(dataKey(prefix)))));
-    }
-    for (const [key, entry] of changes) {
-      const before = state.entries.get(key)?.holder?.session;
-      const holder = entry?.holder?.session;
-      if (entry !== undefined) success.push(put(keyBytes(dataKey(key)), storedValue(entry)));
-      else if (!emptied.some((prefix) => key.startsWith(prefix))) success.push(remove(keyBytes(dataKey(key))));
-      if (before !== undefined && before !== holder) success.push(remove(keyBytes(lockKey(before, key))));
-      if (holder === undefined || before === holder) continue;
-      // Fails if the session has ended.
-      success.push(put(keyBytes(lockKey(holder, key)), Buffer.alloc(0), state.leases.get(holder)));
-      compare.push(isAbsent(keyBytes(delayKey(key))));
-    }
-    if (compare.length > partsMax || success.length > partsMax) {
-      // An index is one condition, and flags and lock are up to three.
-      if (isContended) return this.#write(state, operations, outcome, more, false);
+  /** Resolves with undefined if the change was refused because something has changed since. */
+  async #write(change: Change & { readonly state: ReadState }, isContended: boolean): Promise<TxnResponse | undefined> {
+    const { changes, state } = change;
+    const request = changeRequest(change, isContended);
+    if (request === undefined) {
       throw new KvLimitError(
         `the transaction needs more than ${partsMax} conditions or changes in the cluster; ` +
-          'lock and unlock count twice, and get-tree counts every key',
+          'use fewer operations, above all with lock and unlock',
       );
     }
     const { deletions } = this.#options;
     try {
-      const effects = { changes, trees: emptied, overwritten };
-      const { header, succeeded } = await this.#writes.commit({ compare, success }, state, effects);
-      if (!succeeded) return undefined;
-      const revision = header?.revision ?? 0;
+      const response = await this.#writes.commit(request, state, { ...request, changes });
+      if (!response.succeeded) return undefined;
+      const revision = response.header?.revision ?? 0;
       for (const [key, entry] of changes) if (entry === undefined) deletions.key(dataKey(key), revision);
-      return revision;
+      return response;
     } catch (error) {
       if (isApiError(error, 'leaseNotFound')) return undefined;
       throw error;

@@ -6,7 +6,7 @@ import { seededRandom } from '../../../common/runtime/random.ts';
 import { EventEventType } from '../../../common/wire/api/generated/messages.ts';
 import { dataPrefix, sessionsPrefix } from '../../../registry/model/key-kinds.ts';
 import { readStoredValue } from '../../../registry/model/kv-entry.ts';
-import { dataKey } from '../../../registry/model/kv-layout.ts';
+import { dataKey, delayKey } from '../../../registry/model/kv-layout.ts';
 import { KvAgents, operation } from './kv-agents.ts';
 
 test('of two sessions that lock a key through two agents at once, one gets it', async (t) => {
@@ -213,6 +213,65 @@ test('a change that loses every race delays no change of another key', async (t)
   await clock.runFor(50);
   await clock.outcome(Promise.all([hot, change('calm').then(() => ended.push('calm'))]));
   t.deepEqual(ended, ['calm', 'hot']);
+});
+
+const numbered = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, at) => prefix + at);
+
+test('a transaction replaces a large tree, with a key that is added to it meanwhile', async (t) => {
+  for (const count of [1, 125]) {
+    const agents = new KvAgents(t);
+    const { etcd } = agents;
+    for (const key of [...numbered('t/', 300), 't', 't/', 't0']) etcd.put(dataKey(key), 'old');
+    agents.race(() => etcd.put(dataKey('t/1-late'), ''));
+    const keys = numbered('t/', count);
+    const sets = keys.map((key) => ({ verb: 'set', key }) as const);
+    await agents.run(agents.start('host-a'), { verb: 'delete-tree', key: 't/' }, ...sets);
+    t.deepEqual([...etcd.rows.keys()], [...keys, 't', 't0'].map(dataKey).sort());
+  }
+});
+
+test('a transaction of 128 operations replaces a small tree', async (t) => {
+  const agents = new KvAgents(t);
+  agents.etcd.put(dataKey('t/old'), '');
+  const sets = numbered('t/', 127).map((key) => ({ verb: 'set', key }) as const);
+  await agents.run(agents.start('host-a'), { verb: 'delete-tree', key: 't/' }, ...sets);
+  t.is(agents.etcd.rows.size, 127);
+});
+
+test('a transaction that writes shows a large tree as it is at that revision', async (t) => {
+  const agents = new KvAgents(t);
+  const { etcd } = agents;
+  for (const key of numbered('t/', 200)) etcd.put(dataKey(key), 'old');
+  const steps = [() => etcd.put(dataKey('t/0'), 'new'), () => etcd.delete(dataKey('t/1'))];
+  agents.race(() => steps.shift()?.());
+  const { results } = await agents.run(
+    agents.start('host-a'),
+    { verb: 'get-tree', key: 't/' },
+    { verb: 'set', key: 'u' },
+  );
+  t.is(results.length, 200);
+  t.like(results, [{ entry: { key: 't/0', value: Buffer.from('new') } }, { entry: { key: 't/10' } }]);
+});
+
+test('a transaction takes 125 locks, but none if a delay begins for one of them meanwhile', async (t) => {
+  const agents = new KvAgents(t);
+  const { etcd } = agents;
+  const kv = agents.start('host-a');
+  const session = await agents.session(kv);
+  const all = async (verb: 'lock' | 'unlock', prefix: string): Promise<number> =>
+    (await agents.run(kv, ...numbered(prefix, 125).map((key) => ({ verb, key, session })))).failures.length;
+  t.is(await all('lock', 'a/'), 0);
+  t.is(await agents.holder(kv, 'a/124'), session);
+  t.is(await all('unlock', 'a/'), 0);
+  for (const last of ['0', '50', '99']) {
+    let isDue = true;
+    agents.race(() => {
+      if (isDue) etcd.put(delayKey(`${last}/${last}`), '');
+      isDue = false;
+    });
+    t.is(await all('lock', `${last}/`), 1);
+    t.is(await agents.holder(kv, `${last}/1`), undefined);
+  }
 });
 
 /** Fails if a lock ever passed from one session to another, or to one that did not exist. */
