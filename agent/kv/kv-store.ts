@@ -9,18 +9,20 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
-import type { Compare, RequestOp } from '../../common/wire/api/generated/messages.ts';
+import type { TxnResponse } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { TxnParts } from '../../common/wire/api/txn.ts';
-import { isAbsent, isOlder, isUnchanged, noParts, put, remove } from '../../common/wire/api/txn.ts';
+import { noParts, remove } from '../../common/wire/api/txn.ts';
 import { entryOf, type Reading, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
-import { type KvEntry, type LockHolder, storedValue } from '../../registry/model/kv-entry.ts';
-import { dataKey, delayKey, keyBytes, lockKey, sessionKey } from '../../registry/model/kv-layout.ts';
+import type { KvEntry, LockHolder } from '../../registry/model/kv-entry.ts';
+import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
+import { type Change, changeRequest, partsMax, stateAtWrite } from './change-request.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import { type ChangeBasis, KeepingWrites } from './keeping-writes.ts';
+import { KeyTurns } from './key-turns.ts';
 import type { RecentDeletions } from './recent-deletions.ts';
 import {
   isReadOperation,
+  isTree,
   type KvOperation,
   type KvOutcome,
   type KvState,
@@ -34,8 +36,6 @@ const attemptsMax = 100;
 const pauseMsMax = 20;
 /** How often a read starts again because it has found locks of sessions that have ended. */
 const readsMax = 10;
-/** etcd's default --max-txn-ops. */
-const partsMax = 128;
 
 const endingLocks = 'sessions that lock these keys end all the time';
 
@@ -53,12 +53,16 @@ export interface KvStoreOptions {
   readonly deletions: RecentDeletions;
   /** Gets the session of each lock that is read, and the revision at which it existed. */
   readonly onSession: (session: Session, revision: number) => void;
+  /** A session that existed at this revision asks for a lock. */
+  readonly onLocking: (revision: number) => void;
 }
 
 export interface KvEntries {
   readonly entries: readonly KvEntry[];
   /** At which they were read. */
   readonly revision: number;
+  /** The sessions whose locks are left out although they are still stored. */
+  readonly ended?: readonly string[];
 }
 
 interface ReadState extends KvState, ChangeBasis {
@@ -77,8 +81,7 @@ export class KvStore {
   readonly #writes: KeepingWrites;
   /** Reads that have not begun. Requests that arrive in the same turn share them. */
   readonly #planned = new Map<string, PlannedRead>();
-  /** Changes that met another one run one at a time, so that each of them succeeds in the end. */
-  #contended: Promise<unknown> = Promise.resolve();
+  readonly #turns = new KeyTurns();
 
   constructor(options: KvStoreOptions) {
     this.#options = options;
@@ -113,18 +116,17 @@ export class KvStore {
     const [only] = operations;
     if (operations.length === 1 && only?.verb === 'delete-tree') return this.#deleteTree(only.key);
     // A client need not wait for the answer to a change, so only the retries end with it.
-    const outcome = await this.attempt(operations, noParts, operations.every(isReadOperation) ? reading : {});
-    if (outcome !== undefined) return outcome;
-    const retried = this.#contended.then(() => this.#retry(operations, reading));
-    // The caller gets the error; the next retry begins anyway.
-    this.#contended = retried.catch(() => {});
-    return retried;
+    const outcome =
+      (await this.attempt(operations, noParts, operations.every(isReadOperation) ? reading : {})) ??
+      (await this.attempt(operations, noParts, reading, { isContended: true }));
+    const keys = operations.map(({ key }) => key);
+    return outcome ?? this.#turns.run(keys, () => this.#retry(operations, reading));
   }
 
   async #retry(operations: readonly KvOperation[], reading: Reading): Promise<KvOutcome> {
     const { clock, random } = this.#options;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const outcome = await this.attempt(operations, noParts, reading);
+      const outcome = await this.attempt(operations, noParts, reading, { isContended: true });
       if (outcome !== undefined) return outcome;
       // Agents that wait for each other must not meet again.
       await sleep(clock, random.next() * Math.min(attempt, pauseMsMax));
@@ -134,18 +136,25 @@ export class KvStore {
 
   /**
    * Tries the operations once, in one transaction with changes of others (`more`). Resolves with undefined if
-   * something was changed at the same time.
+   * something was changed at the same time. With `isContended`, a new value of a key that is only overwritten
+   * does not count.
    */
   async attempt(
     operations: readonly KvOperation[],
     more = noParts,
     reading: Reading = {},
+    { isContended = false }: { readonly isContended?: boolean } = {},
   ): Promise<KvOutcome | undefined> {
     const state = await this.#read(operations, reading);
+    if (state.sessions.size > 0) this.#options.onLocking(state.revision);
     const outcome = { ...runOperations(state, operations), readAt: state.revision };
     if (outcome.failures.length > 0 || outcome.changes.size + more.success.length === 0) return outcome;
-    const revision = await this.#write(state, operations, outcome, more);
-    return revision === undefined ? undefined : withRevision(outcome, revision);
+    const change = { state, operations, changes: outcome.changes, more };
+    const response = await this.#write(change, isContended);
+    if (response === undefined) return undefined;
+    const hasListed = operations.some(({ verb }) => verb === 'get-tree');
+    const { results } = hasListed ? runOperations(stateAtWrite(change, response.responses), operations) : outcome;
+    return withRevision({ ...outcome, results }, response.header?.revision ?? 0);
   }
 
   /** Reads only the parts of the tree whose values are kept. */
@@ -194,80 +203,41 @@ export class KvStore {
       }
       const settled = await this.#withoutEnded([...entries.values()], reading, operations);
       if (settled === undefined) continue;
-      const byKey = new Map(settled.map((entry) => [entry.key, entry]));
+      const byKey = new Map(settled.entries.map((entry) => [entry.key, entry]));
       return { entries: byKey, sessions: holders, leases, delayed, revision, rows, chosen };
     }
     throw new Error(endingLocks);
   }
 
-  /**
-   * Returns the revision of the change, or undefined if it was refused because something has
-   * changed since.
-   */
-  async #write(
-    state: ReadState,
-    operations: readonly KvOperation[],
-    { changes }: KvOutcome,
-    more: TxnParts,
-  ): Promise<number | undefined> {
-    const compare = [...more.compare, ...this.#conditions(state, operations)];
-    const success: RequestOp[] = [...more.success];
-    const written = [...changes].filter(([, entry]) => entry !== undefined).map(([key]) => key);
-    const emptied = operations
-      .filter(({ verb, key }) => verb === 'delete-tree' && !written.some((each) => each.startsWith(key)))
-      .map(({ key }) => key);
-    for (const prefix of new Set(emptied)) {
-      // The cluster refuses ranges that overlap with others.
-      if (!emptied.some((other) => other !== prefix && prefix.startsWith(other)))
-        success.push(remove(prefixRange(keyBytes(dataKey(prefix)))));
-    }
-    for (const [key, entry] of changes) {
-      const before = state.entries.get(key)?.holder?.session;
-      const holder = entry?.holder?.session;
-      if (entry !== undefined) success.push(put(keyBytes(dataKey(key)), storedValue(entry)));
-      else if (!emptied.some((prefix) => key.startsWith(prefix))) success.push(remove(keyBytes(dataKey(key))));
-      if (before !== undefined && before !== holder) success.push(remove(keyBytes(lockKey(before, key))));
-      if (holder === undefined || before === holder) continue;
-      // Fails if the session has ended.
-      success.push(put(keyBytes(lockKey(holder, key)), Buffer.alloc(0), state.leases.get(holder)));
-      compare.push(isAbsent(keyBytes(delayKey(key))));
-    }
-    if (compare.length > partsMax || success.length > partsMax) {
+  /** Resolves with undefined if the change was refused because something has changed since. */
+  async #write(change: Change & { readonly state: ReadState }, isContended: boolean): Promise<TxnResponse | undefined> {
+    const { changes, state } = change;
+    const request = changeRequest(change, isContended);
+    if (request === undefined) {
       throw new KvLimitError(
         `the transaction needs more than ${partsMax} conditions or changes in the cluster; ` +
-          'lock and unlock count twice, and get-tree counts every key',
+          'use fewer operations, above all with lock and unlock',
       );
     }
     const { deletions } = this.#options;
     try {
-      const { header, succeeded } = await this.#writes.commit({ compare, success }, state, { changes, trees: emptied });
-      if (!succeeded) return undefined;
-      const revision = header?.revision ?? 0;
+      const response = await this.#writes.commit(request, state, { ...request, changes });
+      if (!response.succeeded) return undefined;
+      const revision = response.header?.revision ?? 0;
       for (const [key, entry] of changes) if (entry === undefined) deletions.key(dataKey(key), revision);
-      return revision;
+      return response;
     } catch (error) {
       if (isApiError(error, 'leaseNotFound')) return undefined;
       throw error;
     }
   }
 
-  /** Nothing that the operations depend on has changed. A deleted tree depends on nothing. */
-  *#conditions(state: ReadState, operations: readonly KvOperation[]): Iterable<Compare> {
-    const keys = new Set(operations.filter(({ verb }) => !isTree(verb)).map(({ key }) => key));
-    for (const { verb, key: prefix } of operations) {
-      if (verb !== 'get-tree') continue;
-      yield isOlder(prefixRange(keyBytes(dataKey(prefix))), state.revision + 1);
-      for (const key of state.entries.keys()) if (key.startsWith(prefix)) keys.add(key);
-    }
-    for (const key of keys) yield isUnchanged(keyBytes(dataKey(key)), state.entries.get(key)?.modifyIndex ?? 0);
-  }
-
   /** Reads until no key is locked by a session that has ended. */
   async #settled(read: (reading: Reading) => Promise<Rows>, reading: Reading): Promise<KvEntries> {
     for (let reads = 0; reads < readsMax; reads++) {
       const { rows, revision } = await read(reading);
-      const entries = await this.#withoutEnded(rows.map(entryOf), reading);
-      if (entries !== undefined) return { entries, revision };
+      const settled = await this.#withoutEnded(rows.map(entryOf), reading);
+      if (settled !== undefined) return { ...settled, revision };
     }
     throw new Error(endingLocks);
   }
@@ -280,14 +250,14 @@ export class KvStore {
     entries: readonly KvEntry[],
     reading: Reading,
     operations: readonly KvOperation[] = [],
-  ): Promise<readonly KvEntry[] | undefined> {
+  ): Promise<Omit<KvEntries, 'revision'> | undefined> {
     const { endedLocks, onSession, service } = this.#options;
     const wanted = new Set(entries.flatMap(({ holder }) => (holder === undefined ? [] : sessionKey(holder.session))));
-    if (wanted.size === 0) return entries;
+    if (wanted.size === 0) return { entries };
     const { revision, rows } = await readKeys(service, [...wanted], reading);
     for (const row of rows) onSession(readSession(row), revision);
     const found = new Set(rows.map(({ key }) => key));
-    if (found.size === wanted.size) return entries;
+    if (found.size === wanted.size) return { entries };
     const hasEnded = ({ holder }: KvEntry): boolean => holder !== undefined && !found.has(sessionKey(holder.session));
     const changes = operations.filter((operation) => !isReadOperation(operation));
     if (!reading.isStale) {
@@ -300,7 +270,10 @@ export class KvStore {
     const kept = entries.filter(
       (entry) => !hasEnded(entry) || entry.holder?.behavior !== 'delete' || changes.length > 0,
     );
-    return kept.map((entry) => (hasEnded(entry) ? { ...entry, holder: undefined } : entry));
+    return {
+      entries: kept.map((entry) => (hasEnded(entry) ? { ...entry, holder: undefined } : entry)),
+      ended: [...new Set(entries.filter(hasEnded).map(({ holder }) => holder!.session))],
+    };
   }
 
   async #shared(
@@ -337,10 +310,6 @@ export class KvStore {
     this.#planned.set(name, planned);
     return planned;
   }
-}
-
-function isTree(verb: KvOperation['verb']): boolean {
-  return verb === 'get-tree' || verb === 'delete-tree';
 }
 
 function withRevision(outcome: KvOutcome, revision: number): KvOutcome {

@@ -6,7 +6,8 @@ import { seededRandom } from '../../../common/runtime/random.ts';
 import { EventEventType } from '../../../common/wire/api/generated/messages.ts';
 import { dataPrefix, sessionsPrefix } from '../../../registry/model/key-kinds.ts';
 import { readStoredValue } from '../../../registry/model/kv-entry.ts';
-import { KvAgents } from './kv-agents.ts';
+import { dataKey, delayKey } from '../../../registry/model/kv-layout.ts';
+import { KvAgents, operation } from './kv-agents.ts';
 
 test('of two sessions that lock a key through two agents at once, one gets it', async (t) => {
   const agents = new KvAgents(t);
@@ -39,6 +40,41 @@ test('a session ends after twice its TTL, and its lock after that, with a delay'
   t.false(await agents.locks(b, two));
   await clock.runFor(1_100);
   t.true(await agents.locks(b, two));
+});
+
+for (const witness of ['took the lock', 'has the session, and has restarted'] as const) {
+  test(`a lock delay runs although nobody reads the key, if the agent lives that ${witness}`, async (t) => {
+    const agents = new KvAgents(t);
+    const { clock, etcd } = agents;
+    const first = agents.start('host-a');
+    const node = witness === 'took the lock' ? 'host-gone' : 'host-a';
+    const creator = agents.start('host-b');
+    const session = await agents.session(creator, { TTL: '10s' }, node);
+    creator.close();
+    t.true(await agents.locks(first, session));
+    if (node === 'host-a') {
+      first.close();
+      agents.start('host-a');
+    }
+    await clock.runFor(20_100);
+    // The model notices expired leases with the next call.
+    etcd.put('/other', '');
+    await clock.runFor(16_000);
+    const next = agents.start('host-c');
+    t.true(await agents.locks(next, await agents.session(next, {}, 'host-c')));
+  });
+}
+
+test('a write that races with the end of a session does not put off its lock delay', async (t) => {
+  const agents = new KvAgents(t);
+  const { clock, etcd } = agents;
+  const kv = agents.start('host-a');
+  await agents.locks(kv, await agents.session(kv));
+  await agents.holder(kv);
+  etcd.leases.clear();
+  etcd.put(dataKey('lock'), `${etcd.values[dataKey('lock')]} and more`);
+  await clock.runFor(16_000);
+  t.true(await agents.locks(kv, await agents.session(kv)));
 });
 
 test('a client that waits for a lock hears at once that its session has ended', async (t) => {
@@ -118,6 +154,124 @@ test('a check that fails while the cluster is away ends its session later', asyn
   etcd.down = undefined;
   await clock.runFor(10_000);
   t.deepEqual((await clock.outcome(kv.sessions.all())).sessions, []);
+});
+
+test('a writer that is always faster does not keep another from setting, locking or deleting a key', async (t) => {
+  for (const text of ['near', 'very near']) {
+    const agents = new KvAgents(t);
+    const [near, far] = [agents.start('host-a'), agents.start('host-b')];
+    const session = await agents.session(far, {}, 'host-b');
+    let count = 0;
+    agents.race(() => near.store.run([operation({ verb: 'set', key: 'k', value: Buffer.from(`${text} ${count++}`) })]));
+    for (const verb of ['set', 'lock', 'set', 'unlock'] as const) {
+      const { revision } = await agents.run(far, { verb, key: 'k', session, value: Buffer.from(verb) });
+      const [entry] = (await agents.clock.outcome(near.store.key('k'))).entries;
+      t.like(entry, { value: Buffer.from(verb), modifyIndex: revision });
+    }
+    await agents.run(far, { verb: 'delete', key: 'k' });
+    t.false(agents.etcd.rows.has(dataKey('k')));
+    t.is(count, 10, 'two attempts each');
+  }
+});
+
+test('a write that has lost a race keeps a lock that is taken or passed on during its next attempts', async (t) => {
+  for (const value of [Buffer.from('a'), Buffer.from('z')]) {
+    const agents = new KvAgents(t);
+    const [near, far] = [agents.start('host-a'), agents.start('host-b')];
+    const [one, two] = [await agents.session(near), await agents.session(near)];
+    const steps = [
+      [operation({ verb: 'set', key: 'lock', value })],
+      [operation({ verb: 'lock', key: 'lock', session: one, value })],
+      [
+        operation({ verb: 'unlock', key: 'lock', session: one }),
+        operation({ verb: 'lock', key: 'lock', session: two }),
+      ],
+    ];
+    agents.race(() => near.store.run(steps.shift() ?? []));
+    await agents.run(far, { verb: 'set', key: 'lock', value: Buffer.from('far') });
+    const [entry] = (await agents.clock.outcome(near.store.key('lock'))).entries;
+    t.like(entry, { value: Buffer.from('far'), lockIndex: 2, holder: { session: two } });
+  }
+});
+
+test('a change that loses every race delays no change of another key', async (t) => {
+  const agents = new KvAgents(t);
+  const { clock, etcd } = agents;
+  const kv = agents.start('host-a');
+  let count = 0;
+  const { txn } = etcd.service;
+  etcd.service.txn = (request, call) => {
+    const key = request.compare[0]?.key.toString();
+    if (key === dataKey('hot')) etcd.put(key, String(etcd.revision));
+    if (key === dataKey('calm') && count < 3) etcd.put(key, String(count++));
+    return txn(request, call);
+  };
+  const change = (key: string): Promise<unknown> =>
+    kv.store.run([operation({ verb: 'get-or-empty', key }), operation({ verb: 'set', key })]);
+  const ended: string[] = [];
+  const hot = change('hot').catch(() => ended.push('hot'));
+  await clock.runFor(50);
+  await clock.outcome(Promise.all([hot, change('calm').then(() => ended.push('calm'))]));
+  t.deepEqual(ended, ['calm', 'hot']);
+});
+
+const numbered = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, at) => prefix + at);
+
+test('a transaction replaces a large tree, with a key that is added to it meanwhile', async (t) => {
+  for (const count of [1, 125]) {
+    const agents = new KvAgents(t);
+    const { etcd } = agents;
+    for (const key of [...numbered('t/', 300), 't', 't/', 't0']) etcd.put(dataKey(key), 'old');
+    agents.race(() => etcd.put(dataKey('t/1-late'), ''));
+    const keys = numbered('t/', count);
+    const sets = keys.map((key) => ({ verb: 'set', key }) as const);
+    await agents.run(agents.start('host-a'), { verb: 'delete-tree', key: 't/' }, ...sets);
+    t.deepEqual([...etcd.rows.keys()], [...keys, 't', 't0'].map(dataKey).sort());
+  }
+});
+
+test('a transaction of 128 operations replaces a small tree', async (t) => {
+  const agents = new KvAgents(t);
+  agents.etcd.put(dataKey('t/old'), '');
+  const sets = numbered('t/', 127).map((key) => ({ verb: 'set', key }) as const);
+  await agents.run(agents.start('host-a'), { verb: 'delete-tree', key: 't/' }, ...sets);
+  t.is(agents.etcd.rows.size, 127);
+});
+
+test('a transaction that writes shows a large tree as it is at that revision', async (t) => {
+  const agents = new KvAgents(t);
+  const { etcd } = agents;
+  for (const key of numbered('t/', 200)) etcd.put(dataKey(key), 'old');
+  const steps = [() => etcd.put(dataKey('t/0'), 'new'), () => etcd.delete(dataKey('t/1'))];
+  agents.race(() => steps.shift()?.());
+  const { results } = await agents.run(
+    agents.start('host-a'),
+    { verb: 'get-tree', key: 't/' },
+    { verb: 'set', key: 'u' },
+  );
+  t.is(results.length, 200);
+  t.like(results, [{ entry: { key: 't/0', value: Buffer.from('new') } }, { entry: { key: 't/10' } }]);
+});
+
+test('a transaction takes 125 locks, but none if a delay begins for one of them meanwhile', async (t) => {
+  const agents = new KvAgents(t);
+  const { etcd } = agents;
+  const kv = agents.start('host-a');
+  const session = await agents.session(kv);
+  const all = async (verb: 'lock' | 'unlock', prefix: string): Promise<number> =>
+    (await agents.run(kv, ...numbered(prefix, 125).map((key) => ({ verb, key, session })))).failures.length;
+  t.is(await all('lock', 'a/'), 0);
+  t.is(await agents.holder(kv, 'a/124'), session);
+  t.is(await all('unlock', 'a/'), 0);
+  for (const last of ['0', '50', '99']) {
+    let isDue = true;
+    agents.race(() => {
+      if (isDue) etcd.put(delayKey(`${last}/${last}`), '');
+      isDue = false;
+    });
+    t.is(await all('lock', `${last}/`), 1);
+    t.is(await agents.holder(kv, `${last}/1`), undefined);
+  }
 });
 
 /** Fails if a lock ever passed from one session to another, or to one that did not exist. */
