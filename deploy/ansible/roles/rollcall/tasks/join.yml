@@ -1,7 +1,8 @@
 # Starts rollcall_unit for the first time. Its token admits one machine for ten minutes.
 
+# A read needs only a majority, while "endpoint health" fails for each core node that is away.
 - name: Look for a core node that works
-  ansible.builtin.shell: "[ -e {{ rollcall_data.server }}/admin.env ] && rollcall endpoint health"
+  ansible.builtin.shell: "[ -e {{ rollcall_data.server }}/admin.env ] && rollcall get /rollcall/none"
   delegate_to: "{{ item }}"
   loop: "{{ groups.rollcall_core }}"
   register: rollcall_cores

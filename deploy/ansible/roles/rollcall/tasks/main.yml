@@ -49,7 +49,7 @@
   when: rollcall_resolved | bool
 
 - name: Wait until the machine reaches the cluster
-  ansible.builtin.command: rollcall endpoint health
+  ansible.builtin.command: rollcall get /rollcall/none
   register: rollcall_health
   until: rollcall_health.rc == 0
   retries: 30
