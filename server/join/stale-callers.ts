@@ -10,7 +10,7 @@ import type { JoinStore } from '../../registry/join/join-store.ts';
 import { parseCallerRecord } from '../../registry/model/guard-records.ts';
 import { precedesIntentions } from '../../registry/model/intention.ts';
 import { guardCallersPrefix, leasesPrefix } from '../../registry/model/key-kinds.ts';
-import { agentHolder, parseLeaseRecord } from '../../registry/model/lease-record.ts';
+import { agentHolder, leaseRecordsOf, parseLeaseRecord } from '../../registry/model/lease-record.ts';
 
 export const staleCallersEveryMs = 2_000;
 
@@ -25,9 +25,11 @@ export async function withdrawStaleCallers({ call, service }: JoinStore, log: Lo
   if (filtered.length === 0) return;
   // After an upgrade, the lease of the last agent may still be there.
   const newest = new Map<string, { isOld: boolean; revision: number }>();
-  await eachKey(pages, prefixRange(leasesPrefix()), ({ createRevision: revision, value }) => {
+  await eachKey(pages, prefixRange(leasesPrefix()), ({ createRevision: revision, key, value }) => {
     const record = parseLeaseRecord(value);
-    if (record?.holder !== agentHolder || revision < (newest.get(record.node)?.revision ?? 0)) return;
+    // Only the key proves which host has written it.
+    if (record === undefined || !String(key).startsWith(leaseRecordsOf(record.node))) return;
+    if (record.holder !== agentHolder || revision < (newest.get(record.node)?.revision ?? 0)) return;
     newest.set(record.node, { isOld: precedesIntentions(record.release), revision });
   });
   for (const { key, node, revision } of filtered) {

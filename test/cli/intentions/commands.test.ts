@@ -156,6 +156,13 @@ test('a host that goes back to 0.4.0 loses the callers that it has filtered, and
   await start('a-upgraded', 2, '0.4.0');
   await put('guard/callers/billing/a-upgraded', filtering);
   await start('a-upgraded', 3, '0.5.0');
+  await put('registry/leases/app-2~5', {
+    node: 'a-upgraded',
+    holder: 'agent',
+    ttlSeconds: 15,
+    since: 2,
+    release: '0.4.0',
+  });
   await start('app-1', 4, '0.4.0');
   const callers = async () =>
     (await core.run('get', '--prefix', '--keys-only', '/rollcall/guard/callers/')).match(/\w+\/[\w-]+$/gm);
