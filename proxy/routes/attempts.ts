@@ -45,6 +45,8 @@ export class Attempts implements LegOwner, TimedLoop {
   /** The budget has been charged for the second delivery. */
   #isPaid = false;
   #hasReturned = false;
+  /** One unanswered trial may be a dead machine. After two, the gate is believed. */
+  #trialsLeft = 2;
   /** How the latest delivery failed. */
   #failure: Failure | undefined;
   #denial: Failure | undefined;
@@ -195,8 +197,12 @@ export class Attempts implements LegOwner, TimedLoop {
     // A guard drops the SYN of a stranger, so any other loss is that of the instance.
     if (leg.isOnTrial && !leg.isConnected && loss === 'timeout') {
       leg.isOnTrial = false;
-      this.askGate();
-      if (this.#isOver) return;
+      this.#trialsLeft--;
+      if (this.#isDenied(leg)) {
+        this.#end(leg);
+        if (this.legs.length === 0 && !this.#openNext()) this.#giveUp('');
+        return;
+      }
     }
     if (!leg.isConnected) leg.attempt?.failed('unreachable', cause);
     else if (loss === 'broken' || loss === 'timeout') leg.attempt?.failed(loss, cause);
@@ -264,7 +270,7 @@ export class Attempts implements LegOwner, TimedLoop {
 
   /** A refusal is no evidence against the instance, and another one may be at a port that is open. */
   #openAdmitted(leg: Leg): boolean {
-    leg.isOnTrial = this.#isGuess(leg);
+    leg.isOnTrial = this.#trialsLeft > 0 && this.#isGuess(leg);
     const isDenied = this.#isDenied(leg);
     if (isDenied) this.#end(leg);
     else this.#work.open(leg);
