@@ -35,7 +35,7 @@ import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Callers, Check } from './callers.ts';
 import type { Headers } from './headers.ts';
-import { checkLook } from './look-limit.ts';
+import { checkLooks } from './look-limit.ts';
 import { RangeStream } from './range-stream.ts';
 import type { ReadTurns, SlicedWork } from './read-turns.ts';
 import { checkDeleteRange, checkPut, checkRange, checkTxn, isReadOnly, isSerializable } from './request-checks.ts';
@@ -109,7 +109,7 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
   put(request: PutRequest, call: Call): Promise<PutResponse> {
     checkPut(request);
     const { quota, store } = this.#parts;
-    checkLook(store, request);
+    checkLooks(store, [request]);
     const command = { ...emptyCommand, put: request };
     const cost = putCost(request);
     if (quota.hasRoom(cost)) return this.#propose(command, call);
@@ -127,7 +127,7 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
     checkTxnWork(this.#parts.store, request, onlyReads);
     if (onlyReads) return this.#readTxn(request, call);
     const puts = putsOf(request);
-    for (const each of puts) checkLook(this.#parts.store, each);
+    checkLooks(this.#parts.store, puts);
     const cost = txnCost(request);
     const write = (): Promise<TxnResponse> => this.#writeTxn(request, call);
     const { quota } = this.#parts;

@@ -227,12 +227,14 @@ test('a change whose earlier value does not fit raises no alarm, so it works wit
 
 test('the keys that a viewer may write are few and small', async (t) => {
   const node = await open({ quotaBytes: 100 * quotaBytes });
-  const look = (at) => `/rollcall/usage/looks/${at}`;
-  await t.throwsAsync(node.put(look(0), large), { message: /too large/ });
-  await t.throwsAsync(node.txn({ failure: [put(look(0), large)] }), { message: /too large/ });
-  for (let at = 0; at < 1_000; at += 100)
-    await node.txn({ success: Array.from({ length: 100 }, (_, more) => put(look(at + more), '{}')) });
-  await t.throwsAsync(node.put(look('more'), '{}'), { message: /too many requests/ });
-  await node.put(look(0), '{}');
+  const { id } = await node.grant(3_600);
+  const look = (at, value = '{}', lease = id) => put(`/rollcall/usage/looks/${at}`, value, lease);
+  const send = (...success) => node.txn({ success });
+  await t.throwsAsync(send(look(0, large)), { message: /too large/ });
+  await t.throwsAsync(node.put('/rollcall/usage/looks/0', '{}'), { message: /lease not found/ });
+  await t.throwsAsync(node.txn({ success: [look(0)], failure: [look(1)] }), { message: /too many operations/ });
+  for (let at = 0; at < 1_000; at++) await send(look(at));
+  await t.throwsAsync(send(look('more')), { message: /too many requests/ });
+  await send(look(0));
   await node.put('/rollcall/usage/looks0', large);
 });
