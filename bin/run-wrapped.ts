@@ -18,6 +18,8 @@ import { runHelp } from './help.ts';
 import { loggerFor, type RunContext } from './run-role.ts';
 
 /** The files in which the units of a host may find their credentials. */
+/** The units make this empty file, so it tells of a host whose token was deleted after its use. */
+const joinedMark = '/etc/rollcall/joined';
 const unitFiles = [hostSettingsPath, '/etc/rollcall/rollcall-host.env', '/etc/rollcall/rollcall-agent.env'];
 
 export async function runWrapped(
@@ -98,7 +100,14 @@ function hostSecurity(
   const sources = [env, ...unitFiles.map(variablesOf)];
   const joins = (variables: NodeJS.Dict<string>): boolean =>
     Object.entries(variables).some(([name, value]) => value && /^ROLLCALL_(HOST_)?JOIN(_FILE)?$/.test(name));
-  if (denied === 'certificates' || sources.some(joins)) return 'secured';
+  const hasJoined = (): boolean => {
+    try {
+      return readFile(joinedMark) === '';
+    } catch {
+      return false;
+    }
+  };
+  if (denied === 'certificates' || sources.some(joins) || hasJoined()) return 'secured';
   return denied === 'settings' || sources.some((variables) => variables.ROLLCALL_USER) ? 'unsure' : 'open';
 }
 

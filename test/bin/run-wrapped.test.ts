@@ -1,11 +1,13 @@
 // `rollcall run` without --endpoints on a host with the package.
 
+import { createServer } from 'node:net';
 import test from 'ava';
 import type { ProcessShell } from '../../bin/process-shell.ts';
 import { runWrapped } from '../../bin/run-wrapped.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
 import { startCoreNode } from '../cli/core-node.ts';
+import { nextEvent } from '../harness/next-event.ts';
 
 /** Returns the exit code of node with this program, on a host whose settings are `file`. */
 function wrap(file: (path: string) => string, program: string): Promise<number> {
@@ -26,6 +28,20 @@ test('a wrapped process is registered in the cluster of the host', async (t) => 
       if (kvs?.length > 0) process.exit(42);
     }, 100);`;
   t.is(await wrap(file, program), 42);
+});
+
+test('on a host that has joined, a process waits for the agent, although the settings have no token', async (t) => {
+  let requests = 0;
+  const cluster = createServer((socket) => {
+    requests++;
+    socket.destroy();
+  });
+  await nextEvent(cluster.listen(0, '127.0.0.1'), 'listening');
+  t.teardown(() => cluster.close());
+  const file = (path) =>
+    path.endsWith('/joined') ? '' : `ROLLCALL_ENDPOINTS=http://127.0.0.1:${cluster.address().port}\n`;
+  t.is(await wrap(file, 'setTimeout(process.exit, 1000, 7)'), 7);
+  t.is(requests, 0);
 });
 
 test('settings of the host that cannot be used do not keep the process from running', async (t) => {
