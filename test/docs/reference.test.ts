@@ -152,7 +152,8 @@ test("the page lists the agent's routes, all of them and no others", (t) => {
 test('every metric that the source, a page or an alert names is in the tables', (t) => {
   const page = read('docs/metrics.md');
   const named = projectFiles
-    .filter((path) => !path.startsWith('test/'))
+    // The variables of the Ansible role have the same prefix.
+    .filter((path) => !path.startsWith('test/') && !path.includes('ansible'))
     // Comments may have made-up examples, and `inet` begins the name of a table of nftables.
     .flatMap(
       (path) =>

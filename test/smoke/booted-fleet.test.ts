@@ -78,6 +78,7 @@ test('one command installs a fleet, upgrades it under load, and replaces a core 
   await succeed({ rollcall_package: older }, names);
   await succeed({ rollcall_package: older }, []);
   t.is(await voters(), 3);
+  await on('core-1', '! test -e /run/rollcall/server/host.token');
   for (const name of names) await on(name, '! grep -r "^ROLLCALL_.*\\(JOIN\\|INIT\\)=" /etc/rollcall');
   for (const name of ['core-3', 'web-4']) {
     await on(
@@ -108,6 +109,13 @@ test('one command installs a fleet, upgrades it under load, and replaces a core 
   }
   t.true((await on('core-1', 'rollcall get --prefix /rollcall/nodes/web-5')).includes(JSON.stringify('a "b" $c')));
   await on('core-1', 'rollcall doctor');
+
+  const hostSettings = '/etc/rollcall/rollcall-host.env';
+  for (const line of ['ROLLCALL_HOST_DATA_DIR=/srv/host', 'ROLLCALL_VIRTUAL_RANGE=198.19.0.0/16']) {
+    await on('web-4', `echo ${line} >> ${hostSettings}`);
+    t.like(await play(wanted, '--limit=web-4'), { code: 2, changed: [] });
+    await on('web-4', `sed -i '$d' ${hostSettings}`);
+  }
 
   // The first core node is reinstalled. While it is away, no other may restart.
   await on('core-1', 'apt-get purge -y rollcall');

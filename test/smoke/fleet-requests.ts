@@ -1,7 +1,6 @@
 // Runs on a machine of booted-fleet.test.ts, and uses the fleet in every way until it gets SIGTERM.
 // It then prints how often it has asked, and what has failed.
 
-import { once } from 'node:events';
 import { get } from 'node:http';
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -20,15 +19,15 @@ function request(url: string): Promise<void> {
 }
 
 const session = connect(7002, 'echo.virtual.rollcall.internal').on('error', () => {});
+session.setTimeout(timeoutMs, () => session.destroy(new Error('no echo')));
+const echoes = session[Symbol.asyncIterator]();
 const ways: Record<string, () => Promise<unknown>> = {
   'plain name': () => request('http://web.service.rollcall.internal:7001/'),
   'virtual name': () => request('http://web.virtual.rollcall.internal/'),
   agent: () => request('http://127.0.0.1:8500/v1/health/service/web'),
   'one long connection': async () => {
-    if (!session.writable) throw new Error('it has ended');
-    const echoed = once(session, 'data', { signal: AbortSignal.timeout(timeoutMs) });
     session.write('ping');
-    await echoed;
+    if ((await echoes.next()).done) throw new Error('it has ended');
   },
 };
 

@@ -51,9 +51,14 @@
         marker: "# {mark} FIRST START"
         create: true
         mode: o-rwx
-        block: >-
-          {{ 'ROLLCALL_INIT=true' if not rollcall_issuer
-             else ('ROLLCALL_JOIN=' if rollcall_unit == 'server' else 'ROLLCALL_HOST_JOIN=') + rollcall_token.stdout }}
+        block: |
+          {% if rollcall_issuer %}
+          {{ 'ROLLCALL_JOIN' if rollcall_unit == 'server' else 'ROLLCALL_HOST_JOIN' }}={{ rollcall_token.stdout }}
+          {% else %}
+          ROLLCALL_INIT=true
+          # The host gets a token with its own rights, so this one would stay valid.
+          ROLLCALL_OWN_HOST_TOKEN=
+          {% endif %}
       no_log: true
 
     - name: Start rollcall-{{ rollcall_unit }}

@@ -7,16 +7,31 @@
       - rollcall_package is defined
       - groups.rollcall_core | default([]) | length > 0
       - ansible_play_batch | intersect(groups.rollcall_core) | length <= 1
-      - rollcall_variables | to_json is not search('\\\\n')
+      - rollcall_variables | to_json is not search('\\\\n|_DATA_DIR')
     fail_msg: >-
       Set rollcall_package, list the core nodes in the group rollcall_core, run them with "serial: 1",
-      and keep line breaks out of rollcall_settings.
+      and keep line breaks and data directories out of rollcall_settings.
 
 - name: Check that systemd-resolved runs, or else set rollcall_resolved to false
   ansible.builtin.command: systemctl is-active systemd-resolved
   changed_when: false
   check_mode: false
   when: rollcall_resolved | bool
+
+- name: Check that the role would not take over an installation of another kind
+  ansible.builtin.shell: |
+    refuse() { echo "$1. See docs/ansible.md." >&2; exit 1; }
+    ours='/^# BEGIN ANSIBLE/,/^# END ANSIBLE/d'
+    settings=$(sed -s "$ours" /etc/rollcall/rollcall.env /etc/rollcall/rollcall-server.env /etc/rollcall/rollcall-host.env 2>/dev/null)
+    ! echo "$settings" | grep -qE '^ROLLCALL_(HOST_)?DATA_DIR=' || refuse "A data directory has been moved"
+    ! echo "$settings" | tr -d "\"'" | grep '^ROLLCALL_VIRTUAL_RANGE=' | grep -qvxF {{ ('ROLLCALL_VIRTUAL_RANGE=' ~ rollcall_virtual_range) | quote }} ||
+      {{ 'refuse "The machine has another virtual range"' if rollcall_virtual_range else 'true' }}
+    ! systemctl is-active --quiet rollcall-agent rollcall-dns rollcall-proxy || refuse "The separate roles run"
+    {% for unit, directory in rollcall_data.items() %}
+    [ -e {{ directory }}/tls/machine.json ] || ! systemctl is-active --quiet rollcall-{{ unit }} || refuse "rollcall-{{ unit }} runs, but has not joined"
+    {% endfor %}
+  changed_when: false
+  check_mode: false
 
 - name: Install the package
   ansible.builtin.import_tasks: package.yml
