@@ -29,7 +29,10 @@ test('a host on Windows joins, serves DNS and the proxy, and keeps its services 
     writeFileSync(log, '');
     // Under Wine, Node.js cannot write to a pipe of Linux.
     const program = ['sh', '-c', 'exec "$@" </dev/null >"$0" 2>&1', log, 'wine', join(home, 'package/bin/node.exe')];
-    const host = machine.start([...program, rollcallBin, 'host', '--data-dir=C:\\rollcall', ...flags], wine);
+    const host = machine.start(
+      [...program, rollcallBin, 'host', '--node=windows', '--data-dir=C:\\rollcall', ...flags],
+      wine,
+    );
     const output = () => readFileSync(log, 'utf8');
     await eventually(output, () => output().includes('ready:'));
     return host;
