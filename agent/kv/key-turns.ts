@@ -7,6 +7,7 @@ export class KeyTurns {
 
   async run<T>(keys: readonly string[], change: () => Promise<T>): Promise<T> {
     const outcome = Promise.all(keys.map((key) => this.#last.get(key))).then(change);
+    // The caller gets the error; the next change begins anyway.
     const ended = outcome.catch(() => {});
     for (const key of keys) this.#last.set(key, ended);
     await ended;
