@@ -6,7 +6,7 @@ import { WatchStream } from '../../common/client/watch-stream.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { parseCallerRecord, parsePlaceName } from '../model/guard-records.ts';
+import { noNode, parseCallerRecord, parsePlaceName } from '../model/guard-records.ts';
 import type { StoredIntention } from '../model/intention.ts';
 import { guardCallersPrefix, guardPlacesPrefix } from '../model/key-kinds.ts';
 import { allowedIn, type KnownCaller, type KnownPlace, type KnownService, type MachineFacts } from './make-plan.ts';
@@ -103,5 +103,6 @@ function callerOf({ modRevision, value }: KeyValue, node: string): KnownCaller {
 
 function placeOf({ createRevision, key }: KeyValue): KnownPlace | undefined {
   const place = parsePlaceName(key.toString().split('/').at(-1)!);
-  return place && { ...place, revision: createRevision };
+  // No receiver waits for the filter of a place that was left, and any other place replaces it.
+  return place && { ...place, revision: place.node === noNode ? 0 : createRevision };
 }

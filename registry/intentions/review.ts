@@ -5,6 +5,7 @@ import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { CallerRecord, DeclaredCaller, GuardReport, Place, Sighting } from '../model/guard-records.ts';
 import {
   isAdmittedAt,
+  noNode,
   parseCallerRecord,
   parseGuardReport,
   parsePlaceName,
@@ -55,7 +56,7 @@ export function guardRecordsOf(kvs: readonly KeyValue[]): GuardRecords {
     })),
     places: below(guardPlacesPrefix).flatMap(({ first: service, kv, second }) => {
       const place = parsePlaceName(second);
-      return place === undefined ? [] : { ...place, service, revision: kv.createRevision };
+      return place === undefined || place.node === noNode ? [] : { ...place, service, revision: kv.createRevision };
     }),
     reports: new Map(below(guardReportsPrefix).map(({ first, kv }) => [first, parseGuardReport(kv.value)])),
   };

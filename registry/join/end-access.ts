@@ -23,6 +23,7 @@ import {
   tokensPrefix,
 } from '../model/key-kinds.ts';
 import type { JoinStore } from './join-store.ts';
+import { leavePlaces } from './left-places.ts';
 
 /** Another writer of the same record has made progress whenever one of them fails. */
 const attemptsMax = 20;
@@ -46,7 +47,7 @@ export interface Forgotten extends ReturnType<typeof hostsCalled> {
   readonly records: KnownRecords;
 }
 
-/** When it resolves, the hosts of this name have no access, and nothing that they wrote is left. */
+/** When it resolves, the hosts of this name have no access, and their keys are deleted. */
 export async function forgetHosts(store: JoinStore, node: string, nowMs: number): Promise<Forgotten> {
   const which = [hostsPrefix, tokensPrefix, claimsPrefix, removalsPrefix, departureKey].map((prefix) =>
     prefixRange(prefix),
@@ -118,6 +119,7 @@ export async function clearHost(
     await unless(['userNotFound'], () => service.userDelete(m.AuthUserDeleteRequest.create({ name }), call()));
   const guarded = guardedIn(role ?? []).map((each) => each.name);
   const services = [...new Set([...(removed?.services ?? []), ...guarded, ...servicesIn(role ?? [], node)])];
+  if (cause !== 'renamed') await unless(['noSpace'], () => leavePlaces(store, node, guarded));
   if (!(await store.deleteAll(leftBehind(node, services, cause), [isAbsent(hostRecordKey(node))]))) return;
   await endLeases(service, node, call);
   if (role !== undefined)

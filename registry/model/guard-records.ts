@@ -91,6 +91,9 @@ export function callerKey(caller: string, node: string): string {
   return `${guardCallersPrefix}${caller}/${node}`;
 }
 
+/** The node of a place that a removed host has left. */
+export const noNode = '';
+
 export function placeKey(service: string, node: string, { address, port }: Place): string {
   return `${guardPlacesPrefix}${service}/${node}~${address}~${port}`;
 }

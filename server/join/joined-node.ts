@@ -1,5 +1,5 @@
 // Gives the duties of a core node that has joined (core-duties.ts) their sockets and threads: the join
-// routes, the guests, and the candidacy for the keeper.
+// routes, the guests, the probes of removed hosts, and the candidacy for the keeper.
 
 import type { TLSSocket } from 'node:tls';
 import { serverFacts } from '../../common/client/server-facts.ts';
@@ -14,8 +14,11 @@ import { smallBodyBytesMax } from '../../common/port/serve/small-sides.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { Task } from '../../common/runtime/task.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
 import type { JoinStore } from '../../registry/join/join-store.ts';
+import { dropLeftPlaces, leftPlacesEveryMs } from '../../registry/join/left-places.ts';
+import { tcpReach } from '../../registry/keeper/tcp-reach.ts';
 import { passwordsKey } from '../../registry/model/key-kinds.ts';
 import { registerVacancyMetric } from '../../registry/usage/vacancy-metric.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
@@ -77,6 +80,17 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
     onRecords: () => guests.changed(),
     onFailure,
   });
+  const leftPlaces = new Task(options, {
+    name: 'test the guarded ports of removed hosts',
+    isPatient: true,
+    async run() {
+      const { store, view } = duties;
+      const isRemoved = (name: string): boolean => view.records.removals.has(name) && !view.records.hosts.has(name);
+      if (node.raft.role === 'leader') await dropLeftPlaces(store, { isRemoved, log: options.log, reach: tcpReach });
+      return leftPlacesEveryMs;
+    },
+  });
+  leftPlaces.want(leftPlacesEveryMs);
   // An operator has added this learner, and decides when it votes.
   void node.joined.then(
     () => place === undefined && node.membership.learners.includes(node.identity.memberId) && onReady(),
@@ -92,6 +106,7 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
     failed,
     async close() {
       bodies.close();
+      void leftPlaces.stop();
       await duties.close();
       await keeper?.close();
     },
