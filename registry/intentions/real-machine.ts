@@ -50,14 +50,7 @@ export class RealMachine implements IntentionsMachine {
   }
 
   interfaces(): string[][] {
-    try {
-      return Object.values(networkInterfaces()).map((list = []) =>
-        list.flatMap((it) => canonicalAddress(it.address) ?? []),
-      );
-    } catch {
-      // This process lacks the permission, or has too many open files.
-      return [];
-    }
+    return interfaceAddresses();
   }
 
   nameOfUser(id: number): string {
@@ -117,6 +110,17 @@ export class RealMachine implements IntentionsMachine {
     );
     socket.destroy();
     return user !== undefined && this.trusted.includes(user);
+  }
+}
+
+export function interfaceAddresses(): string[][] {
+  try {
+    return Object.values(networkInterfaces()).map((list = []) =>
+      list.flatMap((it) => canonicalAddress(it.address) ?? []),
+    );
+  } catch {
+    // This process lacks the permission, or has too many open files.
+    return [];
   }
 }
 

@@ -3,7 +3,9 @@
 import { startFakeEngine } from '../agent/docker/fake-engine.ts';
 import { eventually } from '../harness/eventually.ts';
 import { missingIsolation } from '../harness/isolated-machine.ts';
+import { temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
+import { rollcall } from '../virtual/virtual-world.ts';
 import { GuardedWorld } from './guarded-world.ts';
 import { echo, isAlive, session, surprises } from './programs.ts';
 
@@ -196,12 +198,50 @@ test('a short job does not block enforce, a renamed host keeps what it has seen,
 
   const open = await Promise.all(calls(true).map((place) => session(app.machine, 'alice', place, alice)));
   await Promise.all([brief.host.stop(), world.run('node forget renamed')]);
-  await eventually(
-    'the caller has stopped filtering',
-    async () => !(await app.machine.shell('nft list ruleset')).includes('5432'),
-  );
+  await eventually('the caller has stopped filtering', async () => {
+    await world.run('del --prefix /rollcall/guard/places/db/~');
+    return !(await app.machine.shell('nft list ruleset')).includes('5432');
+  });
   await eventually('bob is refused', async () => (await surprises(app.machine, calls(false), bob)).length === 0);
   for (const each of open) t.true(await isAlive(each));
+});
+
+test('neither a host that is removed while it is down, nor a separate proxy of root, lets a refused user in', async (t) => {
+  const world = await GuardedWorld.create(t);
+  const directory = temporaryDirectory(t);
+  const [app, ...both] = await Promise.all([
+    world.join('app', { flags: [`--callers=billing=${alice}`], directory }),
+    ...['data', 'reused'].map((node) => world.join(node)),
+  ]);
+  const [data, reused] = both;
+  const calls = (passes) => both.map(({ address: host }) => ({ host, port: 5432, passes }));
+  const [server] = await Promise.all([...both.map(({ machine }) => echo(machine, [5432])), echo(data.machine, [7000])]);
+  await Promise.all([...both.map((each) => each.register('db', 5432)), data.register('cache', 7000)]);
+  await change(world, 'allow billing db --force');
+  await world.shows(keys, /billing.*db\/data.*db\/reused/s);
+
+  await app.machine.shell(`mount -t tmpfs tmpfs /run && ln -s ${directory} /run/rollcall-guard`);
+  const routes = ['--route=127.0.0.1:6000=db', '--route=127.0.0.1:6001=cache', '--listen-addr=127.0.0.1:6002'];
+  const proxy = app.machine.start([...rollcall, 'proxy', ...routes], world.admin);
+  await proxy.waitFor('ready');
+  const relayed = (passes) => [passes, true].map((passes, at) => ({ host: '127.0.0.1', port: 6000 + at, passes }));
+  t.deepEqual(await surprises(app.machine, relayed(true), bob), [], 'the mode log refuses nobody');
+  await change(world, 'mode db enforce --force');
+  await eventually('the proxy refuses', async () => (await surprises(app.machine, relayed(false), bob)).length === 0);
+  await proxy.end('SIGKILL');
+
+  await Promise.all(both.map(({ host }) => host.stop()));
+  for (const node of ['data', 'reused']) await world.run(`node forget ${node}`);
+  t.notRegex(await world.run(keys), /data|reused/);
+  await change(world, 'allow 10.9.0.0/24 db');
+  t.deepEqual(await surprises(app.machine, calls(false), bob), []);
+  t.deepEqual(await surprises(app.machine, calls(true), alice), []);
+
+  const left = async () => (await world.run(keys)).match(/~[\d.]+~/g)?.join() ?? '';
+  await world.run(`put /rollcall/nodes/successor ${reused.address}`);
+  await eventually('only the open port stays', async () => (await left()) === `~${data.address}~`);
+  await server.end('SIGKILL');
+  await eventually('the closed port is dropped', async () => (await left()) === '');
 });
 
 test('the virtual name works where the plain one does: behind NAT, and at a machine that was opened', async (t) => {
