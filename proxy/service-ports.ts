@@ -189,6 +189,6 @@ function openRelayGate(registry: SharedParts['registry'], environment: RoleEnvir
     ...environment,
     readPlan: (digest) => guard.readPlan(digest),
     lookup: hostNetwork.lookup,
-    services: () => registry.home.catalog.routing.intentions.byLabel.keys(),
+    registry,
   });
 }

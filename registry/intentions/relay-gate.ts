@@ -3,6 +3,7 @@
 // who count as the whole machine, and any other proxy is filtered by the kernel like every program.
 
 import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import type { Source } from '../catalog/source.ts';
 import { Gate } from './gate.ts';
 import { doorId, doorKinds } from './make-plan.ts';
 import type { Door, ShownPlan } from './plan.ts';
@@ -13,8 +14,7 @@ export interface RelayGateOptions extends TaskEnvironment {
   /** Resolves with undefined if the plan has this digest, or if no guard answers this user. */
   readonly readPlan: (digest: string) => Promise<ShownPlan | undefined>;
   readonly lookup: (name: string) => Promise<readonly string[]>;
-  /** The services that have an intention. */
-  readonly services: () => Iterable<string>;
+  readonly registry: { readonly home: Pick<Source, 'catalog'> };
 }
 
 export class RelayGate {
@@ -53,6 +53,6 @@ export class RelayGate {
 
   #serviceOf({ id, isEnforced }: Door): string {
     const has = (service: string): boolean => doorKinds.some((kind) => doorId(service, kind, isEnforced) === id);
-    return [...this.#options.services()].find(has) ?? 'SERVICE';
+    return [...this.#options.registry.home.catalog.routing.intentions.byLabel.keys()].find(has) ?? 'SERVICE';
   }
 }
