@@ -35,10 +35,12 @@ export interface ConnectionTableOptions {
  */
 const addressShare = 0.5;
 /**
- * How many connections to check for idle ones per new connection. The next check continues after
- * them.
+ * How many connections to check for idle ones per new connection, on average. The next check continues
+ * after them.
  */
 const askedMax = 1_000;
+/** This share of the connections may be without a request, and still outlast idle ones: they have just arrived. */
+const newcomerShare = 1 / 64;
 const lineRate: Rate = { burst: 2, perSecond: 0.1 };
 
 export class ConnectionTable {
@@ -171,6 +173,8 @@ class Queue {
   readonly #waiting = new Set<Entry>();
   /** All other connections, starting with those checked longest ago. */
   readonly #established = new Set<Entry>();
+  /** The checks that earlier connections have not needed. */
+  #checksLeft = 0;
 
   get size(): number {
     return this.#waiting.size + this.#established.size;
@@ -184,6 +188,7 @@ class Queue {
 
   add(entry: Entry): void {
     this.#waiting.add(entry);
+    this.#checksLeft = Math.min(this.#checksLeft + askedMax, this.size);
   }
 
   delete(entry: Entry): void {
@@ -192,14 +197,24 @@ class Queue {
 
   /** The connection whose loss matters least; undefined if all those checked are being served. */
   dispensable(): Entry | undefined {
+    const waiting = this.#oldestWaiting();
+    return this.#waiting.size > this.size * newcomerShare ? waiting : (this.#idle() ?? waiting);
+  }
+
+  #oldestWaiting(): Entry | undefined {
     for (const entry of this.#waiting) {
       if (activityOf(entry) === 'waiting') return entry;
       this.#waiting.delete(entry);
       this.#established.add(entry);
     }
-    let left = Math.min(this.#established.size, askedMax);
+    return undefined;
+  }
+
+  #idle(): Entry | undefined {
+    let left = Math.min(this.#established.size, Math.max(askedMax, this.#checksLeft));
     for (const entry of this.#established) {
       if (left-- === 0) return undefined;
+      this.#checksLeft = Math.max(0, this.#checksLeft - 1);
       if (activityOf(entry) !== 'serving') return entry;
       this.#established.delete(entry);
       this.#established.add(entry);

@@ -114,13 +114,21 @@ test('an idle connection among thousands of busy ones is found without checking 
     return socket;
   });
   const idle = arrive('idle');
-  arrive('serving');
+  t.like([arrive('serving'), idle], [{ isClosed: false }, { isClosed: true }]);
   // Once while it counts as new, and once when it no longer does.
-  t.true(asked <= busy.length + 1_000, `${asked}`);
+  t.true(asked <= 2 * busy.length, `${asked}`);
   asked = 0;
-  for (let i = 0; i < 3 && !idle.isClosed; i++) arrive('serving');
-  t.true(idle.isClosed);
-  t.true(asked <= 3_000);
+  for (let i = 0; i < 10; i++) t.true(arrive('serving').isClosed);
+  t.true(asked <= 10_000, `${asked}`);
+});
+
+test('a few connections that have just arrived outlast idle ones, but a flood of silent ones does not', (t) => {
+  const { arrive } = tableOf(640);
+  const idle = Array.from({ length: 640 }, () => arrive('idle'));
+  const burst = Array.from({ length: 10 }, () => arrive());
+  t.false(open(burst).includes(false));
+  for (let i = 0; i < 1_000; i++) arrive();
+  t.is(idle.filter(({ isClosed }) => isClosed).length, 11);
 });
 
 test('the log reports closed connections, but not every time', (t) => {
