@@ -30,14 +30,15 @@ export interface TlsAcceptorOptions {
   readonly unverified?: ((socket: TLSSocket, accepted: Socket) => void) | undefined;
   /** How many handshakes may be in progress; another one replaces the oldest. Default 1,000. */
   readonly handshakesMax?: number;
-  /** Default 10 s. */
+  /** Default 20 s. */
   readonly handshakeTimeoutMs?: number;
   /** Is told for how long the oldest handshake has waited for its turn. */
   readonly onInputWait?: ((waitedMs: number) => void) | undefined;
 }
 
 const handshakesMaxDefault = 1_000;
-const handshakeTimeoutDefaultMs = 10_000;
+/** gRPC's own limit. An idle client of its C library takes a step of the handshake only every five seconds. */
+const handshakeTimeoutDefaultMs = 20_000;
 /** Half of the time for which our clients wait by default. */
 const longWaitMs = 1_000;
 const timedOut = Object.assign(new Error('TLS handshake timeout'), { code: 'ERR_TLS_HANDSHAKE_TIMEOUT' });

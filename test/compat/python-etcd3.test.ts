@@ -28,7 +28,15 @@ withPython('Python’s etcd3 keeps them as a user with a password, although it a
   t.timeout(150_000);
   // Its gRPC sends no credentials without TLS.
   const target = await secureTarget(t, programUser);
-  const env = { ...programUser, TLS_CA: target.ca, TLS_CERT: target.client.cert, TLS_KEY: target.client.key };
+  // By default, gRPC needs more than half of the leases' time to notice that the server is back.
+  const polling = { GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS: '100' };
+  const env = {
+    ...programUser,
+    ...polling,
+    TLS_CA: target.ca,
+    TLS_CERT: target.client.cert,
+    TLS_KEY: target.client.key,
+  };
   const { lines, stderr } = await runClientProgram(t, [interpreter, source], target, env);
   t.deepEqual(lines, expectedLines(target), stderr);
 });

@@ -377,7 +377,7 @@ withOpenssl('the time for a handshake counts from the connection, and does not e
   const slow = await rawConnection(t, port);
   await secured(t, port, { ca: read(ca.cert) });
   await eventually('the handshake', () => isSecured);
-  clock.advance(8_000);
+  clock.advance(18_000);
   slow.send(Buffer.from('160301', 'hex'));
   await eventually('its first bytes', () => accepted[0]!.bytesRead > 0);
   clock.advance(2_000);
