@@ -52,6 +52,8 @@ export interface AclRequest {
 /** `secret`: that of a new token, which its client sees this once. */
 type Put = Extract<AclChange, { readonly put: unknown }> & { readonly secret?: string | undefined };
 
+const tokenOf = (caller: Caller | undefined): string[] => (caller?.holder ? [caller.holder.token.id] : []);
+
 /** Clients look for the last words. */
 export function absent(list: AclList): Refusal {
   if (list === 'tokens') return new Refusal(403, 'token does not exist: ACL not found');
@@ -99,7 +101,7 @@ export class AclChanges {
       fields.ignore('CreateTime');
       return fields.text('Description');
     });
-    return this.#put(caller, client, (table) => {
+    const copy = (table: AclTable): Put => {
       if (this.shapeOf(table, 'tokens', id) === undefined) throw absent('tokens');
       const stored = table.get('tokens', id);
       if (stored === undefined || stored.login)
@@ -109,7 +111,8 @@ export class AclChanges {
       const secret = newId();
       const own = { id: newId(), digest: digestOf(secret), createdMs: wallMs };
       return { list: 'tokens', put: { ...original, ...own, description: description || original.description }, secret };
-    });
+    };
+    return this.#put(caller, client, copy, [id]);
   }
 
   /** As in Consul, the first token needs none. */
@@ -132,7 +135,7 @@ export class AclChanges {
 
   async remove(list: AclList, name: string, { caller, client }: AclRequest): Promise<true> {
     let removed: string | undefined;
-    await this.#store.change(client, (table) => {
+    const decide = (table: AclTable): readonly AclChange[] => {
       caller.permit(toWrite('acl'));
       const id = list === 'methods' ? (table.named(list, name)?.id ?? name) : name;
       if (list === 'policies' ? builtInPolicies.has(id) : id === anonymousToken.id) {
@@ -145,7 +148,8 @@ export class AclChanges {
       if (removed !== undefined) return [{ list, remove: id }];
       if (list === 'methods' || list === 'bindings') throw new Refusal(404, `Cannot find ${singular[list]} to delete`);
       return [];
-    });
+    };
+    await this.#store.change(client, decide, tokenOf(caller));
     if (removed !== undefined) this.#log('deleted', list, removed, caller);
     if (list === 'methods') await this.#removeDead(client);
     return true;
@@ -168,14 +172,20 @@ export class AclChanges {
     return table.all(list).flatMap((record) => (table.isDead(record, wallMs) ? { list, remove: record.id } : []));
   }
 
-  async #put(caller: Caller | undefined, client: Holder, decide: (table: AclTable) => Put): Promise<Shape> {
+  async #put(
+    caller: Caller | undefined,
+    client: Holder,
+    decide: (table: AclTable) => Put,
+    copied: readonly string[] = [],
+  ): Promise<Shape> {
     let decided: Put | undefined;
-    const changed = await this.#store.change(client, (table) => {
+    const changesIn = (table: AclTable): readonly AclChange[] => {
       // The token may have lost its right while the request waited.
       caller?.permit(toWrite('acl'));
       decided = decide(table);
       return [decided, ...this.#makeRoom(table, decided)];
-    });
+    };
+    const changed = await this.#store.change(client, changesIn, [...tokenOf(caller), ...copied]);
     const { list, put, secret } = decided!;
     this.#log('stored', list, put.id, caller);
     const shape = this.shapeOf(changed, list, put.id);

@@ -10,6 +10,7 @@ import { waitUntil } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { lostAdvice } from '../../registry/acl/acl-problems.ts';
+import { aclKey } from '../../registry/acl/acl-records.ts';
 import type { AclTable } from '../../registry/acl/acl-table.ts';
 import { type AclChange, writeAcls } from '../../registry/acl/acl-writes.ts';
 import type { FollowedAcls } from '../../registry/acl/followed-acls.ts';
@@ -50,18 +51,32 @@ export class AclStore {
     return (await this.#stored()) ?? this.#options.rules.table;
   }
 
-  /** `decide` may run several times, and may throw a Refusal. Resolves with a table that has the changes. */
-  change(client: Holder, decide: (table: AclTable) => readonly AclChange[]): Promise<AclTable> {
-    return this.#queue.run(client, () => this.#change(decide));
+  /**
+   * `decide` may run several times, and may throw a Refusal. `tokens`: the ids of those that it relies on.
+   * Resolves with a table that has the changes.
+   */
+  change(
+    client: Holder,
+    decide: (table: AclTable) => readonly AclChange[],
+    tokens: readonly string[] = [],
+  ): Promise<AclTable> {
+    return this.#queue.run(client, () => this.#change(decide, tokens));
   }
 
-  async #change(decide: (table: AclTable) => readonly AclChange[]): Promise<AclTable> {
+  async #change(decide: (table: AclTable) => readonly AclChange[], tokens: readonly string[]): Promise<AclTable> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const table = await this.#stored();
       if (table === undefined) throw new Refusal(409, lostText);
       const changes = decide(table);
       if (changes.length === 0) return table;
-      const write = { after: table.revision, lastMode: table.lastMode, changes };
+      const basis = [
+        ...tokens.map((id) => ['tokens', id] as const),
+        ...changes.flatMap((it) => ('put' in it ? [[it.list, it.put.id] as const] : [])),
+      ].flatMap(([list, id]) => {
+        const modRevision = table.get(list, id)?.modRevision;
+        return modRevision ? { key: aclKey(list, id), modRevision } : [];
+      });
+      const write = { after: table.revision, lastMode: table.lastMode, changes, basis };
       const revision = await writeAcls(this.#options.service, write).catch((error) =>
         refuse(error, this.#options.node),
       );

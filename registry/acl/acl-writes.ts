@@ -8,6 +8,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import { aclModeKey, aclVersionKey } from '../model/key-kinds.ts';
 import { type AclList, type AclMode, type AclRecords, aclKey } from './acl-records.ts';
+import type { AclRow } from './acl-table.ts';
 import { lastUseKey } from './acl-use.ts';
 
 const timeoutMs = 10_000;
@@ -24,21 +25,26 @@ export interface AclWrite {
   readonly lastMode: AclMode | undefined;
   /** At most 60, which happen together. */
   readonly changes: readonly AclChange[];
+  /** The records that must still exist. A removal in a full store does not show in the table's revision. */
+  readonly basis?: readonly Pick<AclRow, 'key' | 'modRevision'>[];
 }
 
 /** Resolves with the next revision, or with undefined if the table was outdated. Rejects with the error of the cluster. */
-export async function writeAcls(service: Service, { after, changes, lastMode }: AclWrite): Promise<number | undefined> {
+export async function writeAcls(
+  service: Service,
+  { after, basis = [], changes, lastMode }: AclWrite,
+): Promise<number | undefined> {
+  const compare = [isUnchanged(aclVersionKey, after), ...basis.map((row) => isUnchanged(row.key, row.modRevision))];
   const noted = changes.findLast((change) => 'mode' in change)?.mode ?? lastMode ?? '';
   const commit = async (...version: RequestOp[]): Promise<TxnResponse> => {
     const success = [...version, ...changes.flatMap(operationsOf)];
-    const request = TxnRequest.create({ compare: [isUnchanged(aclVersionKey, after)], success });
-    return service.txn(request, outgoingCall({ timeoutMs }));
+    return service.txn(TxnRequest.create({ compare, success }), outgoingCall({ timeoutMs }));
   };
   try {
     const { header, succeeded } = await commit(put(aclVersionKey, Buffer.from(noted)));
     return succeeded ? header!.revision : undefined;
   } catch (error) {
-    // A revocation must not need room. It leaves the version as it is, because a full store takes no other change.
+    // A revocation must not need room. So it leaves the version as it is.
     if (!isApiError(error, 'noSpace') || !changes.every((change) => 'remove' in change)) throw error;
     return (await commit()).succeeded ? after : undefined;
   }

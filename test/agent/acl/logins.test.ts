@@ -1,17 +1,21 @@
-// What logins add to the problems of their host. login.long.test.ts has logins on real hosts.
+// Logins and changes of ACLs on a full disk, or after a full store. login.long.test.ts has logins on real hosts.
 
 import test from 'ava';
+import { AclChanges } from '../../../agent/acl/acl-changes.ts';
 import { AclStore } from '../../../agent/acl/acl-store.ts';
 import { Logins } from '../../../agent/acl/logins.ts';
 import { silentLogger } from '../../../common/log.ts';
 import type { Disk } from '../../../common/runtime/disk.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { realDisk } from '../../../common/runtime/real-disk.ts';
+import { readAcls } from '../../../registry/acl/acl-reads.ts';
 import { aclKey } from '../../../registry/acl/acl-records.ts';
 import { HostAcls } from '../../../registry/acl/host-acls.ts';
 import { ProblemList } from '../../../registry/model/problem-list.ts';
+import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
+import { modeRow, tokenRow } from '../../registry/acl/records.ts';
 import { pemOf, rsaKey, sign } from '../../registry/login/issuer.ts';
 import { DistantCluster } from '../publish/distant-cluster.ts';
 
@@ -53,4 +57,32 @@ test('a full disk refuses a login, and is a problem of the host until a login is
   t.deepEqual(shown(), [problem]);
   await logins.logIn(body, 'a client', ['a']);
   t.deepEqual([shown(), acls.logins.size], [[], 1]);
+});
+
+test('a host that has missed a revocation in a full store neither updates, copies nor obeys that token', async (t) => {
+  const clock = new SimulatedClock();
+  const etcd = new ModelEtcd(clock);
+  const [leaked, admin] = [tokenRow('leaked'), tokenRow('admin')];
+  for (const row of [modeRow('enforce'), leaked, admin]) etcd.put(...row);
+  const parts = { clock, service: etcd.service, random: seededRandom(1), log: silentLogger, node: 'a' };
+  const rules = { table: await clock.outcome(readAcls(etcd.service)), onChange: () => () => {} };
+  const acls = { rules, logins: new Map(), isOver: () => false };
+  const changes = new AclChanges(new AclStore({ ...parts, rules }), acls, parts);
+  const by = ([, value]) => ({
+    body: {},
+    client: ['test'],
+    caller: { permit() {}, holder: { token: JSON.parse(value) } },
+  });
+  const { id } = JSON.parse(leaked[1]);
+  const revision = etcd.delete(leaked[0]);
+
+  for (const change of [
+    () => changes.put('tokens', id, by(admin)),
+    () => changes.clone(id, by(admin)),
+    () => changes.put('tokens', '', by(leaked)),
+    () => changes.remove('tokens', JSON.parse(admin[1]).id, by(leaked)),
+  ]) {
+    await t.throwsAsync(clock.outcome(change()));
+    t.is(etcd.header().revision, revision);
+  }
 });
