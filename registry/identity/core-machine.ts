@@ -20,8 +20,8 @@ export interface CoreState {
   readonly isFounder: boolean;
   /** It has founded that cluster to accept passwords without certificates. 0.3.0 never has. */
   readonly allowsPasswords?: boolean;
-  /** The token that it has made, as a founder, for the host of its machine. */
-  readonly ownHost?: { readonly secret: string; readonly createdMs: number } | undefined;
+  /** The token that it has made, as a founder, for the host of its machine. `isRecorded`: the cluster has had it. */
+  readonly ownHost?: { readonly secret: string; readonly createdMs: number; readonly isRecorded?: true } | undefined;
   /** Where it was added. A first start that was cut short continues there. */
   readonly place?: CoreAnswer['place'] | undefined;
 }

@@ -172,7 +172,8 @@ async function entryOf(start: Start, token: JoinToken | undefined, firstTokens: 
   const caller = await listenForCallers(config.listenPeers, clock, foundingWaitMs);
   if (caller === undefined) {
     const entry = given.fromBackup === '' ? (saved ?? newEntry(start)) : await restoredEntry(start);
-    const needsToken = given.ownHostToken !== '' && !hasBelonged && entry.ownHost === undefined;
+    const needsToken =
+      given.ownHostToken !== '' && !hasBelonged && (entry.ownHost === undefined || entry.ownHost.isRecorded);
     return needsToken ? { ...entry, ownHost: newOwnHost(start) } : entry;
   }
   throw new StartError(

@@ -120,11 +120,10 @@ async function offerToken(
 ): Promise<void> {
   const { ownHostToken: path } = given;
   if (path === '' || identity.state.ownHost === undefined) return;
-  await offerToOwnHost({ endpoint, path, store, state: identity.state, nowMs: clock.wallMs() }).catch(
-    (error: unknown) =>
-      log.warn('cannot give the host of this machine a token; it needs one in ROLLCALL_HOST_JOIN', {
-        reason: messageOf(error),
-      }),
+  await offerToOwnHost({ endpoint, identity, path, store, nowMs: clock.wallMs() }).catch((error: unknown) =>
+    log.warn('cannot give the host of this machine a token; it needs one in ROLLCALL_HOST_JOIN', {
+      reason: messageOf(error),
+    }),
   );
 }
 

@@ -11,6 +11,7 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { CoreState } from '../../registry/identity/core-machine.ts';
 import type { JoinStore } from '../../registry/join/join-store.ts';
 import { type TokenRecord, tokenRecordKey, tokenState } from '../../registry/model/join-records.ts';
+import type { CoreIdentity } from './core-identity.ts';
 
 const lifeMs = 3_600_000;
 
@@ -20,25 +21,26 @@ export function newOwnHost({ clock, random }: RoleEnvironment): CoreState['ownHo
 
 export interface Offer {
   readonly path: string;
-  readonly state: CoreState;
+  readonly identity: CoreIdentity;
   /** `host:port` of this node. */
   readonly endpoint: string;
   readonly store: JoinStore;
   readonly nowMs: number;
 }
 
-/** Records the token unless the cluster has it. The file exists afterwards exactly if the token is valid. */
-export async function offerToOwnHost({ endpoint, nowMs, path, state, store }: Offer): Promise<void> {
-  const { authority, ownHost } = state;
+/** Records the token once, so that its deletion is final. The file exists afterwards exactly if the token is valid. */
+export async function offerToOwnHost({ endpoint, identity, nowMs, path, store }: Offer): Promise<void> {
+  const { authority, ownHost } = identity.state;
   if (ownHost === undefined || Math.abs(nowMs - ownHost.createdMs) >= lifeMs) return removeFile(path);
   const { createdMs, secret } = ownHost;
   const id = tokenIdOf(secret);
   const records = await store.read([tokenRecordKey(id)]);
   const known = records.tokens.get(id);
-  if (known !== undefined && tokenState(known, nowMs) !== 'valid') return removeFile(path);
+  if (known === undefined ? ownHost.isRecorded : tokenState(known, nowMs) !== 'valid') return removeFile(path);
   const terms = { services: ['*'], kv: false, createdMs, expiresMs: createdMs + lifeMs, usesMax: 1 };
   const record: TokenRecord = { kind: 'host', digest: secretDigest(secret), ...terms };
   if (known === undefined) await store.commit(records, { writes: { [tokenRecordKey(id)]: record } });
+  if (!ownHost.isRecorded) await identity.keep({ ...identity.state, ownHost: { ...ownHost, isRecorded: true } });
   const proof = { cluster: authority.cluster, authority: digestOf(authority.lineage[authority.trusted - 1]!) };
   await makeDirectory(dirname(path));
   await replaceFile(path, `${formatToken({ kind: 'host', ...proof, secret, endpoints: [endpoint] })}\n`);

@@ -3,6 +3,7 @@
 import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { tokensPrefix } from '../../../registry/model/key-kinds.ts';
 import { coreNode, hostNode } from '../../harness/joined-cluster.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
 
@@ -42,4 +43,20 @@ test("a founder's host joins with a token for one machine, and a founder without
   for (const path of [core.directory, marker!]) rmSync(path, { recursive: true });
   await core.start(...restore);
   await other.start(...init);
+});
+
+test("the token for a founder's host stays deleted after a restart", async (t) => {
+  const token = join(memoryDirectory(t), 'host.token');
+  const flags = ['--init', `--own-host-token=${token}`];
+  const core = await (await coreNode(t, 'core-1')).start(...flags);
+  await core.process.end('SIGTERM');
+  rmSync(token);
+  await core.start(...flags);
+  t.true(existsSync(token));
+
+  await core.run('del', '--prefix', tokensPrefix);
+  await core.process.end('SIGTERM');
+  await core.start(...flags);
+  t.is(await core.run('get', '--prefix', tokensPrefix), '');
+  t.false(existsSync(token));
 });
