@@ -3,11 +3,14 @@
 
 import { unless } from '../common/wire/api/errors.ts';
 import {
+  type Compare,
   type KeyValue,
   type PutRequest,
   type PutResponse,
   RangeRequest,
+  RequestOp,
   TxnRequest,
+  type TxnResponse,
 } from '../common/wire/api/generated/messages.ts';
 import { isAbsent, putWith } from '../common/wire/api/txn.ts';
 import { entryName } from '../dashboard/key-scope.ts';
@@ -19,6 +22,7 @@ import type { Session } from './session.ts';
 
 /** Sessions may lock and unlock the key at the same time. */
 const attemptsMax = 20;
+const busyText = 'other clients change the lock of this key all the time; nothing was changed';
 
 export async function putKeepingLock(session: Session, request: PutRequest): Promise<PutResponse> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
@@ -32,24 +36,45 @@ export async function putKeepingLock(session: Session, request: PutRequest): Pro
     const { header, responses, succeeded } = await session.client.txn(change, session.call());
     if (succeeded) return { ...responses[0]!.responsePut!, header };
   }
-  throw new ExitError(exitCodes.error, 'other clients change the lock of this key all the time; nothing was changed');
+  throw new ExitError(exitCodes.error, busyText);
 }
 
-/** A transaction is sent as it was written, so it cannot be made to keep a lock. */
-export async function refuseDroppedLocks(session: Session, { failure, success }: TxnRequest): Promise<void> {
-  for (const { requestPut } of [...success, ...failure]) {
-    const [kv] = (requestPut && (await replacedBy(session, requestPut))) ?? [];
-    const holder = kv && readStoredValue(kv.value).holder;
-    if (holder === undefined || holder.session === readStoredValue(requestPut!.value).holder?.session) continue;
-    const advice = 'use the put command, which keeps the lock';
-    throw new ExitError(exitCodes.error, `${goQuote(kv!.key)} is locked by the session ${holder.session}; ${advice}`);
+/** A transaction is sent as it was written, so it cannot be made to keep a lock. It is refused instead. */
+export async function txnKeepingLocks(session: Session, request: TxnRequest): Promise<TxnResponse> {
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const compare = await locksSparedBy(session, request);
+    const guarded = TxnRequest.create({ compare, success: [RequestOp.create({ requestTxn: request })] });
+    // Without room for the conditions, the check before must do.
+    const response =
+      compare.length === 0
+        ? undefined
+        : await unless(['tooManyOps'], async () => session.client.txn(guarded, session.call()));
+    if (response === undefined) return session.client.txn(request, session.call());
+    if (response.succeeded) return { ...response.responses[0]!.responseTxn!, header: response.header };
   }
+  throw new ExitError(exitCodes.error, busyText);
+}
+
+/** The conditions under which the transaction drops no lock. Rejects if it would drop one now. */
+async function locksSparedBy(session: Session, { failure, success }: TxnRequest): Promise<Compare[]> {
+  const compare: Compare[] = [];
+  for (const { key, value, ignoreValue } of [...success, ...failure].flatMap((it) => it.requestPut ?? [])) {
+    const kvs = await replacedBy(session, { key, ignoreValue });
+    if (kvs === undefined) continue;
+    const [kv] = kvs;
+    compare.push(...(kv === undefined ? [isAbsent(key)] : hasSameHead(kv)));
+    const holder = kv && readStoredValue(kv.value).holder;
+    if (holder === undefined || holder.session === readStoredValue(value).holder?.session) continue;
+    const advice = 'use the put command, which keeps the lock';
+    throw new ExitError(exitCodes.error, `${goQuote(key)} is locked by the session ${holder.session}; ${advice}`);
+  }
+  return compare;
 }
 
 /** Undefined if the put replaces no value of an entry, or if the user may only write. */
 async function replacedBy(
   session: Session,
-  { ignoreValue, key }: PutRequest,
+  { ignoreValue, key }: Pick<PutRequest, 'ignoreValue' | 'key'>,
 ): Promise<readonly KeyValue[] | undefined> {
   if (ignoreValue || entryName(key) === undefined) return undefined;
   const request = RangeRequest.create({ key });

@@ -16,6 +16,7 @@ import { entryOf, type Reading, type Rows, readKeys, readTree } from '../../regi
 import type { KvEntry, LockHolder } from '../../registry/model/kv-entry.ts';
 import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
 import { type Change, changeRequest, partsMax, stateAtWrite } from './change-request.ts';
+import { restoreDroppedLocks } from './dropped-locks.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import { type ChangeBasis, KeepingWrites } from './keeping-writes.ts';
 import { KeyTurns } from './key-turns.ts';
@@ -201,6 +202,10 @@ export class KvStore {
         [rows, revision] = [rows.concat(tree.rows), tree.revision];
         for (const entry of tree.rows.map(entryOf)) entries.set(entry.key, entry);
       }
+      const wanted = operations.flatMap(
+        ({ verb, key }) => ((verb === 'lock' || verb === 'unlock') && entries.get(key)) || [],
+      );
+      if (await restoreDroppedLocks(service, wanted)) continue;
       const settled = await this.#withoutEnded([...entries.values()], reading, operations);
       if (settled === undefined) continue;
       const byKey = new Map(settled.entries.map((entry) => [entry.key, entry]));

@@ -7,7 +7,7 @@ import type { OptionTable } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { argify } from '../argify.ts';
-import { refuseDroppedLocks } from '../entry-puts.ts';
+import { txnKeepingLocks } from '../entry-puts.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { createLineReader, type LineReader } from '../line-reader.ts';
 import { parseCompare } from '../txn-compare.ts';
@@ -87,8 +87,7 @@ export const txn = defineVerb({
     prompt('failure requests (get, put, del):');
     const failure = await readBlock(lines, parseRequest);
     const request = TxnRequest.create({ compare, success, failure });
-    await orExit(refuseDroppedLocks(session, request));
-    session.printer.txn(await orExit(session.client.txn(request, session.call())));
+    session.printer.txn(await orExit(txnKeepingLocks(session, request)));
     return 0;
   },
 });

@@ -1,9 +1,14 @@
 // Finding the verb, its flags and its settings, in whatever order they are given.
 
 import test from 'ava';
+import { txnKeepingLocks } from '../../cli/entry-puts.ts';
 import { isVerb, verbSummaries } from '../../cli/main.ts';
 import { verbs } from '../../cli/verbs.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { put } from '../../common/wire/api/txn.ts';
 import { Etcd } from '../harness/etcd.ts';
+import { ModelEtcd } from '../harness/model-etcd.ts';
 import { withEtcd } from '../harness/tools.ts';
 import { runToEnd } from './verb-run.ts';
 
@@ -49,6 +54,28 @@ withEtcd('put keeps the lock of an entry of Consul’s KV, and txn refuses to dr
   t.is(refused.exitCode, 1);
   t.regex(refused.stderr, /is locked by the session holder/);
   t.is(await stored(), `${line(8, 'holder')}c\n`);
+});
+
+test('txn drops no lock that is taken while it runs', async (t) => {
+  const etcd = new ModelEtcd();
+  const key = '/rollcall-kv/data/lock';
+  const txn = (request, call) => {
+    etcd.put(key, 'rollcall-kv {"flags":"0","lockIndex":1,"session":"holder","delayMs":0}\n');
+    return etcd.service.txn(request, call);
+  };
+  const session = { client: { ...etcd.service, txn }, call: () => outgoingCall({}) };
+  await t.throwsAsync(txnKeepingLocks(session, TxnRequest.create({ success: [put(key, 'a')] })), {
+    message: /is locked by the session holder/,
+  });
+});
+
+withEtcd('txn prints the same for entries of Consul’s KV as for other keys, however many it puts', async (t) => {
+  const env = { ROLLCALL_ENDPOINTS: (await Etcd.start(t)).endpoint };
+  for (const count of [1, 128]) {
+    const puts = Array.from({ length: count }, (_, at) => `put /rollcall-kv/data/${at} a\n`).join('');
+    const { stdout } = await runToEnd(['txn'], { env, stdin: `mod("none") > "0"\n\n\n${puts}\n` });
+    t.is(stdout, `FAILURE\n${'\nOK\n'.repeat(count)}`);
+  }
 });
 
 test('verbs may be cut short where that is unique', (t) => {

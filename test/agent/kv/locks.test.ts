@@ -352,3 +352,30 @@ test('a lock never has two holders, whatever clients and agents do', async (t) =
   }
   t.true(locks > 100, `only ${locks} locks were taken`);
 });
+
+for (const end of ['a release', 'the end of its session'] as const) {
+  test(`a lock outlasts the put of an etcd client, until ${end}`, async (t) => {
+    const agents = new KvAgents(t);
+    const kv = agents.start('host-a');
+    const [one, two] = [await agents.session(kv, { LockDelay: '0s' }), await agents.session(kv)];
+    t.true(await agents.locks(kv, one));
+    agents.etcd.put(dataKey('lock'), 'bare');
+    t.false(await agents.locks(kv, two));
+    t.is(await agents.holder(kv), one);
+
+    agents.etcd.put(dataKey('lock'), 'bare');
+    if (end === 'a release')
+      t.like(await agents.run(kv, { verb: 'unlock', key: 'lock', session: one }), { failures: [] });
+    else await agents.clock.outcome(kv.sessions.end((await agents.clock.outcome(kv.sessions.get(one))).sessions[0]!));
+    t.true(await agents.locks(kv, two));
+  });
+}
+
+test('a deletion ends a lock, although its note stays', async (t) => {
+  const agents = new KvAgents(t);
+  const kv = agents.start('host-a');
+  t.true(await agents.locks(kv, await agents.session(kv)));
+  await agents.run(kv, { verb: 'delete-tree', key: '' });
+  for (const value of ['new', 'newer']) agents.etcd.put(dataKey('lock'), value);
+  t.true(await agents.locks(kv, await agents.session(kv)));
+});
