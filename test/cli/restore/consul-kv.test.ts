@@ -36,12 +36,18 @@ test('values and flags come back and wake a blocking query; locks neither end no
   await change(`released?acquire=${holder}`, 'saved');
   await change(`ephemeral?acquire=${ephemeral}`, 'saved');
   await change(`semaphore?flags=${semaphoreFlags}`, 'saved');
+  const destroyed = await session('release');
+  const orphans = ['orphan-changed', 'orphan-deleted', 'orphan-equal'];
+  for (const key of orphans) await change(`${key}?acquire=${destroyed}`, 'saved');
   await cluster.save();
   await change('?recurse', '', 'DELETE');
   for (const key of ['held', 'new-lock', 'relocked']) await change(`${key}?acquire=${holder}`, 'live');
   await change(`relocked?release=${holder}`, 'live');
   await change(`semaphore?flags=${semaphoreFlags}`, 'live');
   await change('new', 'live');
+  await change(`orphan-changed?acquire=${destroyed}`, 'live');
+  await change(`orphan-equal?acquire=${destroyed}`, 'saved');
+  await fetch(url(`session/destroy/${destroyed}`), { method: 'PUT' });
   const index = (await fetch(url('kv/config'))).headers.get('x-consul-index');
   const waiting = fetch(url(`kv/config?raw&index=${index}&wait=5m`));
 
@@ -56,10 +62,13 @@ test('values and flags come back and wake a blocking query; locks neither end no
       ['config', 'saved', 42, 0, undefined],
       ['held', 'live', 0, 1, holder],
       ['new-lock', 'live', 0, 1, holder],
+      ...orphans.map((key) => [key, 'saved', 0, 1, undefined]),
       ['released', 'saved', 0, 1, undefined],
       ['relocked', 'saved', 0, 1, undefined],
       ['semaphore', 'live', Number(semaphoreFlags), 0, undefined],
     ],
   );
   t.regex((await cluster.restore()).stdout, /Keys created: 0, replaced: 0, deleted: 0/);
+  t.deepEqual(await (await fetch(url(`session/info/${destroyed}`))).json(), []);
+  for (const key of orphans) await change(`${key}?acquire=${holder}`);
 });
