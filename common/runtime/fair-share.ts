@@ -69,6 +69,11 @@ export class FairShare implements Limit {
     return name !== second && branch!.held - largest!.held <= this.#reserve - excess;
   }
 
+  /** What the clients with this first name hold. */
+  heldBy(name: string): number {
+    return this.#root.branches?.get(name)?.held ?? 0;
+  }
+
   /** What the largest client holds, by its first name. */
   get largestHeld(): number {
     return largestOf(this.#root)?.[1].held ?? 0;

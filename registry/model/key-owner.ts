@@ -1,7 +1,7 @@
 // Which keys belong to service discovery, and to whom. When the store is full, only these keys are
 // still written, and their owners share the room (server/cluster/reserve.ts). Pure.
 
-import { defaultPrefix, joinPrefix, kindOf } from './key-kinds.ts';
+import { defaultPrefix, joinPrefix, kindOf, lastUsesPrefix } from './key-kinds.ts';
 
 /** Every key of discovery is below one of these. */
 export const discoveryAreas: readonly string[] = [defaultPrefix, joinPrefix];
@@ -18,6 +18,8 @@ export interface KeyOwner {
 export function ownerOfKey(key: string): KeyOwner | 'cluster' | undefined {
   const kind = discoveryAreas.some((area) => key.startsWith(area)) ? kindOf(key) : undefined;
   if (kind === undefined || kind.writers.includes('kv')) return undefined;
+  // Every host may write any number of these, and their names do not say which one has.
+  if (kind.prefix === lastUsesPrefix) return undefined;
   if (kind.writers.every((writer) => writer === 'keeper' || writer === 'core')) return 'cluster';
   const { prefix, rest } = kind;
   const own = key.slice(prefix.length);

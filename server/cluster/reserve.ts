@@ -8,6 +8,7 @@ import { FairShare } from '../../common/runtime/fair-share.ts';
 import type { Limit } from '../../common/runtime/limit-list.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { PutRequest } from '../../common/wire/api/generated/messages.ts';
+import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
 import { discoveryAreas, type KeyOwner, ownerOfKey } from '../../registry/model/key-owner.ts';
 import { keyString } from '../mvcc/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
@@ -16,6 +17,10 @@ import type { MvccStore } from '../mvcc/mvcc-store.ts';
 const changeBytesMax = 8 * 1024;
 /** The part of the reserve that each kind of write must leave for the more urgent kinds. */
 const keptShares = { addition: 1 / 4, growingChange: 1 / 8, change: 0 } as const;
+/** A writer that holds more than `held` of the reserve in all must leave `kept`, so that others can still register. */
+const largeWriter = { held: 1 / 2, kept: 5 / 16 } as const;
+const changesOf = 'changes of ';
+const hostClient = `user ${agentUser('')}`;
 
 /** What a write wants room for: its puts, or a lease of this client. */
 export type Claim = { readonly puts: readonly PutRequest[] } | { readonly leaseOf: string };
@@ -80,7 +85,7 @@ export class Reserve implements Limit {
     const charges: (Charge | undefined)[] =
       'puts' in claim
         ? claim.puts.map((put) => this.#chargeOf(put))
-        : [{ holder: [`leases of ${claim.leaseOf}`, ''], kind: 'growingChange', bytes: cost }];
+        : [{ holder: leaseHolder(claim.leaseOf), kind: 'growingChange', bytes: cost }];
     if (!charges.every((charge) => charge !== undefined)) return false;
     const share = this.#share();
     const refused = charges.find((charge) => !this.#fits(share, charge, cost));
@@ -99,8 +104,13 @@ export class Reserve implements Limit {
     const used = usedBytes();
     if (used + cost > share.max + reserveBytes) return false;
     if (holder === undefined) return true;
+    const lasting = used - freeableBytes();
+    const writer = holder[0].replace(changesOf, '');
+    const isLarge = share.heldBy(writer) + share.heldBy(changesOf + writer) > largeWriter.held * reserveBytes;
+    if (isLarge && kind !== 'change' && lasting + cost > share.max + (1 - largeWriter.kept) * reserveBytes)
+      return false;
     // History counts against changes, which cause it. It does not keep a host from registering.
-    const counted = kind === 'addition' ? used - freeableBytes() : used;
+    const counted = kind === 'addition' ? lasting : used;
     return share.admitsBesideLargest(holder, cost, counted + keptShares[kind] * reserveBytes);
   }
 
@@ -151,5 +161,10 @@ function isAddition({ isRegistration }: KeyOwner, bytes: number): boolean {
 
 /** Changes have a holder of their own, so that they go on at a host that may register no more. */
 function holderOf({ service, writer }: KeyOwner, isAdded: boolean): Holder {
-  return [isAdded ? writer : `changes of ${writer}`, service ? `service ${service}` : ''];
+  return [isAdded ? writer : changesOf + writer, service ? `service ${service}` : ''];
+}
+
+function leaseHolder(client: string): Holder {
+  const isHost = client.startsWith(hostClient);
+  return [isHost ? `${changesOf}host ${client.slice(hostClient.length)}` : `leases of ${client}`, ''];
 }

@@ -111,6 +111,22 @@ test('a host that leaks marks leaves room for the changes of others, also after 
   await node.put(instance('web', 'c'), large);
 });
 
+for (const filler of ['applications', 'the host'] as const) {
+  test(`a host that writes all kinds of keys leaves room for registrations, if ${filler} filled the quota`, async (t) => {
+    const node = await (filler === 'the host' ? open() : fullNode());
+    const small = 'v'.repeat(4_000);
+    for (const service of ['one', 'two']) await fill(node, (at) => instance(service, 'thief', at));
+    for (const service of ['one', 'two'])
+      await fill(node, (at) => `/rollcall/registry/drained/${service}/thief~${at}~mark`, small);
+    for (const value of [large, small])
+      await fill(node, (at) => `/rollcall/acl-use/tokens/${value.length}-${at}`, value);
+    await t.notThrowsAsync(node.put(instance('web', 'b'), large));
+    await node.restart();
+    await fill(node, (at) => `/rollcall/registry/leases/thief~${at}`, small);
+    await t.notThrowsAsync(node.put(instance('web', 'c'), large));
+  });
+}
+
 test('registrations of any number of hosts leave room for changes of health and for the keeper', async (t) => {
   const limitList = new LimitList();
   const node = await fullNode({ limitList });
