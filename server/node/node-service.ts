@@ -127,7 +127,19 @@ export function nodeService(parts: NodeServiceParts): NodeService {
     headers,
   });
   const service = localService({
-    kv: new KvService({ callers, store, lessor, replica, compactor, alarms, quota, headers, turns, txnOpsMax }),
+    kv: new KvService({
+      callers,
+      clients,
+      store,
+      lessor,
+      replica,
+      compactor,
+      alarms,
+      quota,
+      headers,
+      turns,
+      txnOpsMax,
+    }),
     lease: new LeaseService({
       callers,
       lessor,

@@ -34,8 +34,9 @@ import { type RangeResult, readRange } from '../mvcc/mvcc-reader.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Callers, Check } from './callers.ts';
+import type { Clients } from './client-limits.ts';
 import type { Headers } from './headers.ts';
-import { checkLooks } from './look-limit.ts';
+import { isLook, LookLimit } from './look-limit.ts';
 import { RangeStream } from './range-stream.ts';
 import type { ReadTurns, SlicedWork } from './read-turns.ts';
 import { checkDeleteRange, checkPut, checkRange, checkTxn, isReadOnly, isSerializable } from './request-checks.ts';
@@ -51,6 +52,7 @@ const readRoundsMax = 100;
 
 export interface KvParts {
   readonly callers: Callers;
+  readonly clients: Pick<Clients, 'nameOf'>;
   readonly store: MvccStore;
   readonly lessor: Lessor;
   readonly replica: Replica;
@@ -65,10 +67,12 @@ export interface KvParts {
 export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' | 'deleteRange' | 'txn' | 'compact'> {
   readonly #parts: KvParts;
   readonly #reads: KvApply;
+  readonly #looks: LookLimit;
 
   constructor(parts: KvParts) {
     this.#parts = parts;
     this.#reads = new KvApply(parts.store, parts.lessor);
+    this.#looks = new LookLimit(parts.store);
   }
 
   range(request: RangeRequest, call: Call): MaybePromise<RangeResponse> {
@@ -108,8 +112,12 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
 
   put(request: PutRequest, call: Call): Promise<PutResponse> {
     checkPut(request);
-    const { quota, store } = this.#parts;
-    checkLooks(store, [request]);
+    if (!isLook(request)) return this.#put(request, call);
+    return this.#looks.admit([request], this.#parts.clients.nameOf(call), () => this.#put(request, call));
+  }
+
+  #put(request: PutRequest, call: Call): Promise<PutResponse> {
+    const { quota } = this.#parts;
     const command = { ...emptyCommand, put: request };
     const cost = putCost(request);
     if (quota.hasRoom(cost)) return this.#propose(command, call);
@@ -127,11 +135,12 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
     checkTxnWork(this.#parts.store, request, onlyReads);
     if (onlyReads) return this.#readTxn(request, call);
     const puts = putsOf(request);
-    checkLooks(this.#parts.store, puts);
     const cost = txnCost(request);
     const write = (): Promise<TxnResponse> => this.#writeTxn(request, call);
-    const { quota } = this.#parts;
-    return cost === 0 || quota.hasRoom(cost) ? write() : quota.admit(cost, write, { puts });
+    const { clients, quota } = this.#parts;
+    const admit = (): Promise<TxnResponse> =>
+      cost === 0 || quota.hasRoom(cost) ? write() : quota.admit(cost, write, { puts });
+    return puts.some(isLook) ? this.#looks.admit(puts, clients.nameOf(call), admit) : admit();
   }
 
   /**

@@ -241,7 +241,7 @@ test('a change whose earlier value does not fit raises no alarm, so it works wit
   t.like(await node.txn({ success: [change] }), { succeeded: true });
 });
 
-test('the keys that a viewer may write are few and small', async (t) => {
+test('the keys that a viewer may write are few and small, and leave room for other viewers', async (t) => {
   const node = await open({ quotaBytes: 100 * quotaBytes });
   const { id } = await node.grant(3_600);
   const look = (at, value = '{}', lease = id) => put(`/rollcall/usage/looks/${at}`, value, lease);
@@ -252,5 +252,9 @@ test('the keys that a viewer may write are few and small', async (t) => {
   for (let at = 0; at < 1_000; at++) await send(look(at));
   await t.throwsAsync(send(look('more')), { message: /too many requests/ });
   await send(look(0));
+  const other = { ...testCall, peer: '127.0.0.2:1' };
+  await node.answer(() => node.service.put(look('of another client').requestPut, other));
+  await node.revoke(id);
+  await send(look('more', '{}', (await node.grant(3_600)).id));
   await node.put('/rollcall/usage/looks0', large);
 });
