@@ -4,6 +4,7 @@
 import { isDenied } from '../../common/client/is-denied.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
+import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { DrainMark } from '../../registry/model/drained-instances.ts';
 import { marksToUndo, processOf, withoutTwins } from '../../registry/model/drained-instances.ts';
 import type { Instance } from '../../registry/model/instance.ts';
@@ -11,6 +12,7 @@ import { isServing } from '../../registry/model/instance.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { drainedNodesPrefix } from '../../registry/model/key-kinds.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';
+import { isHiddenBy } from '../../registry/model/split.ts';
 import { isStoppedInConsul, whyStaysOut } from '../../registry/model/verdict.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readShutOutHosts, shutOutText } from '../reads/admission-read.ts';
@@ -19,6 +21,7 @@ import type { ListedInstance } from '../reads/registry-read.ts';
 import { readRegistry, readRows } from '../reads/registry-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
+import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb, flag } from '../verb.ts';
 import { type MarkChange, type Marked, markDrained, markNode, readMarks } from './drain-marks.ts';
 import type { OpenKind } from './drain-wait.ts';
@@ -149,10 +152,21 @@ async function refuseSuccessor(session: Session, { instance, key, lease }: Liste
   throw new ExitError(exitCodes.error, printableLine(`${text}; drain that`));
 }
 
-/** The instances that are left may be so new that some callers could only use the drained ones. */
-async function refuseShutOut(session: Session, drained: readonly Marked[]): Promise<void> {
-  for (const service of new Set(drained.flatMap((it) => ('isGuarded' in it && it.isGuarded ? it.service : [])))) {
-    const left = (await readInstances(session, service)).filter(isServing);
+/** The instances that are left may be hidden, or so new that some callers could only use the drained ones. */
+async function reviewRest(session: Session, drained: readonly Marked[]): Promise<void> {
+  const { rules } = (await readRoutingIfAllowed(session)).table;
+  for (const service of new Set(drained.map((it) => it.service))) {
+    const split = rules.splitOf(labelOfService(service));
+    const isGuarded = drained.some((it) => it.service === service && 'isGuarded' in it && it.isGuarded);
+    if (!isGuarded && split.length === 0) continue;
+    const available = (await readInstances(session, service)).filter(isServing);
+    const left = available.filter((instance) => !isHiddenBy(split, instance));
+    if (left.length === 0 && available.length > 0) {
+      session.out.complain(
+        printableLine(`Warning: the split hides every available instance of ${service} that is left`),
+      );
+    }
+    if (!isGuarded) continue;
     const [first = [], ...others] = left.map(await readShutOutHosts(session, service));
     const hosts = first.filter((host) => others.every((each) => each.includes(host)));
     if (hosts.length === 0) continue;
@@ -225,7 +239,7 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
     throw new ExitError(exitCodes.error, `Consul's clients still get ${what}; ${rest}`);
   }
   await request.verify?.();
-  await refuseShutOut(session, instances);
+  await reviewRest(session, instances);
   const ofKubernetes = kubernetesLine(instances.filter((it) => 'id' in it));
   if (ofKubernetes !== undefined) session.out.complain(ofKubernetes);
   const readers = count === 1 ? '1 DNS responder or proxy has' : `${count} DNS responders and proxies have`;

@@ -135,6 +135,8 @@ test('a deploy stops while a running host is not admitted at the new instance', 
   await put('services/db/new', { node: 'db-2', address: '127.0.1.2', port: 80, isGuarded: true });
   await put('guard/places/db/db-2~127.0.1.2~80', {});
   t.is((await run('service wait db one --timeout=0s')).exitCode, 0);
+  await put('services/db/hidden', { node: 'db-3', address: '127.0.1.3', port: 80, isGuarded: true, tags: ['old'] });
+  await run('service split db old=0');
   for (const command of ['service wait db new --timeout=0s', 'service drain db one']) {
     const { exitCode, stderr } = await run(command);
     t.is(exitCode, 1);
@@ -142,6 +144,7 @@ test('a deploy stops while a running host is not admitted at the new instance', 
   }
   await filter(1_000_000);
   for (const command of ['service wait db new', 'service drain db one']) t.is((await run(command)).exitCode, 0);
+  t.regex((await run('service drain db new')).stderr, /Warning: the split hides every available instance of db/);
 });
 
 test('a host that goes back to 0.4.0 loses the callers that it has filtered, and no others', async (t) => {
