@@ -12,7 +12,8 @@ interface Circumstances {
 
 export function ruleNotes(given: TrafficSettings, circumstances: Circumstances): string[] {
   const notes: string[] = [];
-  if (given.unmatchedTimeoutMs) notes.push('--unmatched-timeout also cuts the connections to an instance at a drain');
+  if (given.unmatchedTimeoutMs)
+    notes.push('--unmatched-timeout also cuts the idle connections to an instance at a drain');
   const flags = httpFlags(given);
   if (flags.length > 0 && !speaksHttp(circumstances)) {
     const cause = 'not every instance has the protocol http or grpc';

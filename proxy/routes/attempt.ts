@@ -90,6 +90,12 @@ export class Attempt {
     this.#isRequest = isRequest;
   }
 
+  /** Whether a drain waits for it. */
+  isAwaited(nowMs: number): boolean {
+    const phase = this.#dialogue?.phase(nowMs);
+    return this.#isRequest || phase === 'waiting' || phase === 'unsure';
+  }
+
   /** It has become a joined connection. */
   carries(dialogue: Dialogue): void {
     this.#dialogue = dialogue;

@@ -170,12 +170,15 @@ export class Balancer {
     return new Attempt(this.#options, { service, load, rotation, host, nowMs: clock.monotonicMs() });
   }
 
-  /** Whether the destination still leads to the instance of this attempt. */
-  matches(destination: Destination, { load }: Attempt): boolean {
+  /** Whether the destination still leads to the instance of this attempt. A drain counts once it waits no more for that. */
+  matches(destination: Destination, attempt: Attempt): boolean {
+    const { load } = attempt;
     const resolution = this.#resolve(destination);
     // Not knowing is no reason to end a connection.
     if (resolution?.kind === 'unavailable') return true;
     const nowMs = this.#options.clock.monotonicMs();
+    const now = attempt.isAwaited(nowMs) ? this.#present(attempt.instance) : undefined;
+    if (now?.status === 'draining' && hasTagOf(destination, now)) return true;
     // As in `pick`, a farther tier counts while all nearer instances fail.
     for (const tier of resolution?.kind === 'found' ? resolution.ranked : []) {
       const { rotation } = this.#instancesOf(tier);
@@ -194,11 +197,10 @@ export class Balancer {
   loads(destination: Destination): readonly InstanceLoad[] {
     const resolution = this.#resolve(destination);
     if (resolution === undefined || resolution.kind === 'unavailable' || resolution.tier.whole.size === 0) return [];
-    const tag = destination.tag === undefined ? '' : dnsLabel(destination.tag);
     const { service, rotation } = this.#instancesOf(resolution.tier);
     const loads = new Set(rotation.loads());
     for (const load of service.loads()) {
-      const isSelected = tag === '' || load.instance.tags.some((each) => dnsLabel(each) === tag);
+      const isSelected = hasTagOf(destination, load.instance);
       if (load.open > 0 && isSelected && isAtPort(load.instance, destination.portName)) loads.add(load);
     }
     return [...loads];
@@ -217,9 +219,13 @@ export class Balancer {
 
   /** The status that an instance has now; undefined if it is no longer registered. */
   statusOf(instance: Instance): InstanceStatus | undefined {
+    return this.#present(instance)?.status;
+  }
+
+  #present(instance: Instance): Instance | undefined {
     const entry = this.#entryOf(labelOfService(instance.service), instance.datacenter);
     for (const { instance: now } of entry?.byId(instanceLabel(instance)).members() ?? []) {
-      if (now.slot === instance.slot) return now.status;
+      if (now.slot === instance.slot) return now;
     }
     return undefined;
   }
@@ -293,4 +299,9 @@ export class Balancer {
     const addresses = this.#options.resolve(address) ?? [];
     return addresses[(total + failed) % addresses.length] ?? address;
   }
+}
+
+function hasTagOf({ tag = '' }: Destination, { tags }: Instance): boolean {
+  const label = dnsLabel(tag);
+  return tag === '' || tags.some((each) => dnsLabel(each) === label);
 }

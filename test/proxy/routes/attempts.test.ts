@@ -199,7 +199,7 @@ test('a safe request leaves an instance only if that is frozen and has failed it
 test('a connection ends when its instance has not matched for the whole limit', async (t) => {
   const registry = registryOf(ranked);
   const [limited, usual] = [start(registry, 'unprocessed', { unmatchedMs: 5_000 }), start(registry, 'unprocessed')];
-  for (const status of ['critical', 'passing', 'draining']) {
+  for (const status of ['critical', 'passing', 'critical']) {
     registry.set({ ...ranked, 'web/a': { status } });
     await registry.clock.runFor(4_900);
   }

@@ -2,6 +2,7 @@
 
 import test from 'ava';
 import { Attempts } from '../../../proxy/routes/attempts.ts';
+import { Dialogue } from '../../../proxy/routes/dialogue.ts';
 import type { Leg } from '../../../proxy/routes/leg.ts';
 import { type Limits, limitsFor } from '../../../proxy/routes/limits.ts';
 import { limitsOf } from '../../../proxy/routes/route.ts';
@@ -241,6 +242,28 @@ test('unmatched-timeout leaves a reserve alone, resets clients of a hidden insta
     [plain.failure?.kind, named.failure, request.failure, idsOf(request.legs)],
     ['broken', undefined, undefined, 'ab'],
   );
+});
+
+test('unmatched-timeout spares the clients that a drain waits for, unless the instance has also lost its tag', async (t) => {
+  const { clock, join, registry, start } = world({ 'web/a': { tags: ['primary'] } });
+  registry.setRules({ web: { unmatchedTimeoutMs: 1_000 } });
+  const [idle, waiting, ofTag] = [join(), join(), join('tag=primary')];
+  const dialogue = new Dialogue({ isAsked: true });
+  for (const { leg } of [waiting, ofTag]) leg.joined(dialogue);
+  const request = start('', 'safe', limitsFor('request'));
+  request.legs[0]!.connected();
+  request.legs[0]!.answered();
+  const cut = () => [idle, waiting, ofTag, request].map(({ failure }) => failure !== undefined);
+
+  registry.set({ 'web/a': { tags: ['primary'], status: 'draining' } });
+  await clock.runFor(10_000);
+  t.deepEqual(cut(), [true, false, false, false]);
+  registry.set({ 'web/a': { status: 'draining' } });
+  await clock.runFor(2_500);
+  t.deepEqual(cut(), [true, false, true, false]);
+  dialogue.isAsked = false;
+  await clock.runFor(2_500);
+  t.deepEqual(cut(), [true, true, true, false]);
 });
 
 test("a route's own max-connections comes before the rule", (t) => {
