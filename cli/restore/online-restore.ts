@@ -18,6 +18,7 @@ import type { Session } from '../session.ts';
 import { type ModePlan, planMode, withMode } from './acl-mode.ts';
 import { BackupKeys } from './backup-keys.ts';
 import { ClusterKeys } from './cluster-keys.ts';
+import { dropHidingSplits } from './hiding-splits.ts';
 import { KeyBudget } from './key-budget.ts';
 import { hasOnlyCoordination, registrationPrefixes } from './key-rules.ts';
 import { PlanWriter } from './plan-writer.ts';
@@ -96,6 +97,7 @@ async function compare(session: Session, file: RandomAccess, prefix: string): Pr
     (keys) => `Comparing: ${keys} keys of the cluster read`,
     (onProgress) => planRestore({ backup: backup.keys, cluster, prefix, registrations, budget, onProgress }),
   );
+  await dropHidingSplits(session, plan, backup);
   return { backup, cluster, plan };
 }
 

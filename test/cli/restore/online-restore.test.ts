@@ -42,6 +42,28 @@ for (const { name, declare, start } of servers) {
     t.is(await cluster.revision(), revision);
   });
 
+  declare(`${name}: a split from the middle of a deploy is left out if it would hide every instance`, async (t) => {
+    const cluster = new BackedUpCluster(t, await start(t));
+    const split = JSON.stringify({
+      split: [
+        { tag: 'v1', percent: 100 },
+        { tag: 'v2', percent: 0 },
+      ],
+    });
+    await cluster.put({ '/rollcall/routing/rules/web': split, '/rollcall/routing/rules/api': split });
+    await cluster.save();
+    await cluster.deleteTree('/rollcall/routing/');
+    const tagged = (tag) => JSON.stringify({ address: '127.0.0.1', port: 80, tags: [tag] });
+    const instances = { '/rollcall/services/web/a': tagged('v2'), '/rollcall/services/api/a': tagged('v1') };
+    await cluster.put(instances);
+
+    const { exitCode, stderr } = await cluster.restore();
+
+    t.is(exitCode, 0);
+    t.regex(stderr, /rules of web are left out, because their split \(v1=100 v2=0\) hides/);
+    t.deepEqual(await cluster.keys(), { ...instances, '/rollcall/routing/rules/api': split });
+  });
+
   declare(`${name}: leases, coordination and newer registrations stay; configuration comes back`, async (t) => {
     const cluster = new BackedUpCluster(t, await start(t));
     const lease = await cluster.lease();
