@@ -5,8 +5,9 @@
 
 import { isOwnUserAgent } from '../../common/http/own-user-agent.ts';
 import { Status } from '../../common/wire/api/status.ts';
+import { isGrpc } from '../../common/wire/grpc/server-connection.ts';
 import { errorResponse, errorTrailers } from '../../common/wire/grpc/status-fields.ts';
-import type { ErrorCode } from '../../common/wire/http2/error-code.ts';
+import { ErrorCode } from '../../common/wire/http2/error-code.ts';
 import { FieldKind, type HeaderField, makeField } from '../../common/wire/http2/header-field.ts';
 import type { RequestHead } from '../../common/wire/http2/header-rules.ts';
 import { encodeStateless } from '../../common/wire/http2/hpack-encoder.ts';
@@ -21,7 +22,7 @@ import { traceIdOf } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { fieldsOf, rawOf } from './http2-request.ts';
 import type { Http2Upstream } from './http2-upstream.ts';
-import { refusalOfFailure } from './refusal.ts';
+import { type Refusal, refusalOfFailure } from './refusal.ts';
 import { withForwarded } from './request-fields.ts';
 
 const noBytes: Buffer = Buffer.alloc(0);
@@ -91,12 +92,14 @@ export class GrpcRelay implements Work, StreamReceiver {
   }
 
   abort(failure: Failure): void {
-    const { client } = this.#call;
-    const text = `rollcall: ${refusalOfFailure(failure, this.#target).message}`;
+    const { client, head } = this.#call;
+    const refusal = refusalOfFailure(failure, this.#target);
+    const text = `rollcall: ${refusal.message}`;
     const [status, httpStatus] =
       failure.kind === 'denied' ? [Status.PERMISSION_DENIED, 403] : [Status.UNAVAILABLE, 503];
-    if (this.#httpStatus !== 0) client.sendTrailers(errorTrailers(status, text));
-    else client.sendHeaders(errorResponse(status, text), true);
+    if (this.#httpStatus === 0) refuseCall(this.#call, status, refusal);
+    else if (isGrpc(head)) client.sendTrailers(errorTrailers(status, text));
+    else client.reset(ErrorCode.INTERNAL_ERROR);
     this.#httpStatus ||= httpStatus;
     this.#status = String(status);
   }
@@ -209,6 +212,13 @@ export class GrpcRelay implements Work, StreamReceiver {
       drained: () => this.#messages.drained(),
     };
   }
+}
+
+/** A client that is not of gRPC would take its status 200 for a success. */
+export function refuseCall({ client, head }: GrpcCall, grpcStatus: Status, { error, message, status }: Refusal): void {
+  const plain = [makeField(':status', String(status)), makeField('proxy-status', `rollcall; error=${error}`)];
+  const fields = isGrpc(head) ? errorResponse(grpcStatus, `rollcall: ${message}`) : encodeStateless(plain);
+  client.sendHeaders(fields, true);
 }
 
 /** `status` is the gRPC status, if there is one. */

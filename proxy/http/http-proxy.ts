@@ -2,7 +2,6 @@
 // exchange, a tunnel, a gRPC call, or a refusal.
 
 import { Status } from '../../common/wire/api/status.ts';
-import { errorResponse } from '../../common/wire/grpc/status-fields.ts';
 import { type StreamReceiver, silentReceiver } from '../../common/wire/http2/stream.ts';
 import type { AccessRecord } from '../access-log.ts';
 import type { Destination } from '../routes/destination.ts';
@@ -13,7 +12,7 @@ import type { Target } from '../routes/work.ts';
 import type { AccessRules } from './access-rules.ts';
 import type { ClientRequest, Peer } from './client-request.ts';
 import { Exchange, requestRecord } from './exchange.ts';
-import { callRecord, type GrpcCall, GrpcRelay } from './grpc-relay.ts';
+import { callRecord, type GrpcCall, GrpcRelay, refuseCall } from './grpc-relay.ts';
 import { fieldValue, itemsOf, type MessageError } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { badRequest, type Refusal, refusalOfFailure, refusalText, refuse } from './refusal.ts';
@@ -56,7 +55,7 @@ export class HttpProxy {
       authority ? this.#rules.target(authority, 80) : badRequest('the :authority is not a valid host');
     const target = loopRefusal(...hops) ?? call.peer.destination ?? named();
     if (!('error' in target)) return new GrpcRelay(this.#context, call, target).start(hasEnded);
-    call.client.sendHeaders(errorResponse(Status.PERMISSION_DENIED, `rollcall: ${target.message}`), true);
+    refuseCall(call, Status.PERMISSION_DENIED, target);
     this.#refused(callRecord(call, String(Status.PERMISSION_DENIED)), target);
     return silentReceiver;
   }

@@ -1,5 +1,5 @@
-// The HTTP/2 half of the HTTP port. gRPC calls go to instances over HTTP/2; all other requests take
-// the same way as those of HTTP/1.1.
+// The HTTP/2 half of the HTTP port. gRPC calls go to instances over HTTP/2, and so does everything at the
+// virtual address of a gRPC service, which may lack HTTP/1.1. All other requests take the same way as those of HTTP/1.1.
 
 import type { Socket } from 'node:net';
 import { lossMsMax } from '../../common/port/listener/kernel-tcp.ts';
@@ -8,11 +8,12 @@ import { RequestQueue, startsPerTurnMin } from '../../common/port/serve/request-
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
 import { createGrpcServer } from '../../common/wire/grpc/server.ts';
 import { isGrpc } from '../../common/wire/grpc/server-connection.ts';
+import type { RequestHead } from '../../common/wire/http2/header-rules.ts';
 import type { HttpContext } from './http-context.ts';
 import type { HttpProxy } from './http-proxy.ts';
 import { type Http2Peer, Http2Request } from './http2-request.ts';
 
-export function createHttp2Side({ clock, limits, peerOf }: HttpContext, proxy: HttpProxy): Http2Acceptor {
+export function createHttp2Side({ balancer, clock, limits, peerOf }: HttpContext, proxy: HttpProxy): Http2Acceptor {
   const turns = new SharedTurns(clock, startsPerTurnMin);
   return createGrpcServer({
     methods: [],
@@ -25,8 +26,14 @@ export function createHttp2Side({ clock, limits, peerOf }: HttpContext, proxy: H
       // The port passes sockets of TCP or TLS.
       const peer: Http2Peer = { ...peerOf(duplex as Socket), heldBytes: 0 };
       const queue = new RequestQueue({ clock, turns });
+      let needsHttp2: boolean | undefined;
+      const isRelayed = (head: RequestHead): boolean => {
+        if (isGrpc(head)) return true;
+        needsHttp2 ??= peer.destination !== undefined && balancer.isGrpc(peer.destination);
+        return needsHttp2 && head.method !== 'CONNECT';
+      };
       return (stream, head, endStream) => {
-        if (isGrpc(head)) return proxy.relay({ client: stream, head, peer }, endStream);
+        if (isRelayed(head)) return proxy.relay({ client: stream, head, peer }, endStream);
         const request = new Http2Request({ stream, head, hasBody: !endStream, peer, clock });
         queue.add({
           get isGone() {

@@ -18,7 +18,7 @@ import { Attempt, type AttemptEnvironment } from './attempt.ts';
 import { type Absence, absenceOf, type Destination, locate } from './destination.ts';
 import { affinityOf, byTagHeader, type Client, labelOf, rulesOf } from './destination-rules.ts';
 import { atDialedPort } from './dialed-port.ts';
-import { speaksHttp } from './http-services.ts';
+import { speaksGrpc, speaksHttp } from './http-services.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import { type Method, priorityValueMax, Rotation, type Wish } from './rotation.ts';
 import type { SavedInstance } from './saved-instance.ts';
@@ -95,6 +95,10 @@ export class Balancer {
   /** See `speaksHttp`. Call this when nothing is pending. */
   isHttp(destination: Destination): boolean {
     return speaksHttp(this.#resolve(destination), this.rulesOf(destination).protocol);
+  }
+
+  isGrpc(destination: Destination): boolean {
+    return speaksGrpc(this.#resolve(destination), this.rulesOf(destination).protocol);
   }
 
   /** See `atDialedPort`. Call this when nothing is pending. */

@@ -23,6 +23,14 @@ export function speaksHttp(resolution: Known | Unavailable | undefined, rule = '
   });
 }
 
+/** For a name that `speaksHttp`: whether all its instances understand HTTP/2. */
+export function speaksGrpc(resolution: Known | Unavailable | undefined, rule?: string): boolean {
+  if (resolution === undefined || resolution.kind === 'unavailable') return false;
+  return [resolution.tier, ...resolution.ranked].every(({ selection }) =>
+    [...selection.members()].every(({ instance }) => (namedProtocol(instance) ?? rule) === 'grpc'),
+  );
+}
+
 function namingOf(selection: Selection): Naming {
   const before = known.get(selection);
   if (before?.version === selection.version) return before.naming;

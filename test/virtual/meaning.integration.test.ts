@@ -186,3 +186,19 @@ test('a start with a wrong setting resets open connections, and refuses new ones
   await client.waitFor('ended ECONNRESET');
   await eventually('the refusal', async () => (await dial(machine, address)) === 'ECONNREFUSED');
 });
+
+test('a gRPC service that speaks only HTTP/2 gets plain requests too', async (t) => {
+  const { machine, world } = await sharedWorld();
+  const port = world.nextPort();
+  const server = await startProgram(
+    machine,
+    `http2.createServer((request, answer) => request.pipe(answer)).listen(${port}, () => console.log('ready'))`,
+  );
+  await world.register('rpc/a', { port, protocol: 'grpc' });
+  await world.addressOf('rpc.virtual');
+  const ask = (kind, flags = '-d hello') =>
+    machine.shell(`curl -sS --http2-prior-knowledge ${flags} -w ' %{http_code}' http://rpc.${kind}.${domain}:${port}/`);
+  t.deepEqual([await ask('service'), await ask('virtual')], ['hello 200', 'hello 200']);
+  await server.end('SIGKILL');
+  t.is(await ask('virtual', ''), ' 502');
+});
