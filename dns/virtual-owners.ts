@@ -1,5 +1,6 @@
 // The names below `virtual`. Each is the twin of another name, exists if that does, and has one A
-// record whatever the health of its instances, unless they use only UDP. A datacenter may follow, and except for queries a port.
+// record whatever the health of its instances, unless they use only UDP or have no port. A datacenter may follow,
+// and except for queries a port.
 //
 //   web.virtual, v2.web.virtual   for web.service, v2.web.service
 //   web-1.web.instance.virtual    for web-1.web.instance
@@ -82,8 +83,10 @@ export function virtualOwner(sources: Sources, name: Name, labels: readonly stri
   if (labels.length === 1 && labels[0] === testLabel) return ownerOf(() => virtual.testAddress);
   const meaning = kindMeaning(sources, labels) ?? serviceMeaning(sources, labels);
   if (meaning !== undefined && !carriesTcp(meaning)) return emptyOwner(undefined);
+  if (meaning !== undefined && !hasPort(meaning)) return plainOwner(twinOf(sources, name, labels));
   if (meaning !== undefined) return ownerOf(() => virtual.addressOf(meaning, registry.mayWait));
-  return hasTwin(sources, name, labels) ? emptyOwner(undefined) : undefined;
+  // Names above others, and those in the form of RFC 2782, exist without an address.
+  return twinOf(sources, name, labels) && emptyOwner(undefined);
 }
 
 /** A service may be called `query` or `instance` too. Its tags count if these find nothing. */
@@ -117,10 +120,18 @@ function carriesTcp({ name, selection }: Meaning): boolean {
   return false;
 }
 
-/** For names that exist without an address: those above others, and those in the form of RFC 2782. */
-function hasTwin(sources: Sources, name: Name, labels: readonly string[]): boolean {
+function hasPort({ selection }: Meaning): boolean {
+  for (const { instance } of selection.members()) if (instance.port !== 0) return true;
+  return false;
+}
+
+/** The proxy could not dial instances without a port, so their clients connect directly. */
+function plainOwner(twin: Owner | undefined): Owner | undefined {
+  return twin && owner(undefined, (type) => (type === RecordType.A ? twin.records(type) : []));
+}
+
+function twinOf(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {
   const [kind, below] = [labels.at(-1), labels.slice(0, -1)];
-  if (kind === 'query' && queryOwner(sources, name, below) !== undefined) return true;
-  if (kind === 'instance' && instanceOwner(sources, name, below) !== undefined) return true;
-  return serviceOwner(sources, name, labels) !== undefined;
+  const ofKind = kind === 'query' ? queryOwner : kind === 'instance' ? instanceOwner : undefined;
+  return ofKind?.(sources, name, below) ?? serviceOwner(sources, name, labels);
 }

@@ -11,6 +11,7 @@ const registry = {
   '/rollcall/services/web/a': { address: '10.0.0.1', port: 80, tags: ['v1.2'], ports: [{ name: 'grpc', port: 9001 }] },
   '/rollcall/services/down/a': { address: '10.0.0.2', port: 80, status: 'critical' },
   '/rollcall/services/query/a': { address: '10.0.0.3', port: 80, tags: ['thanos'] },
+  '/rollcall/services/portless/a': { address: '10.0.0.4', port: 0 },
 };
 const [noError, serverFailure, noName, refused] = [0, 2, 3, 5];
 
@@ -78,6 +79,14 @@ test('unknown names, other types and the names above a twin take no address', as
   for (const name of ['virtual', '2.web.virtual', 'web.instance.virtual', 'instance.virtual'])
     t.is(await ask(name), noError, name);
   t.is(world.ledger.entries.size + world.saved!.entries.size, 0);
+});
+
+test('instances without a port are reached at their own addresses, as by the plain name', async (t) => {
+  const { ask, world } = await virtualZone();
+  for (const name of ['portless.service', 'portless.virtual', 'a.portless.instance.virtual'])
+    t.is(await ask(name), '10.0.0.4', name);
+  t.is(await ask('portless.virtual', 'A', '10.0.0.9'), refused);
+  t.is(world.ledger.entries.size, 0);
 });
 
 test('another machine is refused, also after this one has asked', async (t) => {
