@@ -23,7 +23,7 @@ export function ownChecks(own: OwnServices): ReadonlyMap<string, CheckStatus> {
 
 export function sessionChecks(
   node: string,
-  own: OwnServices,
+  own: OwnServices & Pick<AgentControl, 'self'>,
   registry: RegistryReader,
   endsWithNodeMs?: number,
 ): SessionChecks {
@@ -31,6 +31,7 @@ export function sessionChecks(
   return {
     node,
     endsWithNodeMs,
+    isSecured: own.self().usesCredentials === true,
     confirm: async () => void (await registry.confirmed('routing')),
     async failedAt(name) {
       await registry.current({ node: name });

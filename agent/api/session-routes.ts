@@ -30,6 +30,8 @@ import { clientOf } from '../requests/request-holder.ts';
 /** The checks to which sessions can be bound. */
 export interface SessionChecks extends NodeStates {
   readonly node: string;
+  /** This agent has a user or a certificate. */
+  readonly isSecured: boolean;
   /** What the sessions of this node get; see `SessionSettings`. */
   readonly endsWithNodeMs: number | undefined;
   /** The name as the node has it, because clients may write it in other cases. */
@@ -87,7 +89,9 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     callerOf(context).permit(toWrite('session', node));
     const problem = await problemOf({ ...read.settings, node });
     if (problem !== undefined) throw new Refusal(400, problem);
-    const hasAgent = node === checks.node || (await checks.of(node))?.has(nodeCheck) === true;
+    // In a secured cluster, the agent of another node may lack the right to see its sessions.
+    const needsJudge = checks.isSecured && read.settings.nodeChecks.length + read.settings.serviceChecks.length > 0;
+    const hasAgent = node === checks.node || (!needsJudge && (await checks.of(node))?.has(nodeCheck) === true);
     const { endsWithNodeMs } = checks;
     const endsWithNode =
       endsWithNodeMs !== undefined && node === checks.node && read.settings.nodeChecks.includes(nodeCheck);

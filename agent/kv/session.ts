@@ -23,7 +23,7 @@ export interface SessionSettings {
   readonly nodeChecks: readonly string[];
   /** Ids of checks of its services. */
   readonly serviceChecks: readonly string[];
-  /** Its node was registered through the catalog API, so no agent can keep the session alive. */
+  /** No agent keeps it alive: its node is from the catalog API, or is another host of a secured cluster. */
   readonly isAgentless?: true;
   /** With `--sessions-end-with-node`: it ends when its host has been listed as failed for this long. */
   readonly endsWithNodeMs?: number;

@@ -48,9 +48,15 @@ export async function serving(
     isOpenPort = false,
     datacenter = 'dc1',
     forwardTo,
+    usesCredentials = false,
     limitList,
     registeredBytesMax,
-  }: Partial<ApiAccessOptions> & RoomOptions & { readonly datacenter?: string; readonly forwardTo?: string } = {},
+  }: Partial<ApiAccessOptions> &
+    RoomOptions & {
+      readonly usesCredentials?: boolean;
+      readonly datacenter?: string;
+      readonly forwardTo?: string;
+    } = {},
 ) {
   const clock = new SimulatedClock();
   const cluster = new DistantCluster(clock);
@@ -64,7 +70,7 @@ export async function serving(
     hostAddress: chosenAddress('10.0.0.9'),
     store: { ...noRegistrationStore(), ...store },
     metrics: new MetricsRegistry(),
-    self: { node: 'host-a', datacenter, httpHost: '127.0.0.1', httpPort: 8500, version: '1.2.3' },
+    self: { node: 'host-a', datacenter, httpHost: '127.0.0.1', httpPort: 8500, version: '1.2.3', usesCredentials },
     probeFor: () => async () => probeAnswer,
   });
   agent.reload = async () => void reloads++;

@@ -43,6 +43,20 @@ test('such a session also ends if it has no check, and its node is removed witho
   t.false(hasSession());
 });
 
+test('in a secured cluster, a session for another host lasts as long as that host, which may not see it', async (t) => {
+  const agent = await serving(t, {}, { usesCredentials: true });
+  const { etcd } = agent.cluster;
+  etcd.put('/rollcall/nodes/other', JSON.stringify({ address: '192.0.2.7' }));
+  await agent.clock.runFor(1_000);
+  const { ID } = (await put(agent, 'session/create', { Node: 'other' })).json as { ID: string };
+  const hasSession = (): boolean => Object.keys(etcd.values).some((key) => key.includes(ID));
+  await agent.clock.runFor(600_000);
+  t.true(hasSession());
+  etcd.delete('/rollcall/nodes/other');
+  await agent.clock.runFor(1_000);
+  t.false(hasSession());
+});
+
 test('a renewal waits for a cluster that is away for 6 s', async (t) => {
   const agent = await serving(t);
   const { ID } = (await put(agent, 'session/create', { TTL: '10s' })).json as { ID: string };
