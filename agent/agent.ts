@@ -87,7 +87,13 @@ export class Agent implements AgentControl {
     this.guarded = intentions && new GuardedServices(intentions, table, hostAddress);
     this.files = new FileSource({ ...options, table, onProblems: (all) => problems.set('files', all) });
     this.registrations = new ApiSource({ ...options, table, defaults: { node } });
-    this.runs = new RunSource({ table, registrations: this.registrations, publisher, node });
+    this.runs = new RunSource({
+      table,
+      registrations: this.registrations,
+      publisher,
+      node,
+      guardAhead: async (definition) => this.guarded?.guardAhead(definition, clock),
+    });
     const services = (): readonly LocalService[] => table.list();
     registerAgentMetrics(options.metrics, { services, registrar: () => publisher.registrar });
     this.#metricsPage = new MetricsPage(clock, () => options.metrics.text());

@@ -3,18 +3,26 @@
 
 import type { HostAddress } from '../common/client/host-address.ts';
 import type { HostPort } from '../common/config/host-port.ts';
+import type { Clock } from '../common/runtime/clock.ts';
+import { polled, waitUntil } from '../common/runtime/wait.ts';
 import type { GuardedContainer } from '../registry/intentions/callers.ts';
 import type { HostIntentions } from '../registry/intentions/host-intentions.ts';
 import type { Offer } from '../registry/intentions/port-claims.ts';
 import { labelOfService } from '../registry/model/dns-label.ts';
+import type { ServiceDefinition } from './definitions/service-definition.ts';
 import type { LocalService } from './state/local-service.ts';
 import { apiSource } from './state/row.ts';
 import type { ServiceTable } from './state/service-table.ts';
+
+/** Within the time for which `rollcall run` waits for its agent. */
+const aheadMsMax = 1_500;
+const aheadPollMs = 20;
 
 export class GuardedServices {
   readonly #intentions: HostIntentions;
   readonly #table: ServiceTable;
   readonly #hostAddress: HostAddress;
+  readonly #ahead = new Set<Offer>();
   #containers: readonly GuardedContainer[] | undefined;
 
   constructor(intentions: HostIntentions, table: ServiceTable, hostAddress: HostAddress) {
@@ -36,6 +44,19 @@ export class GuardedServices {
     this.#intentions.changed();
   }
 
+  /** For a process that is about to start. Its claim to the port then lasts like that of a deregistered service. */
+  async guardAhead({ address, port, service }: ServiceDefinition, clock: Clock): Promise<void> {
+    const host = address || this.#hostAddress.current;
+    if (host === undefined || !this.#intentions.wouldGuard(service)) return;
+    const offer = { service: labelOfService(service), host, port, isTrusted: false };
+    this.#ahead.add(offer);
+    this.#intentions.changed();
+    const isMet = (): boolean => this.#intentions.isGuarded(service, host, port);
+    await waitUntil(clock, { isMet, changes: polled(clock, aheadPollMs), timeoutMs: aheadMsMax });
+    this.#ahead.delete(offer);
+    this.#intentions.changed();
+  }
+
   refusalOfCheck(check: { readonly rowId: string; readonly id: string }, place: HostPort): string | undefined {
     const { id, rowId } = check;
     const service = this.#table.get(rowId);
@@ -49,12 +70,13 @@ export class GuardedServices {
     const services = this.#table
       .list()
       .toSorted((a, b) => Number(isFromApi(a)) - Number(isFromApi(b)) || a.since - b.since);
-    return services.flatMap((local) => {
+    const registered = services.flatMap((local) => {
       const { address, port, ports = [{ port }], service: name } = local.definition;
       const [service, host] = [labelOfService(name), address || this.#hostAddress.current];
       const isTrusted = address !== '' && !isFromApi(local);
       return port === 0 ? [] : ports.map((each) => ({ service, host: host ?? '', port: each.port, isTrusted }));
     });
+    return [...registered, ...this.#ahead];
   }
 }
 

@@ -13,11 +13,13 @@ import { hostNetwork } from '../common/host/host-network.ts';
 import { silentLogger } from '../common/log.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
+import { formatDuration } from '../common/runtime/units.ts';
 import { toldTo } from '../common/runtime/wait.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { keeperKey } from '../registry/model/key-kinds.ts';
+import type { ServiceDefinition } from './definitions/service-definition.ts';
 import { AgentPublication } from './exec/agent-publication.ts';
 import { chooseWay, type HostSecurity, type WayEvidence } from './exec/choose-way.ts';
 import { LeasePublication } from './exec/lease-publication.ts';
@@ -47,6 +49,8 @@ export interface RunTarget {
   /** The address is still being looked for, and may be known in a moment. */
   readonly seeksAddress: boolean;
   readonly usesAgent: boolean;
+  /** Has the guard of this host close the port to refused callers before anything listens. Never rejects. */
+  announce?(definition: ServiceDefinition): Promise<void>;
   publish(parts: PublicationParts): Publication;
   close(): Promise<void>;
 }
@@ -131,6 +135,12 @@ function agentTarget(
     },
     seeksAddress: false,
     usesAgent: true,
+    async announce({ address, id, port, service }) {
+      if (first === undefined || port === 0) return;
+      const report = { service: { service, id, address, port }, ttl: formatDuration(values.leaseTtl) };
+      // An older agent has no guard, and the registration reports every other problem.
+      await agent.announce({ ...report, isDraining: false, isFirst: true }).catch(() => {});
+    },
     publish: (parts) =>
       new AgentPublication({
         ...environment,

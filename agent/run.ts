@@ -73,6 +73,7 @@ export async function run(request: RunRequest): Promise<number> {
   });
   try {
     if (target.seeksAddress) await addressDecided(hostAddress, clock, addressPatienceMs);
+    if (flags.port !== undefined) await target.announce?.(runDefinition({ ...flags, id, port: flags.port }, defaults));
     const child = await startChild(command, {
       ...process.env,
       ...childEnvironment({ ...flags, id }, hostAddress.current),

@@ -18,6 +18,10 @@ export function addRunRoutes(router: Routes, { bodies, control }: ControlOptions
   router.get(runPath, reads('nothing'), (context) => {
     setJsonBody(context, facts());
   });
+  router.put(runPath, writes('per change'), async (context) => {
+    await control.runs.announce(await readJsonBody(bodies, context.req), callerOf(context).permit);
+    answerDone(context);
+  });
   router.put(`${runPath}/:wrapper`, writes('per change'), async (context) => {
     const standing = await control.runs.report(
       context.params.wrapper!,

@@ -19,6 +19,7 @@ export class AgentRefusal extends Error {}
 export interface LocalAgent {
   readonly url: string;
   facts(): Promise<AgentFacts>;
+  announce(report: RunReport): Promise<void>;
   report(wrapper: string, report: RunReport): Promise<RunAnswer>;
   end(wrapper: string): Promise<void>;
 }
@@ -60,6 +61,7 @@ export function localAgent({ address, tls, token }: AgentPlace): LocalAgent {
   return {
     url,
     facts: () => askFacts({ method: 'GET', path: runPath }),
+    announce: async (report) => void (await ask({ method: 'PUT', path: runPath, body: JSON.stringify(report) })),
     async report(wrapper, report) {
       const answer = await askFacts({ method: 'PUT', path: `${runPath}/${wrapper}`, body: JSON.stringify(report) });
       if (!isMapping(answer.standing)) throw stranger();

@@ -5,7 +5,7 @@ import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { DefinitionFields } from '../definitions/service-definition.ts';
 import type { Standing } from '../publish/standing.ts';
 
-/** GET gives an `AgentFacts`. Below it, each wrapper has a random name of its own. */
+/** GET gives an `AgentFacts`, and PUT announces a port. Below it, each wrapper has a random name of its own. */
 export const runPath = '/run';
 
 export interface AgentFacts {

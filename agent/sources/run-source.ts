@@ -27,6 +27,7 @@ export interface RunSourceOptions {
   readonly registrations: ApiSource;
   readonly publisher: Publisher;
   readonly node: string;
+  readonly guardAhead: (definition: ServiceDefinition) => Promise<void>;
 }
 
 export class RunSource {
@@ -66,6 +67,14 @@ export class RunSource {
     const standing = await publisher.standingOf(id);
     const withheld = standing.kind === 'registered' ? this.#withheld(id) : undefined;
     return withheld === undefined ? standing : { kind: 'registered', withheld };
+  }
+
+  /** Before the process starts: resolves when an intention guards its port, if one will. `body` is a `RunReport`. */
+  async announce(body: unknown, permit?: Permit): Promise<void> {
+    const { guardAhead, node, table } = this.#options;
+    const { definition } = registrationOf(readReport(body), { aliveId: aliveCheckId('ahead'), node });
+    permit?.(...registrationNeeds(stateOf(table, node), definition));
+    await guardAhead(definition);
   }
 
   /** Does nothing if another process has taken the id. */

@@ -149,6 +149,11 @@ export class HostIntentions {
     return this.#guarded.size > 0 && this.#guarded.has(offerText({ service: labelOfService(service), host, port }));
   }
 
+  /** Whether a port of this service would be guarded if it were offered now. */
+  wouldGuard(service: string): boolean {
+    return this.#guard.state === 'running' && this.#knowledge.intentions.has(labelOfService(service));
+  }
+
   /** The kernel keeps its plan, and the cluster the records. */
   async close(): Promise<void> {
     if (this.#options.isOut() && this.#guard.status !== undefined) await this.#task.runNow();

@@ -244,6 +244,26 @@ test('neither a host that is removed while it is down, nor a separate proxy of r
   await eventually('the closed port is dropped', async () => (await left()) === '');
 });
 
+test('the port of `rollcall run` is guarded before its process starts', async (t) => {
+  const world = await GuardedWorld.create(t);
+  const data = await world.join('data');
+  for (const service of ['api', 'db']) await change(world, `allow 10.9.0.0/24 ${service} --force`);
+  await data.register('db', 5432);
+  await world.shows(keys, /places\/db/);
+  const run = [
+    ...rollcall,
+    'run',
+    '--agent=127.0.0.1:8500',
+    '--service=api',
+    '--port=8031',
+    '--',
+    'nft',
+    'list',
+    'ruleset',
+  ];
+  t.regex((await data.machine.run(run)).stdout, /8031/);
+});
+
 test('the virtual name works where the plain one does: behind NAT, and at a machine that was opened', async (t) => {
   const world = await GuardedWorld.create(t);
   const [data, app] = await Promise.all([world.join('data'), world.join('app', { isVirtual: true, hasGuard: false })]);
