@@ -34,8 +34,9 @@ export function sessionChecks(
     isSecured: own.self().usesCredentials === true,
     confirm: async () => void (await registry.confirmed('routing')),
     async failedAt(name) {
-      await registry.current({ node: name });
-      return (await registry.current({ node: name, isFailed: true })).failed.node(name)?.createRevision;
+      const isRegistered = (await registry.current({ node: name })).node(name) !== undefined;
+      const failed = (await registry.current({ node: name, isFailed: true })).failed.node(name);
+      return failed?.createRevision ?? (isRegistered ? undefined : 'gone');
     },
     follow(name, { hasChecks }, listener) {
       const topics: readonly Topic[] = hasChecks ? ['everything'] : [{ node: name }, { node: name, isFailed: true }];

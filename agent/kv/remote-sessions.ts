@@ -1,5 +1,5 @@
 // Ends the sessions that no agent of their own can end: those of nodes without an agent, and those
-// of hosts that have failed. A host judges the sessions that its clients create or read, so whoever
+// of hosts that have failed or left. A host judges the sessions that its clients create or read, so whoever
 // holds a lock or waits for it has a judge. session-keeper.ts judges those of this host's own node.
 
 import { runBounded } from '../../common/runtime/run-bounded.ts';
@@ -9,7 +9,7 @@ import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { LockHolder } from '../../registry/model/kv-entry.ts';
 import { sessionKey } from '../../registry/model/kv-layout.ts';
 import type { KvChanges } from './kv-changes.ts';
-import { checkProblem, endsWithFailedNodeMs, type Session } from './session.ts';
+import { checkProblem, endsWithFailedNodeMs, hostSilenceMs, type Session } from './session.ts';
 import type { SessionStore } from './session-store.ts';
 
 /** Beyond this, the oldest is judged again only when a client reads it. */
@@ -24,8 +24,8 @@ const noticedMs = 15_000;
 export interface NodeStates {
   /** The checks of a node and its services, by id; undefined if there is no such node. */
   of(node: string): Promise<ReadonlyMap<string, CheckStatus> | undefined>;
-  /** The revision at which its host was listed as failed; undefined if it is not. */
-  failedAt(node: string): Promise<number | undefined>;
+  /** The revision at which its host was listed as failed; undefined if it runs. `gone`: it has left, or was removed. */
+  failedAt(node: string): Promise<number | 'gone' | undefined>;
   /** Resolves when both have every change that has been acknowledged. */
   confirm(): Promise<void>;
   /** Calls `listener` when `of` or else `failedAt` may have changed, until the result is called. */
@@ -42,8 +42,8 @@ export interface RemoteSessionsOptions extends TaskEnvironment {
 interface Judged {
   readonly session: Session;
   readonly ends: readonly (() => void)[];
-  /** The failure of its host, and when this host first saw it. */
-  failure?: { readonly revision: number; readonly seenMs: number } | undefined;
+  /** The failure of its host, and when the session ends for it. */
+  failure?: { readonly revision: number | 'gone'; readonly endMs: number } | undefined;
 }
 
 export class RemoteSessions {
@@ -151,14 +151,17 @@ export class RemoteSessions {
     const { failure, session } = judged;
     if (session.isAgentless) return checkProblem(await nodes.of(session.node), session) !== undefined;
     const revision = (await nodes.failedAt(session.node)) ?? 0;
-    if (revision <= session.createIndex) judged.failure = undefined;
-    else if (revision !== failure?.revision) judged.failure = { revision, seenMs: clock.monotonicMs() };
+    const nowMs = clock.monotonicMs();
+    // A host that is gone was not silent before, so its clients need the whole time to notice.
+    if (revision === 'gone') judged.failure ??= { revision, endMs: nowMs + hostSilenceMs };
+    else if (revision <= session.createIndex) judged.failure = undefined;
+    else if (revision !== failure?.revision)
+      judged.failure = { revision, endMs: nowMs + endsWithFailedNodeMs(session)! };
     return this.#leftMs(judged) <= 0;
   }
 
-  #leftMs({ failure, session }: Judged): number {
-    if (failure === undefined) return Number.POSITIVE_INFINITY;
-    return failure.seenMs + endsWithFailedNodeMs(session)! - this.#options.clock.monotonicMs();
+  #leftMs({ failure }: Judged): number {
+    return (failure?.endMs ?? Number.POSITIVE_INFINITY) - this.#options.clock.monotonicMs();
   }
 
   async #end(session: Session): Promise<void> {

@@ -48,7 +48,7 @@ const checksMax = 64;
 /** A session whose owner is the agent of its node outlives a restart of that agent. */
 export const agentSessionTtlMs = 30_000;
 /** No session ends with its host sooner after that has fallen silent, so its holder has stopped. */
-const hostSilenceMs = 18_000;
+export const hostSilenceMs = 18_000;
 /** Ten years, for sessions that only their clients end. */
 const endlessTtlMs = 10 * 365 * 86_400_000;
 

@@ -22,7 +22,7 @@ export class KvAgents {
   readonly checks = new Map<string, CheckStatus>();
   readonly #t: Scope;
   readonly #ofNodes = new Set<() => void>();
-  #failedAt: number | undefined;
+  #failedAt: number | 'gone' | undefined;
   #seed: number;
 
   constructor(t: Scope, seed = 1) {
@@ -47,8 +47,8 @@ export class KvAgents {
   }
 
   /** Whether the registry lists all other hosts as failed. */
-  setFailed(isFailed: boolean): void {
-    this.#failedAt = isFailed ? this.etcd.put('/failure', '') : undefined;
+  setFailed(isFailed: boolean | 'gone'): void {
+    this.#failedAt = isFailed === 'gone' ? isFailed : isFailed ? this.etcd.put('/failure', '') : undefined;
     for (const listener of this.#ofNodes) listener();
   }
 

@@ -111,6 +111,17 @@ test('the lock of a failed host passes on as soon if its TTL ends the session fi
   t.true([8, 9].includes((await passesAfter())!));
 });
 
+test('the lock of a host that has left passes on, and removing a failed host does not delay that', async (t) => {
+  const left = await contended(t, {}, endsWithNode);
+  left.agents.setFailed('gone');
+  t.true([18, 19].includes((await left.passesAfter())!));
+  const { agents, passesAfter } = await contended(t, {}, endsWithNode);
+  agents.setFailed(true);
+  await agents.clock.runFor(5_000);
+  agents.setFailed('gone');
+  t.true([3, 4].includes((await passesAfter())!));
+});
+
 test('a host that returns in time keeps its sessions', async (t) => {
   const { agents, passesAfter } = await contended(t, {}, endsWithNode);
   for (const isFailed of [true, false, true, false]) {
