@@ -13,11 +13,17 @@ export class OpenSockets {
   }
 
   closeUnlessFrom(addresses: ReadonlySet<string>): void {
+    const isLost = lostTest(addresses);
     for (const socket of this.#sockets) {
       const { localAddress } = socket;
-      // All of 127.0.0.0/8 is loopback, not only the configured addresses.
-      if (localAddress === undefined || addresses.has(localAddress) || localAddress.startsWith('127.')) continue;
-      socket.destroy(new Error(`this host no longer has the address ${localAddress}`));
+      if (isLost(localAddress)) socket.destroy(new Error(`this host no longer has the address ${localAddress}`));
     }
   }
+}
+
+export type LostTest = (localAddress: string | undefined) => boolean;
+
+/** All of 127.0.0.0/8 is loopback, not only the configured addresses. */
+export function lostTest(addresses: ReadonlySet<string>): LostTest {
+  return (address) => address !== undefined && !addresses.has(address) && !address.startsWith('127.');
 }

@@ -65,7 +65,8 @@ export class HttpProxy {
    * for a forward proxy, or one that this proxy would answer.
    */
   isOrdinary(head: RequestHead, destination: Destination): boolean {
-    if (!head.url.startsWith('/') || head.maxForwards !== undefined || head.isForProxy) return false;
+    if (!head.url.startsWith('/') || head.maxForwards !== undefined || head.isForProxy || head.hasOddUpgrade)
+      return false;
     return typeof parseTarget(withHost(head, destination)) !== 'string';
   }
 

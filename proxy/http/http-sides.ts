@@ -2,8 +2,11 @@
 // HTTP/1 and one for HTTP/2, with their connections to instances.
 
 import type { Socket } from 'node:net';
+import { lostTest } from '../../common/client/open-sockets.ts';
+import { hostNetwork } from '../../common/host/host-network.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import type { Http2Acceptor, Sides } from '../../common/port/serve/client-port.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { ProxyValues } from '../options.ts';
 import type { SavedWork } from '../routes/journey.ts';
@@ -35,12 +38,15 @@ type AttemptsParts = Pick<
   'accessLog' | 'balancer' | 'connecting' | 'gate' | 'joined' | 'shares' | 'turns'
 >;
 
+const addressCheckMs = 1_000;
+
 export class HttpSides implements Sides {
   readonly http: Http1Side;
   readonly http2: Http2Acceptor;
   /** The clients that are more than their socket says. Set before a side gets the socket. */
   readonly peers = new WeakMap<Socket, Peer>();
   readonly #context: HttpContext;
+  readonly #addressCheck: Timer;
   #http2Closed: Promise<void> | undefined;
 
   constructor(
@@ -83,6 +89,14 @@ export class HttpSides implements Sides {
     const handler = new HttpProxy(this.#context, new AccessRules(rules));
     this.http = new Http1Side({ handler, clock, idleMs, joined, peerOf, writes: new TurnWrites(clock) });
     this.http2 = createHttp2Side(this.#context, handler);
+    this.#addressCheck = clock.every(addressCheckMs, () => this.#dropLost());
+  }
+
+  /** The kernel keeps the connections from an address that this machine has lost, and a request would hang in one. */
+  #dropLost(): void {
+    const pools = [this.#context.pool, this.#context.http2Pool].filter((pool) => !pool.isEmpty);
+    const addresses = pools.length === 0 ? [] : hostNetwork.addresses();
+    if (addresses.length > 0) for (const pool of pools) pool.dropFrom(lostTest(new Set(addresses)));
   }
 
   /** See `Http1Connection.isBusy`. */
@@ -116,6 +130,7 @@ export class HttpSides implements Sides {
 
   async close(graceMs: number): Promise<void> {
     await Promise.all([this.http.close(graceMs), this.closeHttp2(graceMs)]);
+    this.#addressCheck.cancel();
     this.#context.pool.close();
     this.#context.http2Pool.close();
   }

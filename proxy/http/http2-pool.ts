@@ -1,6 +1,7 @@
 // The HTTP/2 connections to instances. Calls share one until the instance accepts no more streams
 // on it; then there is another.
 
+import type { LostTest } from '../../common/client/open-sockets.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { unreadSweepMs } from '../../common/wire/unread-output.ts';
 import type { Limits } from '../routes/limits.ts';
@@ -26,6 +27,8 @@ interface Entry {
   readonly upstream: Http2Upstream;
   readonly waiting: Set<Waiting>;
   idleSweeps: number;
+  /** It gets no new calls. The open ones go on if its address returns. */
+  isLost?: boolean;
 }
 
 export class Http2Pool {
@@ -45,6 +48,7 @@ export class Http2Pool {
     this.#entries.set(key, entries);
     let opening: Entry | undefined;
     for (const entry of entries) {
+      if (entry.isLost) continue;
       if (entry.upstream.hasRoom) {
         call.ready(entry.upstream);
         return;
@@ -64,6 +68,15 @@ export class Http2Pool {
       // TCP tries ever more rarely, so the next call is better off with a new connection.
       if (waiting.delete(call) && waiting.size === 0 && upstream.isConnecting) upstream.close();
     }
+  }
+
+  get isEmpty(): boolean {
+    return this.#entries.size === 0;
+  }
+
+  dropFrom(isLost: LostTest): void {
+    for (const entries of this.#entries.values())
+      for (const entry of entries) entry.isLost = entry.upstream.isReady && isLost(entry.upstream.localAddress);
   }
 
   close(): void {

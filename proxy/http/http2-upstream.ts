@@ -65,6 +65,10 @@ export class Http2Upstream implements ConnectionEvents, Link {
     return this.#connection.streams.size;
   }
 
+  get localAddress(): string | undefined {
+    return this.#socket.localAddress;
+  }
+
   get isConnecting(): boolean {
     return this.#socket.connecting;
   }

@@ -39,6 +39,8 @@ export interface RequestHead {
   readonly maxForwards: number | undefined;
   /** It has credentials for a proxy, which are not forwarded. */
   readonly isForProxy: boolean;
+  /** It has an Upgrade that cannot be forwarded: one that Connection does not name, or one with a chunked body. */
+  readonly hasOddUpgrade: boolean;
   readonly via: string;
   /** The proxies that have named themselves in CDN-Loop (RFC 8586). Its fields are among `fields`. */
   readonly cdnLoop: string;
@@ -101,6 +103,8 @@ export function readRequestHead(line: Pick<RequestHead, 'method' | 'url' | 'vers
     logsIn,
     maxForwards,
     isForProxy,
+    hasOddUpgrade:
+      upgrade !== '' && withoutHttp2(upgrade) !== '' && (coding !== undefined || !options.includes('upgrade')),
     via,
     cdnLoop,
   };

@@ -95,6 +95,10 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     return isClean && this.#socket.writable && this.#socket.readable && this.#socket.writableLength === 0;
   }
 
+  get localAddress(): string | undefined {
+    return this.#socket.localAddress;
+  }
+
   send(delivery: Delivery): void {
     this.#delivery = delivery;
     delivery.leg.link = this.#socket;

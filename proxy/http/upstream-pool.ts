@@ -8,6 +8,7 @@
 // A connection that has a login, or names a client in a PROXY protocol header, stays with that
 // client's connection and ends with it.
 
+import type { LostTest } from '../../common/client/open-sockets.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { BulkTurns } from '../routes/bulk-turns.ts';
 import type { Place } from '../routes/open-instance.ts';
@@ -104,6 +105,21 @@ export class UpstreamPool {
       if (shelf.idle.length === 0) this.#shelves.set(connection.key, shelf);
       shelf.idle.push(connection);
       if (++this.#size > idleTotalMax || shelf.idle.length > idleMax) this.#closeOldest(shelf);
+    }
+  }
+
+  get isEmpty(): boolean {
+    return this.#size === 0;
+  }
+
+  dropFrom(isLost: LostTest): void {
+    for (const { idle } of this.#shelves.values()) {
+      const before = idle.splice(0);
+      for (const connection of before) {
+        if (isLost(connection.localAddress)) connection.destroy();
+        else idle.push(connection);
+      }
+      this.#size -= before.length - idle.length;
     }
   }
 

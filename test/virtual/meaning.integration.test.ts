@@ -7,7 +7,7 @@ import type { Scope } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
 import { dial, domain, range, resolve, rollcall, VirtualWorld } from './virtual-world.ts';
 
-const test = testUnless(missingIsolation('curl', 'python3')).serial;
+const test = testUnless(missingIsolation('curl', 'python3', 'ss')).serial;
 
 /** All tests share it, and use services of their own. */
 let shared: ReturnType<typeof startWorld> | undefined;
@@ -103,6 +103,7 @@ test('a gateway can call a service, a loop ends, and odd requests arrive as they
     '-X CONNECT --request-target shop.test:443 -H Host:shop.test @',
     "-X BAN -H 'Host: a b' @",
     "-X OPTIONS -H 'Max-Forwards: 0' -H Host:a @",
+    "-H 'Upgrade: tcp' -H Host:a @",
   ];
   for (const args of odd) {
     t.is(await curl(args.replace('@', `${rawAt}:${raw}`)), await curl(args.replace('@', `127.0.0.1:${raw}`)), args);
@@ -201,4 +202,28 @@ test('a gRPC service that speaks only HTTP/2 gets plain requests too', async (t)
   t.deepEqual([await ask('service'), await ask('virtual')], ['hello 200', 'hello 200']);
   await server.end('SIGKILL');
   t.is(await ask('virtual', ''), ' 502');
+});
+
+test('requests go on after the machine has changed its address', async (t) => {
+  const { machine, world } = await sharedWorld();
+  const remote = await machine.attach('lan7', '10.7.0');
+  await startProgram(
+    remote,
+    `http2.createServer((_, answer) => answer.end('two')).listen(82);
+    Object.assign(http.createServer((_, answer) => answer.end('one')), { keepAliveTimeout: 0 }).listen(81, () => console.log('ready'))`,
+  );
+  await world.register('one/a', { address: '10.7.0.2', port: 81, protocol: 'http' });
+  await world.register('two/a', { address: '10.7.0.2', port: 82, protocol: 'grpc' });
+  for (const name of ['one', 'two']) await world.addressOf(`${name}.virtual`);
+  const ask = () =>
+    machine.shell(
+      `curl -sS -m 60 one.virtual.${domain} && curl -sS -m 60 --http2-prior-knowledge two.virtual.${domain}`,
+    );
+  t.is(await ask(), 'onetwo');
+  await machine.shell('ip address flush dev lan7 && ip address add 10.7.0.9/24 dev lan7');
+  await eventually(
+    'the proxy has noticed',
+    async () => (await machine.shell('ss -Htn state established dst 10.7.0.2:81')) === '',
+  );
+  t.is(await ask(), 'onetwo');
 });
