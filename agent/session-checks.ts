@@ -39,7 +39,7 @@ export function sessionChecks(
       return failed?.createRevision ?? (isRegistered ? undefined : 'gone');
     },
     follow(name, { hasChecks }, listener) {
-      const topics: readonly Topic[] = hasChecks ? ['everything'] : [{ node: name }, { node: name, isFailed: true }];
+      const topics: readonly Topic[] = [hasChecks ? 'everything' : { node: name }, { node: name, isFailed: true }];
       const ends = [
         registry.catalog.changes.subscribeToNode(name, listener),
         ...topics.map((topic) => registry.resolver.follow(topic)),

@@ -28,7 +28,7 @@ export interface NodeStates {
   failedAt(node: string): Promise<number | 'gone' | undefined>;
   /** Resolves when both have every change that has been acknowledged. */
   confirm(): Promise<void>;
-  /** Calls `listener` when `of` or else `failedAt` may have changed, until the result is called. */
+  /** Calls `listener` when `failedAt`, or with `hasChecks` also `of`, may have changed, until the result is called. */
   follow(node: string, { hasChecks }: { readonly hasChecks: boolean }, listener: () => void): () => void;
 }
 
@@ -149,8 +149,11 @@ export class RemoteSessions {
   async #isFailing(judged: Judged): Promise<boolean> {
     const { clock, nodes } = this.#options;
     const { failure, session } = judged;
-    if (session.isAgentless) return checkProblem(await nodes.of(session.node), session) !== undefined;
     const revision = (await nodes.failedAt(session.node)) ?? 0;
+    if (session.isAgentless) {
+      const hasFailed = revision !== 'gone' && revision > session.createIndex;
+      return hasFailed || checkProblem(await nodes.of(session.node), session) !== undefined;
+    }
     const nowMs = clock.monotonicMs();
     // A host that is gone was not silent before, so its clients need the whole time to notice.
     if (revision === 'gone') judged.failure ??= { revision, endMs: nowMs + hostSilenceMs };

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, readlinkSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { codeOf } from '../../common/runtime/error-text.ts';
-import { type GuardStatus, messageBytesMax, openMark, type Plan, type ShownPlan } from './plan.ts';
+import { type GuardStatus, messageBytesMax, openMark, type Plan } from './plan.ts';
 
 const answerMsMax = 15_000;
 const absences: readonly unknown[] = ['ENOENT', 'ECONNREFUSED', 'ECONNRESET', 'EPIPE'];
@@ -13,11 +13,9 @@ const absences: readonly unknown[] = ['ENOENT', 'ECONNREFUSED', 'ECONNRESET', 'E
 export interface GuardRequest {
   readonly kernelId: string;
   readonly plan?: Plan | undefined;
-  /** Asks for the plan unless it has this digest, and does not make the sender the host. */
-  readonly shownDigest?: string;
 }
 
-export type GuardAnswer = GuardStatus | { readonly shown?: ShownPlan } | { readonly error: string };
+export type GuardAnswer = GuardStatus | { readonly error: string };
 
 /** Names this boot and this network namespace. Empty on other systems than Linux. */
 export function readKernelId(): string {
@@ -55,7 +53,7 @@ export class GuardClient {
     const mayBeStale = this.#connection !== undefined;
     if (!mayBeStale && !existsSync(this.#path)) return undefined;
     try {
-      return await this.#exchange<GuardStatus>({ plan });
+      return await this.#exchange(plan);
     } catch (error) {
       const wasClosed = this.#connection === undefined;
       this.close();
@@ -64,19 +62,6 @@ export class GuardClient {
         throw new Error(`start it with --host-user ${process.getuid?.()}, so that this host may use ${this.#path}`);
       if (!absences.includes(codeOf(error))) throw error;
       return mayBeStale ? this.ask(plan) : undefined;
-    }
-  }
-
-  /** See `RelayGateOptions`. It keeps no connection, because the guard has only a few. */
-  async readPlan(shownDigest: string): Promise<ShownPlan | undefined> {
-    if (!existsSync(this.#path)) return undefined;
-    try {
-      return (await this.#exchange<{ readonly shown?: ShownPlan }>({ shownDigest })).shown;
-    } catch (error) {
-      if ([...absences, 'EACCES'].includes(codeOf(error))) return undefined;
-      throw error;
-    } finally {
-      this.close();
     }
   }
 
@@ -89,7 +74,7 @@ export class GuardClient {
     this.#connection = undefined;
   }
 
-  async #exchange<T extends GuardAnswer>(request: Omit<GuardRequest, 'kernelId'>): Promise<T> {
+  async #exchange(plan: Plan | undefined): Promise<GuardStatus> {
     if (this.#connection === undefined) {
       const socket: Socket = connect(this.#path).on('timeout', () => socket.destroy(new Error('it does not answer')));
       this.#connection = { socket, answers: messagesOf(socket) };
@@ -97,12 +82,12 @@ export class GuardClient {
     const { answers, socket } = this.#connection;
     socket
       .setTimeout(answerMsMax)
-      .write(`${JSON.stringify({ kernelId: this.#kernelId, ...request } satisfies GuardRequest)}\n`);
+      .write(`${JSON.stringify({ kernelId: this.#kernelId, plan } satisfies GuardRequest)}\n`);
     const { done, value } = await answers.next();
     socket.setTimeout(0);
     if (done) throw Object.assign(new Error('it has ended'), { code: 'EPIPE' });
     const answer = JSON.parse(value) as GuardAnswer;
     if ('error' in answer) throw new Error(answer.error);
-    return answer as T;
+    return answer;
   }
 }

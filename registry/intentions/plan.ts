@@ -70,14 +70,6 @@ export interface GuardStatus {
   readonly knocks: readonly Knock[];
 }
 
-/** What the kernel has, for a proxy outside the host. */
-export interface ShownPlan {
-  readonly plan: Plan;
-  /** Those of the machine. */
-  readonly addresses: readonly string[];
-  readonly digest: string;
-}
-
 export function digestOf(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 24);
 }

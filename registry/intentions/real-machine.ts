@@ -50,7 +50,14 @@ export class RealMachine implements IntentionsMachine {
   }
 
   interfaces(): string[][] {
-    return interfaceAddresses();
+    try {
+      return Object.values(networkInterfaces()).map((list = []) =>
+        list.flatMap((it) => canonicalAddress(it.address) ?? []),
+      );
+    } catch {
+      // This process lacks the permission, or has too many open files.
+      return [];
+    }
   }
 
   nameOfUser(id: number): string {
@@ -110,17 +117,6 @@ export class RealMachine implements IntentionsMachine {
     );
     socket.destroy();
     return user !== undefined && this.trusted.includes(user);
-  }
-}
-
-export function interfaceAddresses(): string[][] {
-  try {
-    return Object.values(networkInterfaces()).map((list = []) =>
-      list.flatMap((it) => canonicalAddress(it.address) ?? []),
-    );
-  } catch {
-    // This process lacks the permission, or has too many open files.
-    return [];
   }
 }
 

@@ -76,11 +76,6 @@ export class Guard {
     return { ...this.#status, knocks: [...noted, ...this.#knocks.splice(0)].slice(0, knocksMax) };
   }
 
-  /** What the kernel has. */
-  get plan(): Plan {
-    return effectivePlan(this.#plan, this.#status) ?? emptyPlan;
-  }
-
   /** The kernel keeps the plan. */
   async stop(): Promise<void> {
     await Promise.all([this.#keeping.stop(), this.#watching.stop()]);

@@ -1,4 +1,4 @@
-// Adapter: the socket on which the guard serves the one host of its machine, and shows its plan to other proxies.
+// Adapter: the socket on which the guard serves the one host of its machine.
 
 import { once } from 'node:events';
 import { chmod, chown, mkdir, rm } from 'node:fs/promises';
@@ -6,11 +6,10 @@ import { connect, createServer, type Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { type GuardAnswer, type GuardRequest, messagesOf, readKernelId } from '../guard-socket.ts';
-import { checkedPlan, digestOf, type Plan } from '../plan.ts';
-import { interfaceAddresses } from '../real-machine.ts';
+import { checkedPlan } from '../plan.ts';
 import type { Guard } from './guard.ts';
 
-const connectionsMax = 16;
+const connectionsMax = 4;
 
 export interface HostPortOptions {
   readonly path: string;
@@ -28,21 +27,13 @@ export async function isServed(path: string): Promise<boolean> {
     .finally(() => socket.destroy());
 }
 
-function show(plan: Plan, knownDigest: string): GuardAnswer {
-  const addresses = interfaceAddresses().flat();
-  const digest = digestOf([plan, addresses]);
-  return digest === knownDigest ? {} : { shown: { plan, addresses, digest } };
-}
-
 /** Resolves with what closes the socket. */
 export async function serveHost(guard: Guard, { path, user }: HostPortOptions): Promise<() => void> {
   const kernelId = readKernelId();
   let host: Socket | undefined;
   const answer = async (socket: Socket, text: string): Promise<GuardAnswer> => {
     const request = JSON.parse(text) as GuardRequest;
-    const isNear = request.kernelId === kernelId;
-    if (request.shownDigest !== undefined) return isNear ? show(guard.plan, request.shownDigest) : {};
-    if (!isNear) return { error: 'it runs in another network namespace' };
+    if (request.kernelId !== kernelId) return { error: 'it runs in another network namespace' };
     if (host !== undefined && host !== socket) return { error: 'it serves another host of this machine' };
     const isFirst = host === undefined;
     host = socket;

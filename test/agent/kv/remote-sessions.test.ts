@@ -52,6 +52,8 @@ test('in a secured cluster, a session for another host lasts as long as that hos
   const hasSession = (): boolean => Object.keys(etcd.values).some((key) => key.includes(ID));
   await agent.clock.runFor(600_000);
   t.true(hasSession());
+  await whileTimePasses(agent, 'GET', 'health/state/any');
+  etcd.put('/rollcall/registry/failed-nodes/other', JSON.stringify({ address: '192.0.2.7' }));
   etcd.delete('/rollcall/nodes/other');
   await agent.clock.runFor(1_000);
   t.false(hasSession());
