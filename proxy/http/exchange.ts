@@ -22,7 +22,7 @@ import type { ResponseHead } from './response-head.ts';
 import type { ConnectionUser, UpstreamConnection } from './upstream-connection.ts';
 
 /** RFC 9110 sections 9.2.1 and 9.2.2. */
-const repeats: ReadonlyMap<string, Repeat> = new Map([
+export const repeats: ReadonlyMap<string, Repeat> = new Map([
   ['GET', 'safe'],
   ['HEAD', 'safe'],
   ['OPTIONS', 'safe'],

@@ -1,7 +1,8 @@
 // The protocol of gRPC calls: the client's stream on one side, a stream to an instance on the
 // other. Messages, trailers and resets pass unchanged. No header says that a call may be repeated,
 // so only one that an instance has certainly not processed goes to the next. There is no time limit
-// for an instance that runs, because clients have deadlines and streams may be silent.
+// for an instance that runs, because clients have deadlines and streams may be silent. Other requests to a gRPC
+// service come here too (http2-side.ts), with the limits and repeats of HTTP.
 
 import { isOwnUserAgent } from '../../common/http/own-user-agent.ts';
 import { Status } from '../../common/wire/api/status.ts';
@@ -18,6 +19,7 @@ import { ClientBytes, type Sink } from '../routes/client-bytes.ts';
 import type { Leg } from '../routes/leg.ts';
 import type { Failure, Repeat, Target, Work } from '../routes/work.ts';
 import type { Peer } from './client-request.ts';
+import { repeats } from './exchange.ts';
 import { traceIdOf } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { fieldsOf, rawOf } from './http2-request.ts';
@@ -55,7 +57,7 @@ export class GrpcRelay implements Work, StreamReceiver {
     this.#messages = new ClientBytes(call.client);
     this.#attempts = new Attempts(context, this, {
       target,
-      limits: context.limits.call,
+      limits: isGrpc(call.head) ? context.limits.call : context.limits.request,
       request: this,
       address: call.peer.address,
       sender: call.peer.sender,
@@ -73,7 +75,9 @@ export class GrpcRelay implements Work, StreamReceiver {
   // Called by the loop.
 
   get repeat(): Repeat {
-    return this.#messages.isKept ? 'unprocessed' : 'never';
+    if (!this.#messages.isKept) return 'never';
+    // Not `safe`, which would be hedged: this relay has one stream at a time.
+    return repeats.has(this.#call.head.method) ? 'idempotent' : 'unprocessed';
   }
 
   header(lowerName: string): string | undefined {
@@ -167,7 +171,7 @@ export class GrpcRelay implements Work, StreamReceiver {
       makeField(':path', head.path),
       makeField(':authority', head.authority),
       ...(origin === undefined ? fields : fieldsOf(withForwarded(rawOf(fields), origin))),
-      makeField('via', this.#context.via.replace('1.1 ', '2.0 ')),
+      isGrpc(head) ? makeField('via', this.#context.via.replace('1.1 ', '2.0 ')) : makeField('cdn-loop', 'rollcall'),
     ];
   }
 

@@ -193,13 +193,15 @@ test('a gRPC service that speaks only HTTP/2 gets plain requests too', async (t)
   const port = world.nextPort();
   const server = await startProgram(
     machine,
-    `http2.createServer((request, answer) => request.pipe(answer)).listen(${port}, () => console.log('ready'))`,
+    `http2.createServer((request, answer) => request.url === '/slow' || request.pipe(answer)).listen(${port}, () => console.log('ready'))`,
   );
   await world.register('rpc/a', { port, protocol: 'grpc' });
   await world.addressOf('rpc.virtual');
   const ask = (kind, flags = '-d hello') =>
     machine.shell(`curl -sS --http2-prior-knowledge ${flags} -w ' %{http_code}' http://rpc.${kind}.${domain}:${port}/`);
   t.deepEqual([await ask('service'), await ask('virtual')], ['hello 200', 'hello 200']);
+  await world.rollcall('service', 'rules', 'set', 'rpc', '--response-timeout=1s');
+  t.is(await ask('virtual', '--request-target /slow'), ' 504');
   await server.end('SIGKILL');
   t.is(await ask('virtual', ''), ' 502');
 });
