@@ -9,6 +9,7 @@ import { isAtPort } from '../../registry/model/port-views.ts';
 import type { OpenTraffic } from '../../registry/model/reader-record.ts';
 import type { ServiceRules } from '../../registry/model/service-rules.ts';
 import { wrongTag } from '../../registry/model/usage-record.ts';
+import { isMaintenance } from '../../registry/model/verdict.ts';
 import type { SelectedTier } from '../../registry/resolve/choice.ts';
 import { type Known, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
@@ -182,7 +183,7 @@ export class Balancer {
     if (resolution?.kind === 'unavailable') return true;
     const nowMs = this.#options.clock.monotonicMs();
     const now = attempt.isAwaited(nowMs) ? this.#present(attempt.instance) : undefined;
-    if (now?.status === 'draining' && hasTagOf(destination, now)) return true;
+    if (now !== undefined && isWindingDown(now) && hasTagOf(destination, now)) return true;
     // As in `pick`, a farther tier counts while all nearer instances fail.
     for (const tier of resolution?.kind === 'found' ? resolution.ranked : []) {
       const { rotation } = this.#instancesOf(tier);
@@ -303,6 +304,12 @@ export class Balancer {
     const addresses = this.#options.resolve(address) ?? [];
     return addresses[(total + failed) % addresses.length] ?? address;
   }
+}
+
+/** `rollcall run` and Consul's users drain by maintenance. */
+function isWindingDown({ checks, status }: Instance): boolean {
+  const failing = checks.filter((check) => check.status !== 'passing');
+  return status === 'draining' || (failing.length > 0 && failing.every(isMaintenance));
 }
 
 function hasTagOf({ tag = '' }: Destination, { tags }: Instance): boolean {
