@@ -10,6 +10,7 @@ import type { HostIntentions } from '../registry/intentions/host-intentions.ts';
 import type { Offer } from '../registry/intentions/port-claims.ts';
 import { labelOfService } from '../registry/model/dns-label.ts';
 import type { ServiceDefinition } from './definitions/service-definition.ts';
+import { Refusal } from './refusal.ts';
 import type { LocalService } from './state/local-service.ts';
 import { apiSource } from './state/row.ts';
 import type { ServiceTable } from './state/service-table.ts';
@@ -47,14 +48,15 @@ export class GuardedServices {
   /** For a process that is about to start. Its claim to the port then lasts like that of a deregistered service. */
   async guardAhead({ address, port, service }: ServiceDefinition, clock: Clock): Promise<void> {
     const host = address || this.#hostAddress.current;
-    if (host === undefined || !this.#intentions.wouldGuard(service)) return;
-    const offer = { service: labelOfService(service), host, port, isTrusted: false };
+    const offer = { service: labelOfService(service), host: host ?? '', port, isTrusted: false };
+    const isMet = (): boolean => this.#intentions.progressOf(offer) === 'done';
+    if (isMet()) return;
     this.#ahead.add(offer);
     this.#intentions.changed();
-    const isMet = (): boolean => this.#intentions.isGuarded(service, host, port);
     await waitUntil(clock, { isMet, changes: polled(clock, aheadPollMs), timeoutMs: aheadMsMax });
     this.#ahead.delete(offer);
     this.#intentions.changed();
+    if (this.#intentions.progressOf(offer) === 'underWay') throw new Refusal(503, `port ${port} is not guarded yet`);
   }
 
   refusalOfCheck(check: { readonly rowId: string; readonly id: string }, place: HostPort): string | undefined {

@@ -14,22 +14,26 @@ import { silentLogger } from '../common/log.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
 import { formatDuration } from '../common/runtime/units.ts';
-import { toldTo } from '../common/runtime/wait.ts';
+import { sleep, toldTo } from '../common/runtime/wait.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
+import { hasGuardPlan } from '../registry/intentions/guard/guard-files.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { keeperKey } from '../registry/model/key-kinds.ts';
 import type { ServiceDefinition } from './definitions/service-definition.ts';
 import { AgentPublication } from './exec/agent-publication.ts';
 import { chooseWay, type HostSecurity, type WayEvidence } from './exec/choose-way.ts';
 import { LeasePublication } from './exec/lease-publication.ts';
-import { type LocalAgent, localAgent } from './exec/local-agent.ts';
+import { AgentRefusal, type LocalAgent, localAgent } from './exec/local-agent.ts';
 import type { Publication, PublicationParts } from './exec/publication.ts';
 import type { Identity } from './identity.ts';
 import type { options } from './run-options.ts';
 import type { AgentFacts } from './sources/run-messages.ts';
 
 const clusterProbeMs = 500;
+/** On a machine with a guard, the process waits for a host that is restarting. */
+const guardPatienceMs = 15_000;
+const guardRetryMs = 200;
 
 type RunValues = OptionValues<typeof options>;
 
@@ -108,7 +112,7 @@ function agentTarget(
   agent: LocalAgent,
   first: AgentFacts | undefined,
 ): RunTarget {
-  const { log } = environment;
+  const { clock, log } = environment;
   const listeners = new Set<() => void>();
   let current = identity.address;
   let hasWarned = false;
@@ -136,10 +140,16 @@ function agentTarget(
     seeksAddress: false,
     usesAgent: true,
     async announce({ address, id, port, service }) {
-      if (first === undefined || port === 0) return;
+      if (port === 0 || (first === undefined && !hasGuardPlan())) return;
       const report = { service: { service, id, address, port }, ttl: formatDuration(values.leaseTtl) };
-      // An older agent has no guard, and the registration reports every other problem.
-      await agent.announce({ ...report, isDraining: false, isFirst: true }).catch(() => {});
+      const untilMs = clock.monotonicMs() + guardPatienceMs;
+      // An older agent has no guard, and the registration reports every other refusal.
+      const isSettled = (error: unknown): boolean => error instanceof AgentRefusal || !hasGuardPlan();
+      while (!(await agent.announce({ ...report, isDraining: false, isFirst: true }).then(() => true, isSettled))) {
+        if (clock.monotonicMs() >= untilMs)
+          return log.warn(`starting although the agent has not confirmed that port ${port} is guarded`);
+        await sleep(clock, guardRetryMs);
+      }
     },
     publish: (parts) =>
       new AgentPublication({

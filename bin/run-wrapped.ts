@@ -14,12 +14,13 @@ import { readUserText } from '../common/files/user-file.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { versionText } from '../common/version-text.ts';
+import { hasGuardPlan } from '../registry/intentions/guard/guard-files.ts';
 import { runHelp } from './help.ts';
 import { loggerFor, type RunContext } from './run-role.ts';
 
-/** The files in which the units of a host may find their credentials. */
 /** The units make this empty file, so it tells of a host whose token was deleted after its use. */
 const joinedMark = '/etc/rollcall/joined';
+/** The files in which the units of a host may find their credentials. */
 const unitFiles = [hostSettingsPath, '/etc/rollcall/rollcall-host.env', '/etc/rollcall/rollcall-agent.env'];
 
 export async function runWrapped(
@@ -107,7 +108,7 @@ function hostSecurity(
       return false;
     }
   };
-  if (denied === 'certificates' || sources.some(joins) || hasJoined()) return 'secured';
+  if (denied === 'certificates' || sources.some(joins) || hasJoined() || hasGuardPlan()) return 'secured';
   return denied === 'settings' || sources.some((variables) => variables.ROLLCALL_USER) ? 'unsure' : 'open';
 }
 

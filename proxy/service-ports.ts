@@ -2,7 +2,6 @@
 // registry, the balancer and the access log. Without such a port, the registry is not read.
 
 import { formatHostPort } from '../common/config/host-port.ts';
-import { hostNetwork } from '../common/host/host-network.ts';
 import { processDescriptors } from '../common/port/listener/descriptor-limit.ts';
 import { loadKernelTcp } from '../common/port/listener/kernel-tcp.ts';
 import { listenFailure } from '../common/port/listener/listen-failure.ts';
@@ -10,8 +9,7 @@ import type { ClientPort } from '../common/port/serve/client-port.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
 import type { ExposedPort } from '../common/port/serve/exposure.ts';
 import { type RoleEnvironment, StartError, UsageError } from '../common/runtime/role.ts';
-import { GuardClient } from '../registry/intentions/guard-socket.ts';
-import { defaultGuardSocket } from '../registry/intentions/plan.ts';
+import { relayMachine } from '../registry/intentions/guard/guard-files.ts';
 import { RelayGate } from '../registry/intentions/relay-gate.ts';
 import type { SharedParts } from '../registry/start-roles.ts';
 import { AccessLog } from './access-log.ts';
@@ -86,7 +84,7 @@ export async function openServicePorts(
   const turns = new BulkTurns(clock);
   const { connecting, joined } = handover ?? {};
   const isSeparate = hasServicePorts(values) && (intentions ?? addresses) === undefined;
-  const relay = isSeparate ? await openRelayGate(registry, environment) : undefined;
+  const relay = isSeparate ? await RelayGate.open({ ...environment, machine: relayMachine(), registry }) : undefined;
   const gate = (intentions ?? relay)?.gate;
   const context = { balancer, gate, vacancies, clock, limitList, log, accessLog, connecting, joined, shares, turns };
   const table = new RouteTable(context);
@@ -181,14 +179,4 @@ export function readRoutes(texts: readonly string[]): Route[] {
   const repeated = repeatedAddress(routes);
   if (repeated !== undefined) throw new UsageError(`--route: ${repeated} has two routes`);
   return routes;
-}
-
-function openRelayGate(registry: SharedParts['registry'], environment: RoleEnvironment): Promise<RelayGate> {
-  const guard = new GuardClient(defaultGuardSocket);
-  return RelayGate.open({
-    ...environment,
-    readPlan: (digest) => guard.readPlan(digest),
-    lookup: hostNetwork.lookup,
-    registry,
-  });
 }

@@ -8,6 +8,7 @@ import type { Changes } from '../../common/runtime/wait.ts';
 import type { Source } from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import type { Confirmation, GuardReport } from '../model/guard-records.ts';
+import { guardPlacesPrefix } from '../model/key-kinds.ts';
 import type { ProblemList } from '../model/problem-list.ts';
 import { Gate, type Refused } from './gate.ts';
 import { type Applied, HostMemory, type Memory, type MemoryOptions } from './host-memory.ts';
@@ -16,7 +17,7 @@ import { type Gathered, Knowledge, type KnowledgeOptions, type LocalFacts, noKno
 import { type DoorKind, doorId, doorKinds, makePlan } from './make-plan.ts';
 import { OwnRecords, type WantedRecords } from './own-records.ts';
 import { digestOf, type GuardStatus, type Knock, type Plan } from './plan.ts';
-import { offerText } from './port-claims.ts';
+import { type Offer, offerText } from './port-claims.ts';
 import { callersOf } from './review.ts';
 import { Sightings } from './sightings.ts';
 import type { SurveyedMachine } from './survey.ts';
@@ -149,9 +150,15 @@ export class HostIntentions {
     return this.#guarded.size > 0 && this.#guarded.has(offerText({ service: labelOfService(service), host, port }));
   }
 
-  /** Whether a port of this service would be guarded if it were offered now. */
-  wouldGuard(service: string): boolean {
-    return this.#guard.state === 'running' && this.#knowledge.intentions.has(labelOfService(service));
+  /** For a port that is offered. `unsure`: the guard or the cluster has not answered. `done`: nothing more will happen. */
+  progressOf({ port, service }: Pick<Offer, 'port' | 'service'>): 'unsure' | 'underWay' | 'done' {
+    const isOwn = (key: string): boolean =>
+      key.startsWith(`${guardPlacesPrefix}${service}/`) && key.endsWith(`~${port}`);
+    const { state } = this.#guard;
+    if (state === 'none' || state === 'open' || this.#inKernel?.placeKeys.some(isOwn)) return 'done';
+    if (this.#version === undefined) return 'unsure';
+    if (!this.#knowledge.intentions.has(service)) return 'done';
+    return state === 'running' ? 'underWay' : 'unsure';
   }
 
   /** The kernel keeps its plan, and the cluster the records. */

@@ -1,19 +1,28 @@
-// The gate of a proxy that is not part of its machine's host. The kernel does not filter root and the
-// host's user, and only they can ask the guard. So a proxy that gets the plan applies it to its clients,
-// who count as the whole machine, and any other proxy is filtered by the kernel like every program.
+// The gate of a proxy that is not part of its machine's host. The kernel does not filter the users that a
+// plan trusts. So a proxy of such a user applies the guard's plan to its clients, who count as the whole
+// machine. Any other proxy is filtered by the kernel like every program.
 
 import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Source } from '../catalog/source.ts';
 import { Gate } from './gate.ts';
 import { doorId, doorKinds } from './make-plan.ts';
-import type { Door, ShownPlan } from './plan.ts';
+import type { Door, Plan } from './plan.ts';
 
-const pollMs = 1_000;
+/** No command waits for this gate, so it looks often on a machine that has a guard. */
+const pollMs = { guarded: 50, otherwise: 1_000 } as const;
+
+export interface RelayMachine {
+  readonly user: number;
+  /** It changes with the result of `readPlan`. Empty if no guard has run since the boot. */
+  planVersion(): string;
+  /** Undefined if there is none, or if the machine is open. */
+  readPlan(): Promise<Plan | undefined>;
+  addresses(): readonly string[];
+  lookup(name: string): Promise<readonly string[]>;
+}
 
 export interface RelayGateOptions extends TaskEnvironment {
-  /** Resolves with undefined if the plan has this digest, or if no guard answers this user. */
-  readonly readPlan: (digest: string) => Promise<ShownPlan | undefined>;
-  readonly lookup: (name: string) => Promise<readonly string[]>;
+  readonly machine: RelayMachine;
   readonly registry: { readonly home: Pick<Source, 'catalog'> };
 }
 
@@ -21,7 +30,7 @@ export class RelayGate {
   readonly gate: Gate;
   readonly #options: RelayGateOptions;
   readonly #task: Task;
-  #digest = '';
+  #version = '';
 
   /** Resolves when the gate has the plan, if there is one. */
   static async open(options: RelayGateOptions): Promise<RelayGate> {
@@ -32,7 +41,7 @@ export class RelayGate {
 
   private constructor(options: RelayGateOptions) {
     this.#options = options;
-    this.gate = new Gate({ lookup: options.lookup, onRefused: () => {} });
+    this.gate = new Gate({ lookup: options.machine.lookup, onRefused: () => {} });
     this.#task = new Task(options, { name: 'read the plan of the guard', run: () => this.#read() });
   }
 
@@ -40,15 +49,17 @@ export class RelayGate {
     void this.#task.stop();
   }
 
-  /** Like the kernel, the gate keeps the last plan while the guard is away. */
   async #read(): Promise<number> {
-    const shown = await this.#options.readPlan(this.#digest);
-    if (shown === undefined) return pollMs;
-    const { addresses, digest, plan } = shown;
-    const machine = { addresses, callers: [], probers: [], published: [] };
-    this.gate.set({ plan, machine, intentions: new Map(), serviceOf: (door) => this.#serviceOf(door) });
-    this.#digest = digest;
-    return pollMs;
+    const { machine } = this.#options;
+    const version = machine.planVersion();
+    if (version !== this.#version) {
+      const plan = await machine.readPlan();
+      const facts = { addresses: machine.addresses(), callers: [], probers: [], published: [] };
+      const view = { machine: facts, intentions: new Map(), serviceOf: (door: Door) => this.#serviceOf(door) };
+      this.gate.set(plan?.trusted.includes(machine.user) ? { ...view, plan } : undefined);
+      this.#version = version;
+    }
+    return version === '' ? pollMs.otherwise : pollMs.guarded;
   }
 
   #serviceOf({ id, isEnforced }: Door): string {

@@ -228,7 +228,11 @@ test('neither a host that is removed while it is down, nor a separate proxy of r
   t.deepEqual(await surprises(app.machine, relayed(true), bob), [], 'the mode log refuses nobody');
   await change(world, 'mode db enforce --force');
   await eventually('the proxy refuses', async () => (await surprises(app.machine, relayed(false), bob)).length === 0);
-  await proxy.end('SIGKILL');
+  await Promise.all([proxy.end('SIGKILL'), app.guard.end('SIGTERM')]);
+  const next = app.machine.start([...rollcall, 'proxy', ...routes], world.admin);
+  await next.waitFor('ready');
+  t.deepEqual(await surprises(app.machine, relayed(false), bob), [], 'it needs no running guard');
+  await Promise.all([next.end('SIGKILL'), app.startGuard()]);
 
   await Promise.all(both.map(({ host }) => host.stop()));
   for (const node of ['data', 'reused']) await world.run(`node forget ${node}`);
@@ -246,21 +250,13 @@ test('neither a host that is removed while it is down, nor a separate proxy of r
 
 test('the port of `rollcall run` is guarded before its process starts', async (t) => {
   const world = await GuardedWorld.create(t);
-  const data = await world.join('data');
+  const directory = temporaryDirectory(t);
+  const data = await world.join('data', { directory });
+  await data.machine.shell(`mount -t tmpfs tmpfs /run && ln -s ${directory} /run/rollcall-guard`);
   for (const service of ['api', 'db']) await change(world, `allow 10.9.0.0/24 ${service} --force`);
   await data.register('db', 5432);
   await world.shows(keys, /places\/db/);
-  const run = [
-    ...rollcall,
-    'run',
-    '--agent=127.0.0.1:8500',
-    '--service=api',
-    '--port=8031',
-    '--',
-    'nft',
-    'list',
-    'ruleset',
-  ];
+  const run = [...rollcall, ...'run --service=api --port=8031 -- nft list ruleset'.split(' ')];
   t.regex((await data.machine.run(run)).stdout, /8031/);
 });
 
