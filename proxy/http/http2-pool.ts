@@ -75,8 +75,10 @@ export class Http2Pool {
   }
 
   dropFrom(isLost: LostTest): void {
-    for (const entries of this.#entries.values())
-      for (const entry of entries) entry.isLost = entry.upstream.isReady && isLost(entry.upstream.localAddress);
+    for (const entry of [...this.#entries.values()].flatMap((entries) => [...entries])) {
+      entry.isLost ||= entry.upstream.isReady && isLost(entry.upstream.localAddress);
+      if (entry.isLost && entry.upstream.streams === 0) entry.upstream.close();
+    }
   }
 
   close(): void {

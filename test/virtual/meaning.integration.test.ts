@@ -225,7 +225,7 @@ test('requests go on after the machine has changed its address', async (t) => {
   await machine.shell('ip address flush dev lan7 && ip address add 10.7.0.9/24 dev lan7');
   await eventually(
     'the proxy has noticed',
-    async () => (await machine.shell('ss -Htn state established dst 10.7.0.2:81')) === '',
+    async () => (await machine.shell('ss -Htn state established dst 10.7.0.2')) === '',
   );
   t.is(await ask(), 'onetwo');
 });
