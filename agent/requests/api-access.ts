@@ -54,6 +54,12 @@ export class ApiAccess {
     return this.#options.acls?.isOn === true;
   }
 
+  /** The host has lost the cluster, or has just started, and will get the changes when it is back. */
+  get hasOldAcls(): boolean {
+    const rules = this.#options.acls?.rules;
+    return rules?.mode === 'enforce' && !rules.isLive && rules.report.trouble === undefined;
+  }
+
   get knowsAcls(): boolean {
     return (this.#options.acls?.rules.knowledge ?? 'known') === 'known';
   }

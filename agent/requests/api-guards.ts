@@ -38,8 +38,8 @@ export function apiGuards(access: ApiAccess, known?: GuardOptions): Readonly<Rec
   const admit = async (right: AccessScope, context: RouterContext, needs: RouteNeeds): Promise<void> => {
     if (needs !== 'nothing' && !access.knowsAcls) await access.learnAcls();
     // A token that is new, changed or deleted changes the answer.
-    if (needs !== 'nothing' && context.query.consistent !== undefined)
-      await known?.confirmAcls?.(clientSignal(context));
+    const needsCurrent = context.query.consistent !== undefined || (access.hasOldAcls && needsCluster(context));
+    if (needs !== 'nothing' && needsCurrent) await known?.confirmAcls?.(clientSignal(context));
     judge(right, context, needs);
     if (known !== undefined) await refuseOtherPlaces(context, known);
   };
@@ -70,6 +70,13 @@ export function apiGuards(access: ApiAccess, known?: GuardOptions): Readonly<Rec
       assert(!isUndecided, `${context.routerPath} has not asked what its caller may change`);
     },
   };
+}
+
+/** Such a request waits for the cluster, and would arrive before the host learns of a revocation. */
+function needsCluster({ method, path, query }: Context): boolean {
+  const isRead = method === 'GET' || method === 'HEAD';
+  if ((isRead || path === '/v1/txn') && (query.stale ?? query.max_stale) !== undefined) return false;
+  return (isRead ? /^\/v1\/(kv|session)\b/ : /^\/v1\/(catalog|event|kv|query|session|txn)\b/).test(path);
 }
 
 /** Rejects with a Refusal if the request names a namespace, a datacenter or a parameter that its route cannot serve. */

@@ -452,3 +452,29 @@ test('?consistent judges a token by every change that was acknowledged before', 
   await put(policyRow('new', 'read key other'));
   t.is((await ask('new', '/v1/kv/?keys&consistent').then((answer) => answer.text())).trim(), '[]');
 });
+
+test('a request that waits for the cluster is judged by the changes that its host has missed', async (t) => {
+  const { endpoint, other, put, saved, start, status } = await started(t, 'enforce');
+  const write = () => status('all', '/v1/kv/shop', { method: 'PUT' });
+  const first = await start();
+  await comesTo(write, 200);
+  await eventually('the ACLs are saved', () => existsSync(saved));
+  await first.end('SIGKILL');
+  await put(policyRow('all', 'read key shop'));
+  let mayPass = false;
+  const relay = createServer((near) => {
+    const far = connect(Number(new URL(endpoint).port), '127.0.0.1');
+    far.on('error', () => near.destroy()).pipe(near.on('error', () => far.destroy()));
+    void eventually('the request', () => mayPass).then(() => near.pipe(far));
+    t.teardown(() => void near.destroy());
+  }).listen(other, '127.0.0.1');
+  t.teardown(() => void relay.close());
+  await start(`--endpoints=http://127.0.0.1:${other}`);
+
+  const waiting = write();
+  t.is(await status('all', '/v1/agent/services'), 200);
+  mayPass = true;
+
+  t.not(await waiting, 200);
+  await comesTo(write, 403);
+});
