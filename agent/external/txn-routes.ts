@@ -11,7 +11,7 @@ import { ConsulFields } from '../definitions/consul-fields.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import { isReadOperation, type KvOperation, kvVerbs } from '../kv/run-operations.ts';
 import { Refusal } from '../refusal.ts';
-import { callerOf } from '../requests/caller.ts';
+import { callerOf, confirmOldAcls } from '../requests/caller.ts';
 import { clientText } from '../requests/client-text.ts';
 import { readJsonBody } from '../requests/json-body.ts';
 import { acceptedAge, answerJson, askedKv, clientSignal } from '../requests/kv-answers.ts';
@@ -50,13 +50,14 @@ export function addTxnRoutes(router: Routes, { transactions, kv, registry, bodie
     // As in Consul, an empty operation does nothing.
     const operations = body.flatMap((each, index) => readOperation(each, index, errors) ?? []);
     const caller = callerOf(context);
+    const onlyReads = operations.every(isRead);
+    if (!onlyReads) await confirmOldAcls(context);
     await caller.whenKnown();
     caller.permit();
     for (const [OpIndex, operation] of operations.entries()) {
       const What = caller.denial(...keyNeeds(operation));
       if (What !== undefined) errors.push({ OpIndex, What });
     }
-    const onlyReads = operations.every(isRead);
     if (onlyReads) context.set(contactHeaders(0, true));
     if (errors.length > 0) {
       answerErrors(context, errors);

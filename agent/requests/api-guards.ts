@@ -15,7 +15,7 @@ import { callerOf } from './caller.ts';
 import { clientSignal } from './kv-answers.ts';
 import { datacenterIn, type KnownDatacenters, refuseOtherDatacenter } from './other-datacenters.ts';
 import { refuseUnapplied } from './parameters.ts';
-import { refuseNamespaces } from './read-query.ts';
+import { readQuery, refuseNamespaces } from './read-query.ts';
 
 const management: RouteNeeds = () => [toWrite('acl')];
 
@@ -40,6 +40,7 @@ export function apiGuards(access: ApiAccess, known?: GuardOptions): Readonly<Rec
     // A token that is new, changed or deleted changes the answer.
     const needsCurrent = context.query.consistent !== undefined || (access.hasOldAcls && needsCluster(context));
     if (needs !== 'nothing' && needsCurrent) await known?.confirmAcls?.(clientSignal(context));
+    else if (access.hasOldAcls) context.state.confirmAcls = () => known?.confirmAcls?.(clientSignal(context));
     judge(right, context, needs);
     if (known !== undefined) await refuseOtherPlaces(context, known);
   };
@@ -73,10 +74,11 @@ export function apiGuards(access: ApiAccess, known?: GuardOptions): Readonly<Rec
 }
 
 /** Such a request waits for the cluster, and would arrive before the host learns of a revocation. */
-function needsCluster({ method, path, query }: Context): boolean {
-  const isRead = method === 'GET' || method === 'HEAD';
-  if ((isRead || path === '/v1/txn') && (query.stale ?? query.max_stale) !== undefined) return false;
-  return (isRead ? /^\/v1\/(kv|session)\b/ : /^\/v1\/(catalog|event|kv|query|session|txn)\b/).test(path);
+function needsCluster({ method, query, routerPath }: RouterContext): boolean {
+  const [path, isRead] = [String(routerPath), method === 'GET' || method === 'HEAD'];
+  if (!(isRead ? /^\/v1\/(kv|session)\b/ : /^\/v1\/(catalog|event|kv|query|session|txn)\b/).test(path)) return false;
+  // Only the route knows whether a transaction writes.
+  return !(isRead || path === '/v1/txn') || readQuery(query).consistency !== 'stale';
 }
 
 /** Rejects with a Refusal if the request names a namespace, a datacenter or a parameter that its route cannot serve. */

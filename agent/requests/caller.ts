@@ -119,6 +119,11 @@ function nameOf(holder: Holder | undefined): string {
   return holder.token.id === anonymousToken.id ? 'anonymous token' : `token with AccessorID '${holder.token.id}'`;
 }
 
+/** For a request that turns out to need the cluster. Rejects with a Refusal. */
+export async function confirmOldAcls(context: Context): Promise<void> {
+  await (context.state as { readonly confirmAcls?: () => Promise<void> }).confirmAcls?.();
+}
+
 /** The guard of the route has set it. */
 export function callerOf(context: Context): Caller {
   return (context.state as { readonly caller: Caller }).caller;

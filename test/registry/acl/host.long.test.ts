@@ -471,10 +471,15 @@ test('a request that waits for the cluster is judged by the changes that its hos
   t.teardown(() => void relay.close());
   await start(`--endpoints=http://127.0.0.1:${other}`);
 
-  const waiting = write();
+  const body = JSON.stringify([{ KV: { Verb: 'set', Key: 'shop' } }]);
+  const waiting = [
+    write(),
+    status('all', '/V1/KV/shop', { method: 'PUT' }),
+    status('all', '/v1/txn?stale', { method: 'PUT', body }),
+  ];
   t.is(await status('all', '/v1/agent/services'), 200);
   mayPass = true;
 
-  t.not(await waiting, 200);
+  t.false((await Promise.all(waiting)).includes(200));
   await comesTo(write, 403);
 });
