@@ -90,8 +90,11 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     const problem = await problemOf({ ...read.settings, node });
     if (problem !== undefined) throw new Refusal(400, problem);
     // In a secured cluster, the agent of another node may lack the right to see its sessions.
-    const needsJudge = checks.isSecured && read.settings.nodeChecks.length + read.settings.serviceChecks.length > 0;
-    const hasAgent = node === checks.node || (!needsJudge && (await checks.of(node))?.has(nodeCheck) === true);
+    const needsJudge =
+      checks.isSecured &&
+      node !== checks.node &&
+      read.settings.nodeChecks.length + read.settings.serviceChecks.length > 0;
+    const hasAgent = node === checks.node || (await checks.of(node))?.has(nodeCheck) === true;
     const { endsWithNodeMs } = checks;
     const endsWithNode =
       endsWithNodeMs !== undefined && node === checks.node && read.settings.nodeChecks.includes(nodeCheck);
@@ -99,7 +102,8 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
       ...read.settings,
       node,
       client: clientOf(context),
-      ...(!hasAgent && { isAgentless: true }),
+      ...((!hasAgent || needsJudge) && { isAgentless: true }),
+      ...(hasAgent && needsJudge && { isOfOtherHost: true }),
       ...(endsWithNode && { endsWithNodeMs }),
     };
     answerJson(context, { ID: await askedKv(kv.node, () => sessions.create(settings)) });

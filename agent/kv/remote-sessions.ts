@@ -149,14 +149,14 @@ export class RemoteSessions {
   async #isFailing(judged: Judged): Promise<boolean> {
     const { clock, nodes } = this.#options;
     const { failure, session } = judged;
-    const revision = (await nodes.failedAt(session.node)) ?? 0;
-    if (session.isAgentless) {
-      const hasFailed = revision !== 'gone' && revision > session.createIndex;
-      return hasFailed || checkProblem(await nodes.of(session.node), session) !== undefined;
+    const revision = session.isAgentless && !session.isOfOtherHost ? 0 : ((await nodes.failedAt(session.node)) ?? 0);
+    if (session.isAgentless && revision === 0) {
+      judged.failure = undefined;
+      return checkProblem(await nodes.of(session.node), session) !== undefined;
     }
     const nowMs = clock.monotonicMs();
     // A host that is gone was not silent before, so its clients need the whole time to notice.
-    if (revision === 'gone') judged.failure ??= { revision, endMs: nowMs + hostSilenceMs };
+    if (revision === 'gone' || session.isOfOtherHost) judged.failure ??= { revision, endMs: nowMs + hostSilenceMs };
     else if (revision <= session.createIndex) judged.failure = undefined;
     else if (revision !== failure?.revision)
       judged.failure = { revision, endMs: nowMs + endsWithFailedNodeMs(session)! };

@@ -25,6 +25,8 @@ export interface SessionSettings {
   readonly serviceChecks: readonly string[];
   /** No agent keeps it alive: its node is from the catalog API, or is another host of a secured cluster. */
   readonly isAgentless?: true;
+  /** The latter: it ends when that host has failed or left for `hostSilenceMs`. */
+  readonly isOfOtherHost?: true;
   /** With `--sessions-end-with-node`: it ends when its host has been listed as failed for this long. */
   readonly endsWithNodeMs?: number;
   /** The program that has created it, for the limit of sessions. Releases up to 0.4.0 do not record it. */

@@ -55,7 +55,9 @@ test('in a secured cluster, a session for another host lasts as long as that hos
   await whileTimePasses(agent, 'GET', 'health/state/any');
   etcd.put('/rollcall/registry/failed-nodes/other', JSON.stringify({ address: '192.0.2.7' }));
   etcd.delete('/rollcall/nodes/other');
-  await agent.clock.runFor(1_000);
+  await agent.clock.runFor(17_000);
+  t.true(hasSession(), 'a holder on that host may not have noticed yet');
+  await agent.clock.runFor(2_000);
   t.false(hasSession());
 });
 
