@@ -39,7 +39,6 @@ export interface GrpcCall {
 
 export class GrpcRelay implements Work, StreamReceiver {
   readonly isRequest = true;
-  readonly isClientsTurn = false;
   readonly #context: HttpContext;
   readonly #call: GrpcCall;
   readonly #target: Target;
@@ -73,6 +72,11 @@ export class GrpcRelay implements Work, StreamReceiver {
   }
 
   // Called by the loop.
+
+  /** A gRPC stream may wait for either side. */
+  get isClientsTurn(): boolean {
+    return !isGrpc(this.#call.head) && this.#instance !== undefined && this.#messages.isAwaited;
+  }
 
   get repeat(): Repeat {
     if (!this.#messages.isKept) return 'never';
