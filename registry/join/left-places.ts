@@ -14,6 +14,8 @@ import { parseNodeValue } from '../model/node.ts';
 import type { JoinStore } from './join-store.ts';
 
 export const leftPlacesEveryMs = 10_000;
+/** The instance or its machine may only be restarting. */
+const silentMsMax = 600_000;
 /** For the puts of a transaction, and for the probes that run at once. */
 const batchMax = 32;
 
@@ -30,27 +32,41 @@ export async function leavePlaces(store: JoinStore, node: string, services: read
 
 export interface LeftPlacesOptions {
   readonly log: Logger;
+  readonly nowMs: number;
   readonly reach: (address: string, port: number) => Promise<Reach>;
   /** The keys of such a host may not be deleted yet. */
   readonly isRemoved: (node: string) => boolean;
 }
 
-/** Deletes those whose port is closed, or whose address belongs to a registered host again. */
-export async function dropLeftPlaces(store: JoinStore, { isRemoved, log, reach }: LeftPlacesOptions): Promise<void> {
+/** By key: since when its port has not answered, on the monotonic clock. */
+export type Silences = ReadonlyMap<string, number>;
+
+/** Deletes those whose port has long been silent or closed, or whose address belongs to a registered host again. */
+export async function dropLeftPlaces(
+  store: JoinStore,
+  before: Silences,
+  options: LeftPlacesOptions,
+): Promise<Silences> {
+  const { isRemoved, log, nowMs, reach } = options;
+  const silences = new Map<string, number>();
   const places = await readPlaces(store, '');
   const left = places.filter(({ node }) => node === noNode);
-  if (left.length === 0) return;
+  if (left.length === 0) return silences;
   const taken = new Set(places.flatMap(({ address, node }) => (node === noNode || isRemoved(node) ? [] : address)));
   await eachKey(pagesOf(store), prefixRange(nodesPrefix()), ({ key, value }) => {
     const parsed = parseNodeValue(value, String(key).slice(nodesPrefix().length));
     if ('node' in parsed && !isRemoved(parsed.node.name)) taken.add(parsed.node.address);
   });
   const review = async ({ address, key, port, service }: StoredPlace): Promise<void> => {
-    if (!taken.has(address) && (await reach(address, port)) !== 'dead') return;
+    if (!taken.has(address)) {
+      if ((await reach(address, port)) === 'dead') silences.set(key, before.get(key) ?? nowMs);
+      if (nowMs - (silences.get(key) ?? nowMs) < silentMsMax) return;
+    }
     await store.deleteAll([{ key: Buffer.from(key), rangeEnd: Buffer.alloc(0) }]);
     log.info('callers no longer filter the port of a removed host', { service, address, port });
   };
   for (let at = 0; at < left.length; at += batchMax) await Promise.all(left.slice(at, at + batchMax).map(review));
+  return silences;
 }
 
 async function readPlaces(store: JoinStore, start: string): Promise<StoredPlace[]> {

@@ -272,7 +272,8 @@ export const guardCallersPrefix = declare('guard/callers/SERVICE/NODE', 'JSON', 
   content: 'the `addresses` of a host that declares a caller of this name',
 })();
 export const guardPlacesPrefix = declare('guard/places/SERVICE/NODE~ADDRESS~PORT', 'empty', ['guard'], 'node', {
-  content: 'the host guards this port for the service; without `NODE`, the host is removed and the port still open',
+  content:
+    'the host guards this port for the service; without `NODE`, the host is removed, and callers still filter it',
 })();
 export const guardReportsPrefix = declare('guard/reports/NODE', 'JSON', ['guard'], 'node', {
   content: 'the intentions that a host has `confirmed`, and the refused callers that it has `seen`',

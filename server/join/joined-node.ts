@@ -17,7 +17,7 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/task.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
 import type { JoinStore } from '../../registry/join/join-store.ts';
-import { dropLeftPlaces, leftPlacesEveryMs } from '../../registry/join/left-places.ts';
+import { dropLeftPlaces, leftPlacesEveryMs, type Silences } from '../../registry/join/left-places.ts';
 import { tcpReach } from '../../registry/keeper/tcp-reach.ts';
 import { passwordsKey } from '../../registry/model/key-kinds.ts';
 import { registerVacancyMetric } from '../../registry/usage/vacancy-metric.ts';
@@ -80,13 +80,15 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
     onRecords: () => guests.changed(),
     onFailure,
   });
+  let silences: Silences = new Map();
   const leftPlaces = new Task(options, {
     name: 'test the guarded ports of removed hosts',
     isPatient: true,
     async run() {
       const { store, view } = duties;
       const isRemoved = (name: string): boolean => view.records.removals.has(name) && !view.records.hosts.has(name);
-      if (node.raft.role === 'leader') await dropLeftPlaces(store, { isRemoved, log: options.log, reach: tcpReach });
+      const facts = { isRemoved, log: options.log, nowMs: clock.monotonicMs(), reach: tcpReach };
+      silences = node.raft.role === 'leader' ? await dropLeftPlaces(store, silences, facts) : new Map();
       return leftPlacesEveryMs;
     },
   });

@@ -215,7 +215,7 @@ test('neither a host that is removed while it is down, nor a separate proxy of r
   ]);
   const [data, reused] = both;
   const calls = (passes) => both.map(({ address: host }) => ({ host, port: 5432, passes }));
-  const [server] = await Promise.all([...both.map(({ machine }) => echo(machine, [5432])), echo(data.machine, [7000])]);
+  await Promise.all([...both.map(({ machine }) => echo(machine, [5432])), echo(data.machine, [7000])]);
   await Promise.all([...both.map((each) => each.register('db', 5432)), data.register('cache', 7000)]);
   await change(world, 'allow billing db --force');
   await world.shows(keys, /billing.*db\/data.*db\/reused/s);
@@ -244,8 +244,6 @@ test('neither a host that is removed while it is down, nor a separate proxy of r
   const left = async () => (await world.run(keys)).match(/~[\d.]+~/g)?.join() ?? '';
   await world.run(`put /rollcall/nodes/successor ${reused.address}`);
   await eventually('only the open port stays', async () => (await left()) === `~${data.address}~`);
-  await server.end('SIGKILL');
-  await eventually('the closed port is dropped', async () => (await left()) === '');
 });
 
 test('the port of `rollcall run` is guarded before its process starts', async (t) => {

@@ -1,0 +1,33 @@
+// For how long callers filter the ports of a removed host. intentions/hosts.integration.test.ts has the packets.
+
+import test from 'ava';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { silentLogger } from '../../common/log.ts';
+import { JoinStore } from '../../registry/join/join-store.ts';
+import { dropLeftPlaces, leavePlaces } from '../../registry/join/left-places.ts';
+import { ModelEtcd } from '../harness/model-etcd.ts';
+import { SimulatedClock } from '../harness/simulated-clock.ts';
+
+test('a place stays through a restart of its instance, and goes after ten minutes of silence', async (t) => {
+  const clock = new SimulatedClock();
+  const etcd = new ModelEtcd(clock);
+  const store = new JoinStore(etcd.service, () => outgoingCall());
+  etcd.put('/rollcall/guard/places/db/old~10.0.0.5~5432', '');
+  etcd.put('/rollcall/nodes/old', '10.0.0.5');
+  await clock.outcome(leavePlaces(store, 'old', ['db', 'db']));
+  let silences: ReadonlyMap<string, number> = new Map();
+  const staysAt = async (minute, result) => {
+    const options = { log: silentLogger, nowMs: minute * 60_000, isRemoved: () => true, reach: async () => result };
+    silences = await clock.outcome(dropLeftPlaces(store, silences, options));
+    return '/rollcall/guard/places/db/~10.0.0.5~5432' in etcd.values;
+  };
+
+  for (const [minute, result] of [
+    [0, 'dead'],
+    [9, 'alive'],
+    [10, 'dead'],
+    [19, 'dead'],
+  ])
+    t.true(await staysAt(minute, result));
+  t.false(await staysAt(20, 'dead'));
+});
