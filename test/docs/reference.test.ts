@@ -137,7 +137,7 @@ test("the page lists the agent's routes, all of them and no others", (t) => {
   );
   // Without its name, such a route only says that the name is missing.
   const routes = all
-    .filter((route) => route === 'GET /v1/query' || !all.includes(`${route}/web`))
+    .filter((route) => ['GET /v1/query', 'PUT /run'].includes(route) || !all.includes(`${route}/web`))
     .map((route) => route.replace(/\/ui$/, '/ui/'));
   t.deepEqual(
     routes.filter((route) => !described.includes(route) && !documented.some(({ pattern }) => pattern.test(route))),
