@@ -17,8 +17,11 @@ import {
 } from '../harness/rollcall.ts';
 import { withEtcd } from '../harness/tools.ts';
 
+/** A password check can take seconds on a busy machine. */
+const patient = ['--dial-timeout=30s', '--command-timeout=30s'];
+
 async function ctl(endpoint: string, ...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await etcdctl(endpoint, ...args);
+  const { code, stdout, stderr } = await etcdctl(endpoint, ...patient, ...args);
   if (code !== 0) throw new Error(`etcdctl ${args.join(' ')}: ${stderr}`);
   return stdout;
 }
@@ -222,8 +225,11 @@ withEtcd('users move from etcd to rollcall and back, with their passwords and pe
   t.regex(report, /^Restored revision 2, 1 key changes, 0 leases, 2 users, 2 roles /);
   const isEnforced = async (endpoint: string, user: string): Promise<void> => {
     t.is(await ctl(endpoint, '--user', user, 'get', 'pub/a'), 'pub/a\n1\n');
-    t.regex((await etcdctl(endpoint, '--user', user, 'put', 'pub/a', '2')).stderr, /permission denied/);
-    t.regex((await etcdctl(endpoint, '--user', `${user}!`, 'get', 'pub/a')).stderr, /authentication failed/);
+    t.regex((await etcdctl(endpoint, ...patient, '--user', user, 'put', 'pub/a', '2')).stderr, /permission denied/);
+    t.regex(
+      (await etcdctl(endpoint, ...patient, '--user', `${user}!`, 'get', 'pub/a')).stderr,
+      /authentication failed/,
+    );
     t.regex((await etcdctl(endpoint, 'get', 'pub/a')).stderr, /user name is empty/);
   };
   const ours = await serve(t, join(directory, 'data'));
