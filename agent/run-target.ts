@@ -73,6 +73,7 @@ export async function openTarget(parts: TargetParts, surroundings: RunSurroundin
   const way = await chooseWay({
     ...surroundings,
     node: values.node,
+    // An agent that does not answer is evidence for the choice, and no error.
     askAgent: () =>
       agent()
         .facts()

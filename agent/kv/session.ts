@@ -25,7 +25,7 @@ export interface SessionSettings {
   readonly serviceChecks: readonly string[];
   /** No agent keeps it alive: its node is from the catalog API, or is another host of a secured cluster. */
   readonly isAgentless?: true;
-  /** The latter: it ends when that host has failed or left for `hostSilenceMs`. */
+  /** Its node is another host of a secured cluster. It ends `hostSilenceMs` after that host has failed or left. */
   readonly isOfOtherHost?: true;
   /** With `--sessions-end-with-node`: it ends when its host has been listed as failed for this long. */
   readonly endsWithNodeMs?: number;

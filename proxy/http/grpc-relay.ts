@@ -222,7 +222,7 @@ export class GrpcRelay implements Work, StreamReceiver {
   }
 }
 
-/** A client that is not of gRPC would take its status 200 for a success. */
+/** gRPC reports errors under the HTTP status 200, which any other client would take for a success. */
 export function refuseCall({ client, head }: GrpcCall, grpcStatus: Status, { error, message, status }: Refusal): void {
   const plain = [makeField(':status', String(status)), makeField('proxy-status', `rollcall; error=${error}`)];
   const fields = isGrpc(head) ? errorResponse(grpcStatus, `rollcall: ${message}`) : encodeStateless(plain);

@@ -17,7 +17,7 @@ import {
 } from '../harness/rollcall.ts';
 import { withEtcd } from '../harness/tools.ts';
 
-/** A password check can take seconds on a busy machine. */
+/** Password checks are slow, so these commands need longer time limits. */
 const patient = ['--dial-timeout=30s', '--command-timeout=30s'];
 
 async function ctl(endpoint: string, ...args: string[]): Promise<string> {
