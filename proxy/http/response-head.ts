@@ -45,14 +45,17 @@ export function readResponseHead(startLine: RegExpExecArray, fields: RawHeaders,
     } else if (!isConnectionField(name)) headers.push(fields[index]!, value);
   }
   const hasBody = method !== 'HEAD' && status >= 200 && status !== 204 && status !== 304;
-  const isChunked = coding.toLowerCase() === 'chunked';
-  if (hasBody && coding !== '' && !isChunked) {
+  // Gateways repeat `chunked` without applying it twice, and `identity` is RFC 2616's name for no coding.
+  const codings = itemsOf(coding);
+  const isChunked = codings.includes('chunked');
+  if (hasBody && codings.some((item) => item !== 'chunked' && item !== 'identity')) {
     throw new MessageError(`unsupported Transfer-Encoding: ${coding.slice(0, 80)}`);
   }
+  const isRegular = codings.length === Number(isChunked);
   const framing = hasBody ? (isChunked ? 'chunked' : (length ?? 'close')) : 0;
   const options = itemsOf(connection);
   const isKeptAlive = startLine[1] === '0' ? options.includes('keep-alive') : !options.includes('close');
-  const keepsLength = coding === '' && status >= 200 && status !== 204;
+  const keepsLength = !isChunked && status >= 200 && status !== 204;
   const isPlain = (length === undefined || keepsLength) && options.every((item) => item === 'keep-alive');
   const named = isPlain ? undefined : new Set(options);
   return {
@@ -62,7 +65,7 @@ export function readResponseHead(startLine: RegExpExecArray, fields: RawHeaders,
       ? fieldsWhere(headers, (name) => (name === 'content-length' ? keepsLength : !named.has(name)))
       : headers,
     framing,
-    isPersistent: isKeptAlive && framing !== 'close',
+    isPersistent: isKeptAlive && isRegular && framing !== 'close',
     upgrade,
   };
 }

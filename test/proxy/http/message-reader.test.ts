@@ -83,6 +83,24 @@ test('fields of the connection are removed, and Transfer-Encoding overrides Cont
   t.deepEqual(heads[0]!.headers, ['Set-Cookie', 'a', 'Set-Cookie', 'b']);
 });
 
+test('sloppy heads that clients accept are repaired, and their connection is not used again', (t) => {
+  const head = 'HTTP/1.1 200 OK\r\n';
+  const [twice, length] = ['Transfer-Encoding: chunked\r\n'.repeat(2), ['Content-Length', '2']];
+  for (const [rest, headers] of [
+    [`${twice}\r\n2\r\nok\r\n0\r\n\r\n`, []],
+    ['Transfer-Encoding: identity\r\nContent-Length: 2\r\n\r\nok', length],
+  ]) {
+    const { body, heads, isOver } = read(head + rest);
+    t.deepEqual([body, isOver, heads[0]!.headers, heads[0]!.isPersistent], ['ok', true, headers, false]);
+  }
+});
+
+test('a field with an invalid name is dropped, with its folded lines', (t) => {
+  const odd = 'Bad name: 1\r\n more\r\nTransfer-Encoding\v: chunked\r\n';
+  const { body, heads } = read(`HTTP/1.1 200 OK\r\nContent-Length: 2\r\n${odd}\r\nok`);
+  t.deepEqual([body, heads[0]!.headers], ['ok', ['Content-Length', '2']]);
+});
+
 test('an invalid response is an error', (t) => {
   const head = 'HTTP/1.1 200 OK\r\n';
   for (const bytes of [
@@ -92,7 +110,6 @@ test('an invalid response is an error', (t) => {
     `${head}Content-Length: -1\r\n\r\n`,
     `${head}Transfer-Encoding: gzip, chunked\r\n\r\n`,
     `${head}No colon\r\n\r\n`,
-    `${head}Bad name: 1\r\n\r\n`,
     `${head}X: a\0b\r\n\r\n`,
     `${head}X: a\rInjected: b\r\n\r\n`,
     `${head}Transfer-Encoding: chunked\r\n\r\nxyz\r\n`,
