@@ -44,6 +44,7 @@ export class GrpcRelay implements Work, StreamReceiver {
   readonly #target: Target;
   readonly #attempts: Attempts;
   readonly #messages: ClientBytes;
+  /** The stream of the leg that has answered, or else of the latest one. */
   #instance: Http2Stream | undefined;
   /** The HTTP status, for the metrics; 0 until the response begins. */
   #httpStatus = 0;
@@ -80,8 +81,7 @@ export class GrpcRelay implements Work, StreamReceiver {
 
   get repeat(): Repeat {
     if (!this.#messages.isKept) return 'never';
-    // Not `safe`, which would be hedged: this relay has one stream at a time.
-    return repeats.has(this.#call.head.method) ? 'idempotent' : 'unprocessed';
+    return repeats.get(this.#call.head.method) ?? 'unprocessed';
   }
 
   header(lowerName: string): string | undefined {
@@ -144,7 +144,12 @@ export class GrpcRelay implements Work, StreamReceiver {
   }
 
   #send(leg: Leg, upstream: Http2Upstream): void {
-    const instance = upstream.open(this.#receiverFor(leg), this.#call.head, () => this.#fields());
+    if (!this.#messages.isKept) {
+      leg.lost('declined', 'the body has become too long for a hedge');
+      return;
+    }
+    const receiver = this.#receiverFor(leg, () => instance);
+    const instance: Http2Stream = upstream.open(receiver, this.#call.head, () => this.#fields());
     const sink: Sink = {
       write(chunk) {
         leg.sent(chunk.length);
@@ -179,7 +184,7 @@ export class GrpcRelay implements Work, StreamReceiver {
     ];
   }
 
-  #receiverFor(leg: Leg): StreamReceiver {
+  #receiverFor(leg: Leg, streamOf: () => Http2Stream): StreamReceiver {
     const { client } = this.#call;
     const end = (fields: readonly HeaderField[]): void => {
       this.#status = fields.find(({ name }) => name === 'grpc-status')?.value;
@@ -193,6 +198,7 @@ export class GrpcRelay implements Work, StreamReceiver {
         client.sendHeaders(encodeStateless(fields), endStream);
         if (status < 200) return;
         this.#httpStatus = status;
+        this.#instance = streamOf();
         leg.answered();
         this.#messages.forget();
         if (endStream) end(fields);

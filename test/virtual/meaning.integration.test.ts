@@ -204,6 +204,21 @@ test('a gRPC service that speaks only HTTP/2 gets plain requests too', async (t)
   t.is(await ask('virtual', '--request-target /slow'), ' 504');
   await server.end('SIGKILL');
   t.is(await ask('virtual', ''), ' 502');
+
+  // Whichever instance gets the request first leaves it unanswered.
+  const ports = [world.nextPort(), world.nextPort()];
+  await startProgram(
+    machine,
+    `const seen = new Set(), serve = ({ url }, answer) => (seen.has(url) ? answer.end('second') : seen.add(url));
+    http2.createServer(serve).listen(${ports[0]}, () => http2.createServer(serve).listen(${ports[1]}, () => console.log('ready')))`,
+  );
+  for (const port of ports) await world.register(`pair/${port}`, { port, protocol: 'grpc' });
+  await world.addressOf('pair.virtual');
+  for (const rule of ['--response-timeout=1s', '--response-timeout=60s --hedge-after=100ms']) {
+    await world.rollcall('service', 'rules', 'set', 'pair', ...rule.split(' '));
+    const url = `http://pair.virtual.${domain}/${rule.length}`;
+    t.is(await machine.shell(`curl -sS -m 30 --http2-prior-knowledge ${url}`), 'second', rule);
+  }
 });
 
 test('requests go on after the machine has changed its address', async (t) => {
