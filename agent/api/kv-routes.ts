@@ -80,7 +80,7 @@ async function change(
   readQuery(context.query);
   const index = wholeNumber(context, 'cas');
   const flags = context.method === 'DELETE' ? 0n : wholeNumber(context, 'flags');
-  const session = one(context, 'acquire') ?? one(context, 'release') ?? '';
+  const session = (one(context, 'acquire') ?? one(context, 'release') ?? '').toLowerCase();
   const operations = [{ verb, key, value, flags, index, session }];
   const signal = clientSignal(context);
   await callerOf(context).whenKnown();

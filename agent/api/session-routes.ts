@@ -77,7 +77,7 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     return list(context, { key: nodeSessionsPrefix(node), isTree: true }, (reading) => sessions.ofNode(node, reading));
   });
   router.get('/v1/session/info{/*name}', reads('per row'), (context) => {
-    const id = nameIn(context, 'session');
+    const id = nameIn(context, 'session').toLowerCase();
     return list(context, { key: sessionKey(id), isTree: false }, (reading) => sessions.get(id, reading));
   });
   router.put('/v1/session/create', writes('per change'), async (context) => {
@@ -109,7 +109,7 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     answerJson(context, { ID: await askedKv(kv.node, () => sessions.create(settings)) });
   });
   router.put('/v1/session/renew{/*name}', writes('per change'), async (context) => {
-    const id = nameIn(context, 'session');
+    const id = nameIn(context, 'session').toLowerCase();
     const session = await toChange(context, id);
     if (session === undefined || !(await isRenewed(context, session)))
       throw new Refusal(404, `Session id '${id}' not found`);
@@ -124,7 +124,7 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     return false;
   };
   router.put('/v1/session/destroy{/*name}', writes('per change'), async (context) => {
-    const id = nameIn(context, 'session');
+    const id = nameIn(context, 'session').toLowerCase();
     const session = await toChange(context, id);
     if (session !== undefined) await askedKv(kv.node, () => sessions.end(session));
     answerJson(context, true);

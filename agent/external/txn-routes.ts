@@ -166,7 +166,7 @@ export function readOperation(
     value: Buffer.from(value64, 'base64'),
     flags: number('Flags'),
     index: number('Index'),
-    session: text('Session'),
+    session: text('Session').toLowerCase(),
   };
 }
 

@@ -85,7 +85,7 @@ export class QueryChanges {
   async #leaseOf({ Session }: PreparedQuery, caller: Caller): Promise<bigint | undefined> {
     const { node, sessions } = this.#options;
     if (Session === '') return undefined;
-    const [session] = (await askedKv(node, () => sessions.get(Session))).sessions;
+    const [session] = (await askedKv(node, () => sessions.get(Session.toLowerCase()))).sessions;
     if (session === undefined) throw new Refusal(400, `invalid session ${quoted(Session)}`);
     // A host that may not write queries could no longer renew its session.
     if (session.node.toLowerCase() !== node.toLowerCase()) caller.permit(toWrite('session', session.node));

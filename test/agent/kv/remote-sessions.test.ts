@@ -61,6 +61,17 @@ test('in a secured cluster, a session for another host lasts as long as that hos
   t.false(hasSession());
 });
 
+test('the id of a session may be in upper case, as some UUID libraries print it', async (t) => {
+  const agent = await serving(t);
+  const { ID } = (await put(agent, 'session/create', { TTL: '10s' })).json as { ID: string };
+  const Session = ID.toUpperCase();
+  t.true((await put(agent, `kv/leader?acquire=${Session}`)).json);
+  t.is((await put(agent, 'txn', [{ KV: { Verb: 'check-session', Key: 'leader', Session } }])).status, 200);
+  t.like((await put(agent, `session/renew/${Session}`)).json, [{ ID }]);
+  await put(agent, `session/destroy/${Session}`);
+  t.is((await put(agent, `session/renew/${ID}`)).status, 404);
+});
+
 test('a renewal waits for a cluster that is away for 6 s', async (t) => {
   const agent = await serving(t);
   const { ID } = (await put(agent, 'session/create', { TTL: '10s' })).json as { ID: string };
