@@ -185,6 +185,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/snapshot/bbolt/file-access.ts', 'bbolt files'],
   ['common/client/dial.ts', 'connections to endpoints'],
   ['registry/keeper/tcp-reach.ts', 'connections to instances'],
+  ['server/join/left-port-probe.ts', 'packets to the ports of removed hosts'],
   ['registry/keeper/quiet-socket.ts', 'connections to instances'],
   ['registry/keeper/repeat-check.ts', 'connections to instances'],
   ['registry/follow/registry-copy.ts', 'a file'],

@@ -18,7 +18,6 @@ import { Task } from '../../common/runtime/task.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
 import type { JoinStore } from '../../registry/join/join-store.ts';
 import { dropLeftPlaces, leftPlacesEveryMs, type Silences } from '../../registry/join/left-places.ts';
-import { tcpReach } from '../../registry/keeper/tcp-reach.ts';
 import { passwordsKey } from '../../registry/model/key-kinds.ts';
 import { registerVacancyMetric } from '../../registry/usage/vacancy-metric.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
@@ -31,6 +30,7 @@ import { machinePaths } from './entrance.ts';
 import { GuestAccess } from './guest-access.ts';
 import type { HostConnections } from './host-connections.ts';
 import { startKeeperThread } from './keeper-thread.ts';
+import { leftPortReach } from './left-port-probe.ts';
 import { offerToOwnHost } from './own-host.ts';
 
 export interface JoinedNodeOptions extends EnteredCluster, RoleEnvironment {
@@ -87,7 +87,7 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
     async run() {
       const { store, view } = duties;
       const isRemoved = (name: string): boolean => view.records.removals.has(name) && !view.records.hosts.has(name);
-      const facts = { isRemoved, log: options.log, nowMs: clock.monotonicMs(), reach: tcpReach };
+      const facts = { isRemoved, log: options.log, nowMs: clock.monotonicMs(), reach: leftPortReach };
       silences = node.raft.role === 'leader' ? await dropLeftPlaces(store, silences, facts) : new Map();
       return leftPlacesEveryMs;
     },

@@ -215,7 +215,7 @@ test('neither a host that is removed while it is down, nor a separate proxy of r
   ]);
   const [data, reused] = both;
   const calls = (passes) => both.map(({ address: host }) => ({ host, port: 5432, passes }));
-  await Promise.all([...both.map(({ machine }) => echo(machine, [5432])), echo(data.machine, [7000])]);
+  const servers = await Promise.all([...both.map(({ machine }) => echo(machine, [5432])), echo(data.machine, [7000])]);
   await Promise.all([...both.map((each) => each.register('db', 5432)), data.register('cache', 7000)]);
   await change(world, 'allow billing db --force');
   await world.shows(keys, /billing.*db\/data.*db\/reused/s);
@@ -244,6 +244,16 @@ test('neither a host that is removed while it is down, nor a separate proxy of r
   const left = async () => (await world.run(keys)).match(/~[\d.]+~/g)?.join() ?? '';
   await world.run(`put /rollcall/nodes/successor ${reused.address}`);
   await eventually('only the open port stays', async () => (await left()) === `~${data.address}~`);
+
+  const probe = new URL('../../server/join/left-port-probe.js', import.meta.url);
+  const reachAt = async (address, port) => {
+    const program = `import('${probe}').then((it) => it.leftPortReach('${address}', ${port})).then(console.log)`;
+    return (await world.machine.run([process.execPath, '-e', program])).stdout.trim();
+  };
+  await servers[0].end('SIGKILL');
+  t.is(await reachAt(data.address, 5432), 'alive', 'a guard without a TCP server may have one that uses UDP');
+  t.is(await reachAt(data.address, 5433), 'dead', 'nothing is at this port');
+  t.is(await reachAt('10.0.1.9', 5432), 'dead', 'no machine has this address');
 });
 
 test('the port of `rollcall run` is guarded before its process starts', async (t) => {
