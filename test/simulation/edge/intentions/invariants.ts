@@ -7,7 +7,16 @@ import { demand } from '../../journal.ts';
 import type { Machine, Site } from '../machine.ts';
 import type { GuardedHost, Mishap, Registration } from './guarded-host.ts';
 import type { IntentionOperator } from './operator.ts';
-import { getsIn, groundsOf, identitiesOf, type Path, type Program, pathText, unenforced } from './path.ts';
+import {
+  getsIn,
+  groundsOf,
+  identitiesIfRunning,
+  identitiesOf,
+  type Path,
+  type Program,
+  pathText,
+  unenforced,
+} from './path.ts';
 import { admitMs, guardedServices, outsiders, recoverMs, intentionRules as rules, users } from './rules.ts';
 
 /** One program and one receiving machine. */
@@ -185,7 +194,7 @@ export class IntentionInvariants {
     }
     const before = route.identities;
     route.identities = identitiesOf(route);
-    for (const identity of before.concat(route.identities)) believed.set(identity, timeline.nowMs);
+    for (const identity of before.concat(identitiesIfRunning(route))) believed.set(identity, timeline.nowMs);
     for (const [identity, lastMs] of believed) if (lastMs < route.spreadMs) believed.delete(identity);
   }
 

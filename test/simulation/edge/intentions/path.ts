@@ -54,7 +54,12 @@ export function getsIn(path: Path): boolean | undefined {
 /** What the program is now: `NAME as …` for each of its callers, and `NETWORK as source`. */
 export function identitiesOf(path: Omit<Path, 'port' | 'service'>): string[] {
   const { from, sender } = path;
-  if (typeof sender === 'string' && from?.containers.has(sender) === false) return [];
+  return typeof sender === 'string' && from?.containers.has(sender) === false ? [] : identitiesIfRunning(path);
+}
+
+/** A caller that is a whole machine includes the containers that start there later. */
+export function identitiesIfRunning(path: Omit<Path, 'port' | 'service'>): string[] {
+  const { from, sender } = path;
   const found = Object.keys(networks).flatMap((it) => (networks[it] === sourceOf(path) ? `${it} as source` : []));
   if (from === undefined) return found;
   const { hasGuard } = from.traits;
