@@ -50,8 +50,9 @@ export function gapsOn({ records, service }: Subject, node: string): readonly st
 }
 
 /** Why an instance does not report its guard. */
-export function unguardedCause(subject: Subject, { node }: Instance): string {
+export function unguardedCause(subject: Subject, { node, port }: Instance): string {
   if (node === '' || isSyncNode(node)) return 'no host has registered it; register it with the host on its machine';
+  if (port === 0) return 'it has no port to guard; register it with one';
   const otherwise = 'it has not guarded this port yet, or did not register the instance itself';
   return `${node}: ${troubleOf(subject.records, node) ?? (gapsOn(subject, node).join('; ') || otherwise)}`;
 }

@@ -85,7 +85,9 @@ async function explainOne(session: Session, service: string, id: string | undefi
     (trouble) =>
       labelOfService(trouble.service) === labelOfService(service) && (id === undefined || !trouble.datacenter),
   );
-  const virtualAddresses = id === undefined ? await addressesOf(session, service) : undefined;
+  // The virtual name of instances without a port has their own addresses.
+  const isPortless = explained.length > 0 && explained.every(({ port }) => port === 0);
+  const virtualAddresses = id === undefined && !isPortless ? await addressesOf(session, service) : undefined;
   const intention = routing.table.intentions.byLabel.get(label);
   const admission = intention && (await readOwnAdmission(session, { service: label, intention, instances: explained }));
   if (printer.format === 'json') {
