@@ -9,7 +9,7 @@ import { Status } from '../../common/wire/api/status.ts';
 import { isGrpc } from '../../common/wire/grpc/server-connection.ts';
 import { errorResponse, errorTrailers } from '../../common/wire/grpc/status-fields.ts';
 import { ErrorCode } from '../../common/wire/http2/error-code.ts';
-import { FieldKind, type HeaderField, makeField } from '../../common/wire/http2/header-field.ts';
+import { type HeaderField, makeField } from '../../common/wire/http2/header-field.ts';
 import type { RequestHead } from '../../common/wire/http2/header-rules.ts';
 import { encodeStateless } from '../../common/wire/http2/hpack-encoder.ts';
 import type { AbortCause, Http2Stream, StreamReceiver } from '../../common/wire/http2/stream.ts';
@@ -20,7 +20,7 @@ import type { Leg } from '../routes/leg.ts';
 import type { Failure, Repeat, Target, Work } from '../routes/work.ts';
 import type { Peer } from './client-request.ts';
 import { repeats } from './exchange.ts';
-import { traceIdOf } from './header-fields.ts';
+import { forwardedTrailers, traceIdOf } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { fieldsOf, rawOf } from './http2-request.ts';
 import type { Http2Upstream } from './http2-upstream.ts';
@@ -46,6 +46,8 @@ export class GrpcRelay implements Work, StreamReceiver {
   readonly #messages: ClientBytes;
   /** The stream of the leg that has answered, or else of the latest one. */
   #instance: Http2Stream | undefined;
+  /** The request has ended with its headers. */
+  #isBare = false;
   /** The HTTP status, for the metrics; 0 until the response begins. */
   #httpStatus = 0;
   #status: string | undefined;
@@ -67,6 +69,7 @@ export class GrpcRelay implements Work, StreamReceiver {
   }
 
   start(hasEnded: boolean): this {
+    this.#isBare = hasEnded;
     if (hasEnded) this.#messages.end();
     this.#attempts.start();
     return this;
@@ -92,6 +95,7 @@ export class GrpcRelay implements Work, StreamReceiver {
     const { http2Pool } = this.#context;
     const waiting = {
       limits: this.#attempts.limits,
+      headBytes: this.#call.head.fields.reduce((sum, { size }) => sum + size, 0),
       ready: (upstream: Http2Upstream) => this.#send(leg, upstream),
       failed: (cause: string) => leg.lost('broken', cause),
     };
@@ -130,9 +134,8 @@ export class GrpcRelay implements Work, StreamReceiver {
     if (endStream) this.#messages.end();
   }
 
-  /** gRPC has none in requests. */
-  trailers(): void {
-    this.#messages.end();
+  trailers(fields: readonly HeaderField[]): void {
+    this.#messages.end(forwardedTrailers(rawOf(fields)));
   }
 
   aborted({ message }: AbortCause): void {
@@ -149,13 +152,16 @@ export class GrpcRelay implements Work, StreamReceiver {
       return;
     }
     const receiver = this.#receiverFor(leg, () => instance);
-    const instance: Http2Stream = upstream.open(receiver, this.#call.head, () => this.#fields());
+    const instance: Http2Stream = upstream.open(receiver, this.#call.head, () => this.#fields(), this.#isBare);
     const sink: Sink = {
       write(chunk) {
         leg.sent(chunk.length);
         return instance.sendData(chunk, false);
       },
-      end: () => instance.sendData(noBytes, true),
+      end(trailers) {
+        if (trailers.length === 0) instance.sendData(noBytes, true);
+        else instance.sendTrailers(encodeStateless(fieldsOf(trailers)));
+      },
     };
     this.#instance = instance;
     leg.link = upstream;
@@ -171,9 +177,7 @@ export class GrpcRelay implements Work, StreamReceiver {
   #fields(): HeaderField[] {
     const { head, peer } = this.#call;
     const origin = this.#context.originOf(peer, head.authority);
-    const fields = head.fields.filter(
-      ({ name, kind }) => (kind === FieldKind.REGULAR || kind === FieldKind.TE) && name !== 'host',
-    );
+    const fields = head.fields.filter(({ name }) => !name.startsWith(':') && name !== 'host');
     return [
       makeField(':method', head.method),
       makeField(':scheme', 'http'),

@@ -14,9 +14,12 @@ import { keyOf } from './upstream-connection.ts';
 const connectionsMax = 100;
 /** Sweeps without a stream after which a connection closes: about a minute. */
 const idleSweepsMax = 6;
+/** nginx answers headers beyond its limit by closing the connection, which ends the calls of all clients on it. */
+const ordinaryHeadBytesMax = 4 * 1024;
 
 export interface Waiting {
   readonly limits: Limits;
+  readonly headBytes: number;
   /** The call may open its stream on this connection. */
   ready(upstream: Http2Upstream): void;
   /** There is no connection. The call has not been sent. */
@@ -123,9 +126,13 @@ export class Http2Pool {
   }
 }
 
-/** A connection keeps its options, so calls under changed rules get a new one. */
-function keyFor(place: Place, { limits: { hasPreamble, unreadMs } }: Waiting): string {
-  return hasPreamble || unreadMs ? `${keyOf(place)} ${hasPreamble} ${unreadMs}` : keyOf(place);
+/**
+ * A connection keeps its options, so calls under changed rules get a new one. Calls with large headers share
+ * one only with calls whose headers are less than twice as large.
+ */
+function keyFor(place: Place, { headBytes, limits: { hasPreamble, unreadMs } }: Waiting): string {
+  const size = Math.max(0, Math.ceil(Math.log2(headBytes / ordinaryHeadBytesMax)));
+  return hasPreamble || unreadMs || size ? `${keyOf(place)} ${hasPreamble} ${unreadMs} ${size}` : keyOf(place);
 }
 
 function optionsOf({ connectMs, hasPreamble, lastConnectMs = connectMs, unreadMs }: Limits): Http2UpstreamOptions {

@@ -13,6 +13,9 @@ import type { HttpContext } from './http-context.ts';
 import type { HttpProxy } from './http-proxy.ts';
 import { type Http2Peer, Http2Request } from './http2-request.ts';
 
+/** Finding the protocol takes a look at every instance, so a connection relies on the result for this long. */
+const protocolMs = 1_000;
+
 export function createHttp2Side({ balancer, clock, limits, peerOf }: HttpContext, proxy: HttpProxy): Http2Acceptor {
   const turns = new SharedTurns(clock, startsPerTurnMin);
   return createGrpcServer({
@@ -26,10 +29,13 @@ export function createHttp2Side({ balancer, clock, limits, peerOf }: HttpContext
       // The port passes sockets of TCP or TLS.
       const peer: Http2Peer = { ...peerOf(duplex as Socket), heldBytes: 0 };
       const queue = new RequestQueue({ clock, turns });
-      let needsHttp2: boolean | undefined;
+      let [needsHttp2, knownUntilMs] = [false, Number.NEGATIVE_INFINITY];
       const isRelayed = (head: RequestHead): boolean => {
         if (isGrpc(head)) return true;
-        needsHttp2 ??= peer.destination !== undefined && balancer.isGrpc(peer.destination);
+        if (peer.destination !== undefined && clock.monotonicMs() >= knownUntilMs) {
+          needsHttp2 = balancer.isGrpc(peer.destination) ?? needsHttp2;
+          knownUntilMs = clock.monotonicMs() + protocolMs;
+        }
         return needsHttp2 && head.method !== 'CONNECT';
       };
       return (stream, head, endStream) => {

@@ -84,13 +84,20 @@ export class Http2Upstream implements ConnectionEvents, Link {
   }
 
   /** `fieldsOf` is called once for each head. */
-  open(receiver: StreamReceiver, head: RequestHead, fieldsOf: () => readonly HeaderField[]): Http2Stream {
+  open(
+    receiver: StreamReceiver,
+    head: RequestHead,
+    fieldsOf: () => readonly HeaderField[],
+    endStream: boolean,
+  ): Http2Stream {
     let fields = this.#sent.get(head);
     if (fields === undefined) {
       fields = new RepeatedFields(fieldsOf());
       this.#sent.set(head, fields);
     }
-    return this.#connection.openStream(receiver, fields, [], false);
+    const stream = this.#connection.openStream(receiver, fields, [], endStream);
+    stream.isHead = head.method === 'HEAD';
+    return stream;
   }
 
   /** Called in each sweep (unread-output.ts). */

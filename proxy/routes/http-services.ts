@@ -23,9 +23,10 @@ export function speaksHttp(resolution: Known | Unavailable | undefined, rule = '
   });
 }
 
-/** For a name that `speaksHttp`: whether all its instances understand HTTP/2. */
-export function speaksGrpc(resolution: Known | Unavailable | undefined, rule?: string): boolean {
-  if (resolution === undefined || resolution.kind === 'unavailable') return false;
+/** For a name that `speaksHttp`: whether all its instances understand HTTP/2. Undefined while none is known. */
+export function speaksGrpc(resolution: Known | Unavailable | undefined, rule?: string): boolean | undefined {
+  if (resolution === undefined || resolution.kind === 'unavailable' || resolution.tier.selection.size === 0)
+    return undefined;
   return [resolution.tier, ...resolution.ranked].every(({ selection }) =>
     [...selection.members()].every(({ instance }) => (namedProtocol(instance) ?? rule) === 'grpc'),
   );

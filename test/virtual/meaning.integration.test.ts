@@ -188,6 +188,37 @@ test('a start with a wrong setting resets open connections, and refuses new ones
   await eventually('the refusal', async () => (await dial(machine, address)) === 'ECONNREFUSED');
 });
 
+test('a plain request to a gRPC service arrives as it does by plain name, and a large one harms no other', async (t) => {
+  const { machine, world } = await sharedWorld();
+  const port = world.nextPort();
+  await startProgram(
+    machine,
+    `http2.createServer((request, answer) => request.resume().on('end', () => {
+      const { headers, stream, trailers } = request;
+      if (headers.cookie) return stream.session.destroy();
+      const seen = JSON.stringify([headers['content-length'], trailers.sum, stream.endAfterHeaders]);
+      setTimeout(() => answer.writeHead(200, { seen, 'content-length': 2 }).end('ok'), Number(headers.pause ?? 0));
+    })).listen(${port}, () => console.log('ready'))`,
+  );
+  await world.register('same/a', { port, protocol: 'grpc' });
+  await world.addressOf('same.virtual');
+  const client = (kind) => `const ask = (headers, body) => new Promise((resolve) => {
+      const session = http2.connect('http://same.${kind}.${domain}:${port}').on('error', () => {});
+      const stream = session.request(headers, { waitForTrailers: body !== undefined }).on('error', () => {});
+      stream.on('wantTrailers', () => stream.sendTrailers({ sum: '7' })).on('close', () => resolve('closed', session.destroy()));
+      stream.on('response', (it) => resolve([it[':status'], it.seen].join())).resume().end(body);
+    });
+    const put = { ':method': 'PUT', 'content-length': 5 }, slow = ask({ ...put, ':method': 'POST', pause: 1000 }, 'hello');
+    Promise.all([ask({}), ask({ ':method': 'HEAD' }), ask(put, 'hello')]).then(async (answers) => {
+      await ask({ cookie: 'x'.repeat(12000) });
+      console.log([...answers, await slow].join(' '));
+    })`;
+  for (const kind of ['service', 'virtual']) {
+    const { stdout } = await machine.run([process.execPath, '-e', client(kind)]);
+    t.is(stdout, '200,[null,null,true] 200,[null,null,true] 200,["5","7",false] 200,["5","7",false]\n', kind);
+  }
+});
+
 test('a gRPC service that speaks only HTTP/2 gets plain requests too', async (t) => {
   const { machine, world } = await sharedWorld();
   const port = world.nextPort();

@@ -146,13 +146,14 @@ export class HeaderReceiver {
   #response(stream: Http2Stream, endStream: boolean, fields: readonly HeaderField[]): void {
     const head = parseResponse(fields);
     const informational = head !== undefined && head.status < 200;
-    if (head === undefined || (informational && endStream) || (endStream && head.contentLength > 0)) {
+    const length = head === undefined || stream.isHead ? unknownLength : head.contentLength;
+    if (head === undefined || (informational && endStream) || (endStream && length > 0)) {
       this.#connection.abort(stream, ErrorCode.PROTOCOL_ERROR, 'malformed response');
       return;
     }
     if (!informational) {
       stream.headReceived = true;
-      stream.bytesExpected = head.contentLength;
+      stream.bytesExpected = length;
     }
     if (endStream) stream.endRemote();
     stream.receiver.headers(head, endStream);

@@ -114,6 +114,8 @@ export class Http2Stream {
   closed = false;
   /** Client: the final response's fields have arrived, so the next HEADERS are trailers. */
   headReceived = false;
+  /** Client: the request is HEAD, so the response has no body, whatever length it names. */
+  isHead = false;
   paused = false;
   queue: SendQueue | undefined = undefined;
   /** Links of the sender's round-robin list. */
