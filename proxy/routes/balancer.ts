@@ -98,7 +98,8 @@ export class Balancer {
     return speaksHttp(this.#resolve(destination), this.rulesOf(destination).protocol);
   }
 
-  isGrpc(destination: Destination): boolean {
+  /** See `speaksGrpc`. */
+  isGrpc(destination: Destination): boolean | undefined {
     return speaksGrpc(this.#resolve(destination), this.rulesOf(destination).protocol);
   }
 
@@ -306,10 +307,9 @@ export class Balancer {
   }
 }
 
-/** `rollcall run` and Consul's users drain by maintenance. */
+/** `rollcall run` and Consul's users drain by maintenance. A server that stops gracefully fails its checks then. */
 function isWindingDown({ checks, status }: Instance): boolean {
-  const failing = checks.filter((check) => check.status !== 'passing');
-  return status === 'draining' || (failing.length > 0 && failing.every(isMaintenance));
+  return status === 'draining' || checks.some(isMaintenance);
 }
 
 function hasTagOf({ tag = '' }: Destination, { tags }: Instance): boolean {

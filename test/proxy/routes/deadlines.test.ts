@@ -258,7 +258,7 @@ test('unmatched-timeout spares the clients that a drain waits for, unless the in
   registry.set({ 'web/a': { tags: ['primary'], status: 'draining' } });
   await clock.runFor(10_000);
   t.deepEqual(cut(), [true, false, false, false]);
-  const checks = [{ id: '_service_maintenance:a', name: 'maintenance', status: 'critical' }];
+  const checks = ['_service_maintenance:a', 'listens'].map((id) => ({ id, name: id, status: 'critical' }));
   registry.set({ 'web/a': { tags: ['primary'], status: 'critical', checks } });
   await clock.runFor(10_000);
   t.deepEqual(cut(), [true, false, false, false]);
