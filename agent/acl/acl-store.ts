@@ -100,8 +100,8 @@ export class AclStore {
 }
 
 /**
- * For `?consistent`: the result resolves when the rules by which this host judges a request have every change that
- * has been acknowledged. It reads like the keys do, so that the holder of a lock is refused neither later nor sooner.
+ * The result resolves when the rules by which this host judges a request have every change that has been
+ * acknowledged. It reads like the keys do, so that the holder of a lock is refused neither later nor sooner.
  */
 export function rulesConfirmation(rules: FollowedAcls, kv: ConsulKv): (signal: AbortSignal) => Promise<void> {
   const { clock, guard, service } = kv;
@@ -112,7 +112,9 @@ export function rulesConfirmation(rules: FollowedAcls, kv: ConsulKv): (signal: A
     reach: async (revision) => void (await reached({ clock, rules }, revision)),
   });
   return async (signal) => {
-    if (rules.mode === 'enforce') await guard.patiently(() => age.confirm(), signal).catch(refuseUnconfirmed);
+    // The cluster may have begun to enforce what this host only logs.
+    const mayBeEnforced = rules.mode === 'enforce' || (rules.mode !== 'off' && rules.report.trouble === undefined);
+    if (mayBeEnforced) await guard.patiently(() => age.confirm(), signal).catch(refuseUnconfirmed);
   };
 }
 

@@ -54,10 +54,9 @@ export class ApiAccess {
     return this.#options.acls?.isOn === true;
   }
 
-  /** The host has lost the cluster, or has just started, and will get the changes when it is back. */
-  get hasOldAcls(): boolean {
-    const rules = this.#options.acls?.rules;
-    return rules?.mode === 'enforce' && !rules.isLive && rules.report.trouble === undefined;
+  /** ACLs are on, and this host gets their changes. */
+  get followsAcls(): boolean {
+    return this.hasAcls && this.#options.acls?.rules.report.trouble === undefined;
   }
 
   get knowsAcls(): boolean {

@@ -18,6 +18,9 @@ import { refuseUnapplied } from './parameters.ts';
 import { readQuery, refuseNamespaces } from './read-query.ts';
 
 const management: RouteNeeds = () => [toWrite('acl')];
+const clusterReads = /^\/(v1\/(kv|session)|ui\/data\/keys?)\b/;
+/** The other writes are local, except for those of ACLs, which read the current ones anyway. */
+const clusterWrites = /^\/(v1\/(agent\/force-leave|catalog|event|kv|query|session|txn)|ui\/data)\b/;
 
 export interface GuardOptions extends KnownDatacenters {
   /** Resolves when the ACLs that are enforced are current. Rejects with a Refusal. */
@@ -38,9 +41,9 @@ export function apiGuards(access: ApiAccess, known?: GuardOptions): Readonly<Rec
   const admit = async (right: AccessScope, context: RouterContext, needs: RouteNeeds): Promise<void> => {
     if (needs !== 'nothing' && !access.knowsAcls) await access.learnAcls();
     // A token that is new, changed or deleted changes the answer.
-    const needsCurrent = context.query.consistent !== undefined || (access.hasOldAcls && needsCluster(context));
+    const needsCurrent = context.query.consistent !== undefined || (access.followsAcls && needsCluster(context));
     if (needs !== 'nothing' && needsCurrent) await known?.confirmAcls?.(clientSignal(context));
-    else if (access.hasOldAcls) context.state.confirmAcls = () => known?.confirmAcls?.(clientSignal(context));
+    else if (access.followsAcls) context.state.confirmAcls = () => known?.confirmAcls?.(clientSignal(context));
     judge(right, context, needs);
     if (known !== undefined) await refuseOtherPlaces(context, known);
   };
@@ -73,10 +76,10 @@ export function apiGuards(access: ApiAccess, known?: GuardOptions): Readonly<Rec
   };
 }
 
-/** Such a request waits for the cluster, and would arrive before the host learns of a revocation. */
+/** Such a request may wait for the cluster, and arrive there after a revocation that this host has not heard of. */
 function needsCluster({ method, query, routerPath }: RouterContext): boolean {
   const [path, isRead] = [String(routerPath), method === 'GET' || method === 'HEAD'];
-  if (!(isRead ? /^\/v1\/(kv|session)\b/ : /^\/v1\/(catalog|event|kv|query|session|txn)\b/).test(path)) return false;
+  if (!(isRead ? clusterReads : clusterWrites).test(path)) return false;
   // Only the route knows whether a transaction writes.
   return !(isRead || path === '/v1/txn') || readQuery(query).consistency !== 'stale';
 }

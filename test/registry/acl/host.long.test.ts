@@ -2,10 +2,11 @@
 // compat/consul-acls.test.ts compares the decisions of the routes with Consul's.
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { connect, createServer } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { anonymousToken, digestOf } from '../../../registry/acl/acl-records.ts';
+import { aclVersionKey } from '../../../registry/model/key-kinds.ts';
 import { dnsClient } from '../../harness/dns-client.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
@@ -482,4 +483,29 @@ test('a request that waits for the cluster is judged by the changes that its hos
 
   t.false((await Promise.all(waiting)).includes(200));
   await comesTo(write, 403);
+});
+
+test('a write is judged by a change that was made during a silence which its host has not noticed', async (t) => {
+  const { endpoint, other, put, start, status } = await started(t, 'log-only');
+  const fromCluster: Socket[] = [];
+  const relay = createServer((near) => {
+    const far = connect(Number(new URL(endpoint).port), '127.0.0.1');
+    fromCluster.push(far);
+    near
+      .on('error', () => far.destroy())
+      .pipe(far.on('error', () => near.destroy()).on('data', (it) => near.write(it)));
+    t.teardown(() => void near.destroy());
+  }).listen(other, '127.0.0.1');
+  t.teardown(() => void relay.close());
+  await start(`--endpoints=http://127.0.0.1:${other}`);
+  const write = () => status('none', '/v1/kv/shop', { method: 'PUT' });
+  await comesTo(write, 200);
+
+  for (const socket of fromCluster) socket.pause();
+  await put(modeRow('enforce'), [aclVersionKey, 'enforce']);
+  const waiting = write();
+  t.is(await status('all', '/v1/agent/services'), 200);
+  for (const socket of fromCluster) socket.resume();
+
+  t.is(await waiting, 403);
 });
