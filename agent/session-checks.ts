@@ -33,8 +33,9 @@ export function sessionChecks(
     endsWithNodeMs,
     isSecured: own.self().usesCredentials === true,
     confirm: async () => void (await registry.confirmed('routing')),
-    async failedAt(name) {
-      const isRegistered = (await registry.current({ node: name })).node(name) !== undefined;
+    async failedAt(name, sinceRevision = Number.POSITIVE_INFINITY) {
+      const known = (await registry.current({ node: name })).node(name);
+      const isRegistered = known !== undefined && known.createRevision <= sinceRevision;
       const failed = (await registry.current({ node: name, isFailed: true })).failed.node(name);
       return failed?.createRevision ?? (isRegistered ? undefined : 'gone');
     },

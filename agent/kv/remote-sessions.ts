@@ -24,8 +24,11 @@ const noticedMs = 15_000;
 export interface NodeStates {
   /** The checks of a node and its services, by id; undefined if there is no such node. */
   of(node: string): Promise<ReadonlyMap<string, CheckStatus> | undefined>;
-  /** The revision at which its host was listed as failed; undefined if it runs. `gone`: it has left, or was removed. */
-  failedAt(node: string): Promise<number | 'gone' | undefined>;
+  /**
+   * The revision at which its host was listed as failed; undefined if it runs. `gone`: it has left or was removed,
+   * or its registration is newer than `sinceRevision`, so it has been away.
+   */
+  failedAt(node: string, sinceRevision?: number): Promise<number | 'gone' | undefined>;
   /** Resolves when both have every change that has been acknowledged. */
   confirm(): Promise<void>;
   /** Calls `listener` when `failedAt`, or with `hasChecks` also `of`, may have changed, until the result is called. */
@@ -149,7 +152,9 @@ export class RemoteSessions {
   async #isFailing(judged: Judged): Promise<boolean> {
     const { clock, nodes } = this.#options;
     const { failure, session } = judged;
-    const revision = session.isAgentless && !session.isOfOtherHost ? 0 : ((await nodes.failedAt(session.node)) ?? 0);
+    // Nobody may have been watching while the host was away, and the lease of such a session does not expire.
+    const since = session.isOfOtherHost && session.createIndex;
+    const revision = session.isAgentless && !since ? 0 : ((await nodes.failedAt(session.node, since)) ?? 0);
     if (session.isAgentless && revision === 0) {
       judged.failure = undefined;
       return checkProblem(await nodes.of(session.node), session) !== undefined;

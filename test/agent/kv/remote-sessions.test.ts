@@ -61,6 +61,23 @@ test('in a secured cluster, a session for another host lasts as long as that hos
   t.false(hasSession());
 });
 
+test('such a session also ends if its host has been away while nobody judged it', async (t) => {
+  const agent = await serving(t, {}, { usesCredentials: true });
+  const { etcd } = agent.cluster;
+  const register = () => etcd.put('/rollcall/nodes/other', JSON.stringify({ address: '192.0.2.7' }));
+  register();
+  await agent.clock.runFor(1_000);
+  const { ID } = (await put(agent, 'session/create', { Node: 'other' })).json as { ID: string };
+  const hasSession = (): boolean => Object.keys(etcd.values).some((key) => key.includes(ID));
+  register();
+  await agent.clock.runFor(60_000);
+  t.true(hasSession(), 'a restart of its agent only writes the key again');
+  etcd.delete('/rollcall/nodes/other');
+  register();
+  await agent.clock.runFor(20_000);
+  t.false(hasSession());
+});
+
 test('the id of a session may be in upper case, as some UUID libraries print it', async (t) => {
   const agent = await serving(t);
   const { ID } = (await put(agent, 'session/create', { TTL: '10s' })).json as { ID: string };
