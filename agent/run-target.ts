@@ -31,7 +31,7 @@ import type { options } from './run-options.ts';
 import type { AgentFacts } from './sources/run-messages.ts';
 
 const clusterProbeMs = 500;
-/** On a machine with a guard, the process waits for a host that is restarting. */
+/** On a machine with a guard, the process waits for a host or a guard that is restarting. */
 const guardPatienceMs = 15_000;
 const guardRetryMs = 200;
 
@@ -54,7 +54,7 @@ export interface RunTarget {
   readonly seeksAddress: boolean;
   readonly usesAgent: boolean;
   /** Has the guard of this host close the port to refused callers before anything listens. Never rejects. */
-  announce?(definition: ServiceDefinition): Promise<void>;
+  announce?(definition: ServiceDefinition, isWanted: () => boolean): Promise<void>;
   publish(parts: PublicationParts): Publication;
   close(): Promise<void>;
 }
@@ -140,13 +140,14 @@ function agentTarget(
     },
     seeksAddress: false,
     usesAgent: true,
-    async announce({ address, id, port, service }) {
+    async announce({ address, id, port, service }, isWanted) {
       if (port === 0 || (first === undefined && !hasGuardPlan())) return;
       const report = { service: { service, id, address, port }, ttl: formatDuration(values.leaseTtl) };
       const untilMs = clock.monotonicMs() + guardPatienceMs;
       // An older agent has no guard, and the registration reports every other refusal.
       const isSettled = (error: unknown): boolean => error instanceof AgentRefusal || !hasGuardPlan();
       while (!(await agent.announce({ ...report, isDraining: false, isFirst: true }).then(() => true, isSettled))) {
+        if (!isWanted()) return;
         if (clock.monotonicMs() >= untilMs)
           return log.warn(`starting although the agent has not confirmed that port ${port} is guarded`);
         await sleep(clock, guardRetryMs);

@@ -4,6 +4,7 @@
 // clients are not sent to a process that is about to stop (gliderlabs/registrator#685). If this
 // process is killed, the registration expires, and the wrapped process continues unregistered.
 
+import { constants } from 'node:os';
 import { addressDecided } from '../common/client/host-address.ts';
 import type { OptionValues } from '../common/config/option.ts';
 import { type Mark, signalMarked } from '../common/host/marked-processes.ts';
@@ -73,7 +74,11 @@ export async function run(request: RunRequest): Promise<number> {
   });
   try {
     if (target.seeksAddress) await addressDecided(hostAddress, clock, addressPatienceMs);
-    if (flags.port !== undefined) await target.announce?.(runDefinition({ ...flags, id, port: flags.port }, defaults));
+    if (flags.port !== undefined && target.announce !== undefined) {
+      const stop = (): NodeJS.Signals | undefined => signals.pending.find(isEnding);
+      await target.announce(runDefinition({ ...flags, id, port: flags.port }, defaults), () => stop() === undefined);
+      if (stop() !== undefined) return 128 + constants.signals[stop()!];
+    }
     const child = await startChild(command, {
       ...process.env,
       ...childEnvironment({ ...flags, id }, hostAddress.current),
@@ -167,9 +172,8 @@ async function superviseChild(supervised: Supervised, signals: SignalRelay): Pro
     else child.signal(signal);
   };
   signals.deliver = (signal, alreadyDelivered) => {
-    const ending = signal === 'SIGTERM' || signal === 'SIGINT';
     // A second request to stop is forwarded at once.
-    if (!ending || isDraining) {
+    if (!isEnding(signal) || isDraining) {
       if (!alreadyDelivered) send(signal);
       return;
     }
@@ -195,6 +199,10 @@ async function superviseChild(supervised: Supervised, signals: SignalRelay): Pro
   kill?.cancel();
   await service.close();
   return exitCode;
+}
+
+function isEnding(signal: NodeJS.Signals): boolean {
+  return signal === 'SIGTERM' || signal === 'SIGINT';
 }
 
 function endpointFlags(endpoints: readonly string[]): string {

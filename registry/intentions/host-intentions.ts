@@ -150,15 +150,14 @@ export class HostIntentions {
     return this.#guarded.size > 0 && this.#guarded.has(offerText({ service: labelOfService(service), host, port }));
   }
 
-  /** For a port that is offered. `unsure`: the guard or the cluster has not answered. `done`: nothing more will happen. */
+  /** For a port that is offered. `unsure`: the cluster may have a new intention. `done`: nothing more will happen. */
   progressOf({ port, service }: Pick<Offer, 'port' | 'service'>): 'unsure' | 'underWay' | 'done' {
     const isOwn = (key: string): boolean =>
       key.startsWith(`${guardPlacesPrefix}${service}/`) && key.endsWith(`~${port}`);
     const { state } = this.#guard;
     if (state === 'none' || state === 'open' || this.#inKernel?.placeKeys.some(isOwn)) return 'done';
-    if (this.#version === undefined) return 'unsure';
-    if (!this.#knowledge.intentions.has(service)) return 'done';
-    return state === 'running' ? 'underWay' : 'unsure';
+    if (this.#knowledge.intentions.has(service)) return 'underWay';
+    return this.#version === undefined ? 'unsure' : 'done';
   }
 
   /** The kernel keeps its plan, and the cluster the records. */

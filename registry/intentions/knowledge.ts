@@ -189,6 +189,8 @@ export class Knowledge {
     const { addresses, published } = this.#survey.facts;
     const [isLocal, isLoopback] = [ownAddressTest([...addresses, ...published, ...inner]), ownAddressTest([])];
     const localAddressesOf = (host: string): readonly string[] => {
+      // After a start without the cluster, the host does not know its address, but its ports are open.
+      if (host === '') return published;
       const found = this.#survey.addressesOf(host).filter(isLocal);
       // Other machines know the name of this one by another address.
       return canonicalAddress(host) === undefined && found.some(isLoopback) ? [...found, ...published] : found;

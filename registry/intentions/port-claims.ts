@@ -61,7 +61,11 @@ export function nextClaims(before: readonly Claim[], facts: ClaimFacts): Claim[]
     const isOver = hasExpired(next, nowMs) || (claim.isInner && !innerAddresses.has(claim.address));
     if (!isOver) claims.set(`${idOf(claim)} ${claim.address}`, next);
   }
-  for (const offer of offers) {
+  const standing = new Set(
+    [...claims.values()].flatMap((it) => (it.goneMs === undefined ? idOf({ ...it, host: '' }) : [])),
+  );
+  // An offer without an address needs no claim of its own if an earlier one stands for it.
+  for (const offer of offers.filter((it) => !standing.has(idOf(it)))) {
     for (const address of localAddressesOf(offer.host)) {
       const id = `${idOf(offer)} ${address}`;
       if (!claims.has(id)) claims.set(id, { ...offer, address, isInner: innerAddresses.has(address) });

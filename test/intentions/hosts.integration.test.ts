@@ -266,6 +266,15 @@ test('the port of `rollcall run` is guarded before its process starts', async (t
   await world.shows(keys, /places\/db/);
   const run = [...rollcall, ...'run --service=api --port=8031 -- nft list ruleset'.split(' ')];
   t.regex((await data.machine.run(run)).stdout, /8031/);
+
+  const runAt = (port) => run.map((word) => word.replace('8031', port));
+  await data.guard.end('SIGTERM');
+  t.regex((await data.machine.run(runAt('8034'))).stderr, /has not confirmed that port 8034 is guarded/);
+  await data.startGuard();
+
+  await world.core.end('SIGKILL');
+  await data.host.restart();
+  t.regex((await data.machine.run(runAt('8035'))).stdout, /8035/, 'the host does not know its address now');
 });
 
 test('the virtual name works where the plain one does: behind NAT, and at a machine that was opened', async (t) => {

@@ -45,6 +45,12 @@ test('a service keeps its port when its address changes', (t) => {
   t.is(holders([0, db, web], [1, web, moved], [lingerMs + 1, web, moved]), 'db db db');
 });
 
+test('an offer without an address keeps its earlier claim, and gets one if it has none', (t) => {
+  const before = next([], [db]);
+  t.deepEqual(next(before, [offer('db', { host: '' })]), next(before, [db]));
+  t.like(next(before, [offer('db', { host: '', port: 5433 })]), [{ port: 5432 }, { port: 5433 }]);
+});
+
 test('only root can give the same port at another address to another service', (t) => {
   const others = [offer('web', { host: '10.0.0.2' }), offer('cache', { host: '10.0.0.3', isTrusted: true })];
   t.deepEqual([...holdersOf(next([], [db, ...others]), guarded).ofClaims.values()], ['db', 'db', 'cache']);
