@@ -9,6 +9,7 @@ import type { Routes } from '../common/port/routes/routes.ts';
 import { isOpenToNetwork } from '../common/port/serve/exposure.ts';
 import { inTurns } from '../common/port/serve/pipelined-requests.ts';
 import { atMost } from '../common/runtime/at-most.ts';
+import { readBootId } from '../common/runtime/boot-id.ts';
 import type { Timer } from '../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { Declaration } from '../common/runtime/route-declaration.ts';
@@ -94,6 +95,7 @@ export function serveApi(parts: ApiParts): AgentApi {
     values.sessionsEndWithNode ? endsWithNodeMs(values.leaseTtl) : undefined,
   );
   const kv = new ConsulKv({
+    bootId: readBootId(),
     service: client,
     clock,
     random,

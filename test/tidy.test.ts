@@ -184,6 +184,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/wire/protobuf/generate.ts', 'source files: a build tool'],
   ['common/snapshot/bbolt/file-access.ts', 'bbolt files'],
   ['common/client/dial.ts', 'connections to endpoints'],
+  ['common/runtime/boot-id.ts', 'the id of this boot'],
   ['registry/keeper/tcp-reach.ts', 'connections to instances'],
   ['server/join/left-port-probe.ts', 'packets to the ports of removed hosts'],
   ['registry/keeper/quiet-socket.ts', 'connections to instances'],

@@ -1,6 +1,6 @@
 // What the agent does for the sessions of its node, whichever agent created them. It keeps those
-// alive that no client renews, so they end some time after the agent does, but outlive its restart.
-// And it ends a session when one of its checks is critical or gone.
+// alive that no client renews, so they end some time after the agent does, and outlive its restart but no
+// reboot. And it ends a session when one of its checks is critical or gone.
 
 import { followKeys } from '../../common/client/follow-keys.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
@@ -33,6 +33,8 @@ const deniedPauseMs = 300_000;
 export interface SessionKeeperOptions extends TaskEnvironment {
   readonly service: Service;
   readonly node: string;
+  /** Differs after a reboot, which has ended the programs that hold the sessions. Empty if it is not known. */
+  readonly bootId?: string | undefined;
   readonly sessions: Pick<SessionStore, 'end'>;
   /** The checks of this node and of its services, by id. */
   readonly checks: () => ReadonlyMap<string, CheckStatus>;
@@ -72,8 +74,9 @@ export class SessionKeeper {
    * Resolves when the sessions that the agent keeps have a whole TTL again, or after a few seconds.
    */
   async renew(): Promise<void> {
-    const { clock, service } = this.#options;
-    const leases = [...this.#sessions.values()].filter(isKeptByAgent).map(({ lease }) => lease);
+    const { bootId, clock, service } = this.#options;
+    const isKept = (it: Session): boolean => isKeptByAgent(it) && (!bootId || (it.bootId ?? bootId) === bootId);
+    const leases = [...this.#sessions.values()].filter(isKept).map(({ lease }) => lease);
     const isRenewed = await renewLeases(service, leases, { clock, timeoutMs: renewTimeoutMs });
     this.#retry?.cancel();
     if (!isRenewed && !this.#isClosed) this.#retry = clock.after(renewRetryMs, () => void this.renew());

@@ -15,7 +15,14 @@ import { sessionsPrefix } from '../../registry/model/key-kinds.ts';
 import { keyBytes, nodeSessionsPrefix, sessionKey, sessionLocksPrefix } from '../../registry/model/kv-layout.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import { grantLease, renewLease, revokeLease } from './lease-calls.ts';
-import { leaseTtlMs, readSession, type Session, type SessionSettings, storedSession } from './session.ts';
+import {
+  isKeptByAgent,
+  leaseTtlMs,
+  readSession,
+  type Session,
+  type SessionSettings,
+  storedSession,
+} from './session.ts';
 import { SessionLimit } from './session-limit.ts';
 
 const locksFreedAtOnce = 32;
@@ -24,6 +31,8 @@ export interface SessionStoreOptions {
   readonly service: Service;
   readonly clock: Clock;
   readonly random: Random;
+  readonly node: string;
+  readonly bootId?: string | undefined;
   readonly endedLocks: EndedLocks;
   readonly onCreated: () => void;
   /** Gets each session that is created or read, and the revision at which it existed. */
@@ -47,12 +56,13 @@ export class SessionStore {
 
   /** Resolves with the id. Rejects with a TooManySessionsError. */
   async create(settings: SessionSettings): Promise<string> {
-    const { random, service } = this.#options;
+    const { bootId, node, random, service } = this.#options;
     const ofNode = nodeSessionsPrefix(settings.node);
     await this.#limit.admit(settings);
     const id = newUuid(random);
     const lease = await grantLease(service, leaseTtlMs(settings));
-    const value = storedSession(settings);
+    const isOfBoot = bootId && settings.node === node && isKeptByAgent(settings);
+    const value = storedSession(isOfBoot ? { ...settings, bootId } : settings);
     const success = [put(keyBytes(sessionKey(id)), value, lease), put(keyBytes(ofNode + id), value, lease)];
     let createIndex: number;
     try {

@@ -29,6 +29,8 @@ export interface SessionSettings {
   readonly isOfOtherHost?: true;
   /** With `--sessions-end-with-node`: it ends when its host has been listed as failed for this long. */
   readonly endsWithNodeMs?: number;
+  /** The boot of its node's machine in which it was created, if that node's agent has created it and keeps it alive. */
+  readonly bootId?: string;
   /** The program that has created it, for the limit of sessions. Releases up to 0.4.0 do not record it. */
   readonly client?: Holder;
 }

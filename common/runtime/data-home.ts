@@ -2,8 +2,9 @@
 // the directory is copied, to another host or on the same one. What the directory says about
 // running processes and leases is then no longer valid.
 
-import { readFile, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { uptime } from 'node:os';
+import { readBootId } from './boot-id.ts';
 import type { Clock } from './clock.ts';
 
 export interface DataHome {
@@ -32,8 +33,6 @@ export function msSince(saved: SavedTime, home: DataHome, clock: Clock): number 
 
 /** The directory must exist. */
 export async function dataHome(dataDir: string): Promise<DataHome> {
-  // Only Linux has this file. Elsewhere, the id depends on the directory alone.
-  const bootId = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => '');
   const { ino } = await stat(dataDir);
-  return { id: `${bootId.trim()}:${ino}`, uptimeMs: () => Math.round(uptime() * 1000) };
+  return { id: `${readBootId()}:${ino}`, uptimeMs: () => Math.round(uptime() * 1000) };
 }

@@ -1,9 +1,10 @@
 // Adapter: the Unix socket between a host and its guard. The host sends one line of JSON, and gets one
 // back. The owner and the mode of the socket decide who may be the host.
 
-import { existsSync, readFileSync, readlinkSync } from 'node:fs';
+import { existsSync, readlinkSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
+import { readBootId } from '../../common/runtime/boot-id.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 import { type GuardStatus, messageBytesMax, openMark, type Plan } from './plan.ts';
 
@@ -20,7 +21,7 @@ export type GuardAnswer = GuardStatus | { readonly error: string };
 /** Names this boot and this network namespace. Empty on other systems than Linux. */
 export function readKernelId(): string {
   try {
-    return `${readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim()} ${readlinkSync('/proc/self/ns/net')}`;
+    return `${readBootId()} ${readlinkSync('/proc/self/ns/net')}`;
   } catch {
     return '';
   }

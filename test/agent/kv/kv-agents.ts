@@ -30,10 +30,11 @@ export class KvAgents {
     this.#seed = seed;
   }
 
-  start(node: string): ConsulKv {
+  start(node: string, bootId = 'first'): ConsulKv {
     const kv = new ConsulKv({
       ...{ service: this.etcd.service, clock: this.clock, random: seededRandom(this.#seed++), log: silentLogger },
       node,
+      bootId,
       checks: () => this.checks,
       nodes: {
         of: async () => this.checks,

@@ -97,6 +97,17 @@ test('a client that waits for a lock hears at once that its session has ended', 
   t.deepEqual((await clock.outcome(b.store.key('lock'))).entries, []);
 });
 
+test('a session without a TTL does not outlive a quick reboot of its machine', async (t) => {
+  const agents = new KvAgents(t);
+  const before = agents.start('host-a');
+  const old = await agents.session(before);
+  before.close();
+  const after = agents.start('host-a', 'second');
+  const young = await agents.session(after);
+  await agents.clock.runFor(35_000);
+  t.deepEqual([...(await agents.clock.outcome(after.sessions.existing([old, young])))], [young]);
+});
+
 test('a session without a TTL lives with the agent of its node, and outlives its restart', async (t) => {
   const agents = new KvAgents(t);
   const { clock } = agents;
