@@ -91,10 +91,12 @@ export function decide(key: string, { saved, current, isRegistration }: KeyState
  * The bytes to store for a value of the backup. An entry of Consul's KV comes back without its
  * lock, and its count of locks never decreases, because clients use it for fencing.
  */
-export function restoredValue({ key, lockIndex }: Write, saved: Buffer): Buffer {
+export function restoredValue({ action, key, lockIndex }: Write, saved: Buffer): Buffer {
   if (!key.startsWith(dataPrefix)) return saved;
   const entry = readStoredValue(saved);
-  return storedValue({ ...entry, lockIndex: Math.max(entry.lockIndex, lockIndex), holder: undefined });
+  // An etcd client may have dropped a lock that is still held. Agents put that back only while the count is 0.
+  const count = action === 'replace' && lockIndex === 0 ? 0 : Math.max(entry.lockIndex, lockIndex);
+  return storedValue({ ...entry, lockIndex: count, holder: undefined });
 }
 
 /** Covers what a restore brings back: of an entry of Consul's KV, only value and flags. */
