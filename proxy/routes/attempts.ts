@@ -268,10 +268,14 @@ export class Attempts implements LegOwner, TimedLoop {
     return true;
   }
 
-  /** A refusal is no evidence against the instance, and another one may be at a port that is open. */
+  /**
+   * A refusal is no evidence against the instance, and another one may be at a port that is open. But it is no
+   * reason to fail over to another datacenter, where the intention of this one does not apply.
+   */
   #openAdmitted(leg: Leg): boolean {
     leg.isOnTrial = this.#trialsLeft > 0 && this.#isGuess(leg);
-    const isDenied = this.#isDenied(leg);
+    const isEscape = this.#denial !== undefined && leg.attempt?.instance.datacenter !== undefined;
+    const isDenied = isEscape || this.#isDenied(leg);
     if (isDenied) this.#end(leg);
     else this.#work.open(leg);
     return !isDenied;

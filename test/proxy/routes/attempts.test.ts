@@ -58,6 +58,26 @@ function registryOf(instances: Record<string, Registered>, isFrozen = false): Re
 
 const idsOf = (legs: readonly Leg[]): string => legs.map(({ attempt }) => attempt!.instance.id).join('');
 
+test('a caller that an intention refuses may try the other instances, but none in another datacenter', (t) => {
+  const { balancer, clock } = registryOf(ranked);
+  const pick = balancer.pick.bind(balancer);
+  balancer.pick = (...given) => {
+    const attempt = pick(...given);
+    if (attempt?.instance.id === 'c') Object.assign(attempt.instance, { datacenter: 'dc2' });
+    return attempt;
+  };
+  const outcomeIfRefusedAt = (refusing: string) => {
+    let outcome = '';
+    const refusalOf = (_sender, _place, { id }) => (refusing.includes(id) ? 'refused' : undefined);
+    const gate = { passed: new Set(), addressFor() {}, isGuess: () => false, refusalOf };
+    const open = (leg: Leg) => (outcome = idsOf([leg]));
+    const work = { isRequest: true, repeat: 'safe', open, abort: ({ kind }) => (outcome = kind), ended() {} };
+    new Attempts({ balancer, clock, gate }, work, { target: { service: 'web' }, limits: defaults }).start();
+    return outcome;
+  };
+  t.deepEqual(['a', 'ab'].map(outcomeIfRefusedAt), ['b', 'denied']);
+});
+
 test('what is repeated depends on the work and on how its instance has failed', (t) => {
   const expected = {
     safe: { broken: 'ab', timeout: 'ab', stale: 'aa', declined: 'aa' },
