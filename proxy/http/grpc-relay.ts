@@ -220,7 +220,8 @@ export class GrpcRelay implements Work, StreamReceiver {
         end(fields);
       },
       aborted: ({ code, message, source, unprocessed }) => {
-        if (unprocessed || source !== 'peer') {
+        // The reset of one instance must not end a request that another one may answer.
+        if (unprocessed || source !== 'peer' || (this.#httpStatus === 0 && repeats.has(this.#call.head.method))) {
           leg.lost(unprocessed ? 'declined' : 'broken', message);
           return;
         }

@@ -33,8 +33,8 @@ export function createHttp2Side({ balancer, clock, limits, peerOf }: HttpContext
       const isRelayed = (head: RequestHead): boolean => {
         if (isGrpc(head)) return true;
         if (peer.destination !== undefined && clock.monotonicMs() >= knownUntilMs) {
-          needsHttp2 = balancer.isGrpc(peer.destination) ?? needsHttp2;
-          knownUntilMs = clock.monotonicMs() + protocolMs;
+          const found = balancer.isGrpc(peer.destination);
+          if (found !== undefined) [needsHttp2, knownUntilMs] = [found, clock.monotonicMs() + protocolMs];
         }
         return needsHttp2 && head.method !== 'CONNECT';
       };
