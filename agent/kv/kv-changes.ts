@@ -15,7 +15,7 @@ import type { Event, ResponseHeader } from '../../common/wire/api/generated/mess
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { dataPrefix, kvPrefix, locksPrefix, sessionsPrefix } from '../../registry/model/key-kinds.ts';
 import { readStoredValue } from '../../registry/model/kv-entry.ts';
-import { dataKey, sessionKey } from '../../registry/model/kv-layout.ts';
+import { lockedKey, sessionKey } from '../../registry/model/kv-layout.ts';
 import { RecentDeletions } from './recent-deletions.ts';
 import { StorePulse } from './store-pulse.ts';
 
@@ -292,11 +292,6 @@ export class KvChanges implements WatchedView {
     this.#unlocked.get(key)?.cancel();
     this.#unlocked.delete(key);
   }
-}
-
-/** `/rollcall-kv/locks/ID/config/web` -> `/rollcall-kv/data/config/web`. */
-function lockedKey(lock: string): string {
-  return dataKey(lock.slice(lock.indexOf('/', locksPrefix.length) + 1));
 }
 
 function call(listeners: ReadonlySet<ChangeListener>, revision: number): void {

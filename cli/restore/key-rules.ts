@@ -34,6 +34,8 @@ export interface KeyStates {
   readonly saved: Saved | undefined;
   readonly current: Row | undefined;
   readonly isRegistration: boolean;
+  /** A session has the note of a lock on it. */
+  readonly isNoted?: boolean;
 }
 
 /** These areas describe the running cluster, so an older value of an unknown kind would be false too. */
@@ -72,7 +74,7 @@ export function savedState(key: string, { value, lease }: Row): Saved {
   return isTransient ? { kind: 'transient' } : { kind: 'value', digest: digestOf(key, value) };
 }
 
-export function decide(key: string, { saved, current, isRegistration }: KeyStates): Decision {
+export function decide(key: string, { saved, current, isRegistration, isNoted }: KeyStates): Decision {
   if (saved?.kind === 'transient') return { action: 'ignore' };
   if (current === undefined) {
     return saved === undefined ? { action: 'ignore' } : { action: 'create', key, modRevision: 0, lockIndex: 0 };
@@ -80,7 +82,9 @@ export function decide(key: string, { saved, current, isRegistration }: KeyState
   // The name may belong to another machine now.
   if (key.startsWith(hostsPrefix)) return { action: 'ignore' };
   const entry = key.startsWith(dataPrefix) ? readStoredValue(current.value) : undefined;
-  const isInUse = current.lease !== 0n || entry?.holder !== undefined || entry?.flags === semaphoreFlags;
+  // A put of an etcd client drops the holder from the value, but does not end the lock.
+  const isLocked = entry?.holder !== undefined || (isNoted === true && entry?.lockIndex === 0);
+  const isInUse = current.lease !== 0n || isLocked || entry?.flags === semaphoreFlags;
   const basis = { key, modRevision: current.modRevision, lockIndex: entry?.lockIndex ?? 0 };
   if (saved === undefined) return isInUse || isRegistration ? { action: 'ignore' } : { action: 'delete', ...basis };
   if (saved.digest === digestOf(key, current.value)) return { action: 'equal' };
@@ -91,12 +95,10 @@ export function decide(key: string, { saved, current, isRegistration }: KeyState
  * The bytes to store for a value of the backup. An entry of Consul's KV comes back without its
  * lock, and its count of locks never decreases, because clients use it for fencing.
  */
-export function restoredValue({ action, key, lockIndex }: Write, saved: Buffer): Buffer {
+export function restoredValue({ key, lockIndex }: Write, saved: Buffer): Buffer {
   if (!key.startsWith(dataPrefix)) return saved;
   const entry = readStoredValue(saved);
-  // An etcd client may have dropped a lock that is still held. Agents put that back only while the count is 0.
-  const count = action === 'replace' && lockIndex === 0 ? 0 : Math.max(entry.lockIndex, lockIndex);
-  return storedValue({ ...entry, lockIndex: count, holder: undefined });
+  return storedValue({ ...entry, lockIndex: Math.max(entry.lockIndex, lockIndex), holder: undefined });
 }
 
 /** Covers what a restore brings back: of an entry of Consul's KV, only value and flags. */

@@ -1,8 +1,11 @@
 // Compares the keys of a backup with those of the cluster, and lists the writes that remove the
 // differences. It writes nothing; key-rules.ts decides about each key.
 
+import { unless } from '../../common/wire/api/errors.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { isKeptRecord, purgedAmong } from '../../registry/kv/kept-records.ts';
+import { dataPrefix, locksPrefix } from '../../registry/model/key-kinds.ts';
+import { lockedKey } from '../../registry/model/kv-layout.ts';
 import type { BackupKey } from './backup-keys.ts';
 import { batches } from './batches.ts';
 import type { ClusterKeys } from './cluster-keys.ts';
@@ -37,10 +40,11 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const { backup, cluster, prefix, registrations, budget, onProgress } = options;
   const plan: RestorePlan = { puts: new Map(), deletions: [], inUse: [], equal: 0, transient: 0 };
   const unseen = new Set(backup.keys());
+  const noted = await notedKeys(cluster, prefix);
   const add = (key: string, current: KeyValue | undefined): void => {
     const saved = backup.get(key)?.saved;
     const isRegistration = registrations.some((each) => key.startsWith(each));
-    const decision = decide(key, { saved, current, isRegistration });
+    const decision = decide(key, { saved, current, isRegistration, isNoted: noted.has(key) });
     if (saved?.kind === 'transient') plan.transient++;
     if (decision.action === 'equal') plan.equal++;
     if (decision.action === 'inUse') plan.inUse.push(key);
@@ -70,4 +74,14 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
 
 async function* comparableKeys(cluster: ClusterKeys, prefix: string): AsyncGenerator<string> {
   for await (const key of cluster.names(prefix)) if (isRestored(key, prefix)) yield key;
+}
+
+/** The keys of Consul's KV that sessions have locked. A user with rights to only some keys gets none. */
+async function notedKeys(cluster: ClusterKeys, prefix: string): Promise<ReadonlySet<string>> {
+  const keys = new Set<string>();
+  if (!dataPrefix.startsWith(prefix) && !prefix.startsWith(dataPrefix)) return keys;
+  await unless(['permissionDenied'], async () => {
+    for await (const note of cluster.names(locksPrefix)) keys.add(lockedKey(note));
+  });
+  return keys;
 }

@@ -31,3 +31,8 @@ export function delayKey(key: string): string {
 export function keyBytes(key: string): Buffer {
   return Buffer.from(key, 'latin1');
 }
+
+/** `/rollcall-kv/locks/ID/config/web` -> `/rollcall-kv/data/config/web`. */
+export function lockedKey(lock: string): string {
+  return dataKey(lock.slice(lock.indexOf('/', locksPrefix.length) + 1));
+}

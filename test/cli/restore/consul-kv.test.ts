@@ -72,9 +72,14 @@ test('values and flags come back and wake a blocking query; locks neither end no
   t.deepEqual(await (await fetch(url(`session/info/${destroyed}`))).json(), []);
   for (const key of orphans) await change(`${key}?acquire=${holder}`);
 
-  const dropping = JSON.stringify({ key: btoa('/rollcall-kv/data/orphan-equal'), value: btoa('careless') });
-  await fetch(`${cluster.endpoint}/v3/kv/put`, { method: 'POST', body: dropping });
-  t.regex((await cluster.restore()).stdout, /replaced: 1/);
-  const second = await fetch(url(`kv/orphan-equal?acquire=${ephemeral}`), { method: 'PUT' });
-  t.false(await second.json(), 'a lock that an etcd client has dropped is still held');
+  const dropped = ['orphan-equal', 'new-lock'];
+  for (const key of dropped) {
+    const body = JSON.stringify({ key: btoa(`/rollcall-kv/data/${key}`), value: btoa('careless') });
+    await fetch(`http://${cluster.endpoint}/v3/kv/put`, { method: 'POST', body });
+  }
+  await cluster.restore();
+  for (const key of dropped) {
+    const second = await fetch(url(`kv/${key}?acquire=${ephemeral}`), { method: 'PUT' });
+    t.false(await second.json(), `${key} has lost only its first line, and is still locked`);
+  }
 });
