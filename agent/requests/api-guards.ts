@@ -7,6 +7,7 @@ import type { Context } from 'koa';
 import type { Guard } from '../../common/port/routes/routes.ts';
 import type { AccessScope } from '../../common/port/serve/access-tokens.ts';
 import { assert } from '../../common/runtime/assert.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import { toWrite } from '../../registry/acl/rights.ts';
 import type { RouteNeeds } from '../../registry/acl/route-needs.ts';
 import { Refusal } from '../refusal.ts';
@@ -23,6 +24,7 @@ const clusterReads = /^\/(v1\/(kv|session)|ui\/data\/keys?)\b/;
 const clusterWrites = /^\/(v1\/(agent\/force-leave|catalog|event|kv|query|session|txn)|ui\/data)\b/;
 
 export interface GuardOptions extends KnownDatacenters {
+  readonly clock?: Clock;
   /** Resolves when the ACLs that are enforced are current. Rejects with a Refusal. */
   readonly confirmAcls?: (signal: AbortSignal) => Promise<void>;
 }
@@ -42,8 +44,10 @@ export function apiGuards(access: ApiAccess, known?: GuardOptions): Readonly<Rec
     if (needs !== 'nothing' && !access.knowsAcls) await access.learnAcls();
     // A token that is new, changed or deleted changes the answer.
     const needsCurrent = context.query.consistent !== undefined || (access.followsAcls && needsCluster(context));
-    if (needs !== 'nothing' && needsCurrent) await known?.confirmAcls?.(clientSignal(context));
-    else if (access.followsAcls) context.state.confirmAcls = () => known?.confirmAcls?.(clientSignal(context));
+    if (needs !== 'nothing' && needsCurrent) {
+      context.state.arrivedMs = known?.clock?.monotonicMs();
+      await known?.confirmAcls?.(clientSignal(context));
+    } else if (access.followsAcls) context.state.confirmAcls = () => known?.confirmAcls?.(clientSignal(context));
     judge(right, context, needs);
     if (known !== undefined) await refuseOtherPlaces(context, known);
   };

@@ -64,7 +64,8 @@ export class KvWaits {
   ): Promise<Indexed<T>> {
     const { index: known, waitMs } = readQuery(context.query);
     const { changes, clock, guard, staleReads } = this.#kv;
-    const startMs = clock.monotonicMs();
+    // The confirmation of the ACLs counts towards the wait.
+    const { arrivedMs: startMs = clock.monotonicMs() } = context.state as { readonly arrivedMs?: number };
     const accepted = acceptedAge(context);
     const subject = `kv ${topic.isTree} ${topic.key}`;
     const withRights = (index: number, credible: number): number =>
