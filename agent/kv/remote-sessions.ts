@@ -152,9 +152,10 @@ export class RemoteSessions {
   async #isFailing(judged: Judged): Promise<boolean> {
     const { clock, nodes } = this.#options;
     const { failure, session } = judged;
-    // Nobody may have been watching while the host was away, and the lease of such a session does not expire.
-    const since = session.isOfOtherHost && session.createIndex;
-    const revision = session.isAgentless && !since ? 0 : ((await nodes.failedAt(session.node, since)) ?? 0);
+    // Nobody may have been watching while the host was away, and without a TTL, the lease of such a session does not expire.
+    const since = session.isOfOtherHost && session.ttlMs === 0 ? session.createIndex : undefined;
+    const hasHost = !session.isAgentless || session.isOfOtherHost;
+    const revision = hasHost ? ((await nodes.failedAt(session.node, since)) ?? 0) : 0;
     if (session.isAgentless && revision === 0) {
       judged.failure = undefined;
       return checkProblem(await nodes.of(session.node), session) !== undefined;
