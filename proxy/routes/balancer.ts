@@ -103,6 +103,12 @@ export class Balancer {
     return speaksGrpc(this.#resolve(destination), this.rulesOf(destination).protocol);
   }
 
+  /** Whether DNS would give clients the instances of our own datacenter. */
+  isAnsweredAtHome(destination: Destination): boolean {
+    const resolution = this.#resolve(destination);
+    return resolution?.kind === 'found' && resolution.tier.place.isHome;
+  }
+
   /** See `atDialedPort`. Call this when nothing is pending. */
   atPort(destination: Destination, dialedPort: () => number | undefined): Destination {
     return atDialedPort(destination, this.#resolve(destination), dialedPort);

@@ -58,8 +58,9 @@ function registryOf(instances: Record<string, Registered>, isFrozen = false): Re
 
 const idsOf = (legs: readonly Leg[]): string => legs.map(({ attempt }) => attempt!.instance.id).join('');
 
-test('a caller that an intention refuses may try the other instances, but none in another datacenter', (t) => {
-  const { balancer, clock } = registryOf(ranked);
+test('a caller that an intention refuses may try the other instances, but no stand-in of another datacenter', (t) => {
+  const registry = registryOf(ranked);
+  const { balancer, clock } = registry;
   const pick = balancer.pick.bind(balancer);
   balancer.pick = (...given) => {
     const attempt = pick(...given);
@@ -68,7 +69,8 @@ test('a caller that an intention refuses may try the other instances, but none i
   };
   const outcomeIfRefusedAt = (refusing: string) => {
     let outcome = '';
-    const refusalOf = (_sender, _place, { id }) => (refusing.includes(id) ? 'refused' : undefined);
+    const isAdmitted = ({ datacenter, id = 'b' }) => datacenter !== undefined || !refusing.includes(id);
+    const refusalOf = (_sender, _place, instance) => (isAdmitted(instance) ? undefined : 'refused');
     const gate = { passed: new Set(), addressFor() {}, isGuess: () => false, refusalOf };
     const open = (leg: Leg) => (outcome = idsOf([leg]));
     const work = { isRequest: true, repeat: 'safe', open, abort: ({ kind }) => (outcome = kind), ended() {} };
@@ -76,6 +78,8 @@ test('a caller that an intention refuses may try the other instances, but none i
     return outcome;
   };
   t.deepEqual(['a', 'ab'].map(outcomeIfRefusedAt), ['b', 'denied']);
+  for (const _ of 'ab') registry.refused();
+  t.deepEqual(['', 'ab'].map(outcomeIfRefusedAt), ['c', 'denied'], 'the proxy now avoids both of ours');
 });
 
 test('what is repeated depends on the work and on how its instance has failed', (t) => {
