@@ -95,7 +95,7 @@ export class GrpcRelay implements Work, StreamReceiver {
     const { http2Pool } = this.#context;
     const waiting = {
       limits: this.#attempts.limits,
-      headBytes: this.#call.head.fields.reduce((sum, { size }) => sum + size, 0),
+      fields: this.#call.head.fields,
       ready: (upstream: Http2Upstream) => this.#send(leg, upstream),
       failed: (cause: string) => leg.lost('broken', cause),
     };

@@ -3,6 +3,7 @@
 
 import type { LostTest } from '../../common/client/open-sockets.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { HeaderField } from '../../common/wire/http2/header-field.ts';
 import { unreadSweepMs } from '../../common/wire/unread-output.ts';
 import type { Limits } from '../routes/limits.ts';
 import type { Place } from '../routes/open-instance.ts';
@@ -19,7 +20,7 @@ const ordinaryHeadBytesMax = 4 * 1024;
 
 export interface Waiting {
   readonly limits: Limits;
-  readonly headBytes: number;
+  readonly fields: readonly HeaderField[];
   /** The call may open its stream on this connection. */
   ready(upstream: Http2Upstream): void;
   /** There is no connection. The call has not been sent. */
@@ -128,10 +129,11 @@ export class Http2Pool {
 
 /**
  * A connection keeps its options, so calls under changed rules get a new one. Calls with large headers share
- * one only with calls whose headers are less than twice as large.
+ * one only if their largest field, and all fields together, have the same number of KiB.
  */
-function keyFor(place: Place, { headBytes, limits: { hasPreamble, unreadMs } }: Waiting): string {
-  const size = Math.max(0, Math.ceil(Math.log2(headBytes / ordinaryHeadBytesMax)));
+function keyFor(place: Place, { fields, limits: { hasPreamble, unreadMs } }: Waiting): string {
+  const bytes = fields.reduce((sum, field) => sum + field.size, 0);
+  const size = bytes > ordinaryHeadBytesMax && `${bytes >> 10} ${Math.max(...fields.map((it) => it.size)) >> 10}`;
   return hasPreamble || unreadMs || size ? `${keyOf(place)} ${hasPreamble} ${unreadMs} ${size}` : keyOf(place);
 }
 

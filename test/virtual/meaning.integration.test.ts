@@ -208,7 +208,7 @@ test('a plain request to a gRPC service arrives as it does by plain name, and a 
       stream.on('wantTrailers', () => stream.sendTrailers({ sum: '7' })).on('close', () => resolve('closed', session.destroy()));
       stream.on('response', (it) => resolve([it[':status'], it.seen].join())).resume().end(body);
     });
-    const put = { ':method': 'PUT', 'content-length': 5 }, slow = ask({ ...put, ':method': 'POST', pause: 1000 }, 'hello');
+    const put = { ':method': 'PUT', 'content-length': 5 }, slow = ask({ ...put, ':method': 'POST', pause: 1000, a: 'a'.repeat(5000), b: 'b'.repeat(4000) }, 'hello');
     Promise.all([ask({}), ask({ ':method': 'HEAD' }), ask(put, 'hello')]).then(async (answers) => {
       await ask({ cookie: 'x'.repeat(12000) });
       console.log([...answers, await slow].join(' '));
