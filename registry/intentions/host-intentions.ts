@@ -156,7 +156,7 @@ export class HostIntentions {
       key.startsWith(`${guardPlacesPrefix}${service}/`) && key.endsWith(`~${port}`);
     const { state } = this.#guard;
     if (state === 'none' || state === 'open' || this.#inKernel?.placeKeys.some(isOwn)) return 'done';
-    if (this.#knowledge.intentions.has(service)) return 'underWay';
+    if (this.#knowledge.intentions.get(service)?.mode === 'enforce') return 'underWay';
     return this.#version === undefined ? 'unsure' : 'done';
   }
 
@@ -187,8 +187,7 @@ export class HostIntentions {
     if (version === this.#version) return;
     if (this.#version === undefined) this.#records.audit();
     this.#version = version;
-    if (version === undefined) return;
-    this.#knowledge.read(catalog.routing.intentions);
+    if (version !== undefined) this.#knowledge.read(catalog.routing.intentions);
     this.changed();
   }
 
@@ -227,7 +226,8 @@ export class HostIntentions {
   #plan(): Planned {
     const { state, status } = this.#guard;
     const hasGuard = state !== 'none';
-    const gathered = this.#knowledge.gather(this.#local!(), hasGuard ? (status?.sshPorts ?? []) : undefined);
+    const sshPorts = hasGuard ? (status?.sshPorts ?? []) : undefined;
+    const gathered = this.#knowledge.gather(this.#local!(), sshPorts, this.#version === undefined);
     const { intentions, saved } = this.#knowledge;
     const { effects, plan } = makePlan(gathered.machine, saved.services);
     const result = {

@@ -24,6 +24,8 @@ import { ownAddressTest } from './verdict.ts';
 /** Later releases read this form, so fields may only be added. */
 export interface SavedKnowledge {
   readonly services: readonly KnownService[];
+  /** The intentions of the other services, in case one of them gets an instance here during an outage. */
+  readonly others?: readonly (readonly [service: string, StoredIntention])[];
   /** No intention had a later revision when `services` was last complete. */
   readonly revision: number;
   readonly claims: readonly Claim[];
@@ -83,7 +85,10 @@ export class Knowledge {
     this.#options = options;
     this.#survey = new Survey(options, saved.survey);
     this.#services = new KnownServices(options);
-    this.#intentions = new Map(saved.services.map(({ intention, service }) => [service, intention]));
+    this.#intentions = new Map([
+      ...(saved.others ?? []),
+      ...saved.services.map((it) => [it.service, it.intention] as const),
+    ]);
   }
 
   get intentions(): ReadonlyMap<string, StoredIntention> {
@@ -126,7 +131,7 @@ export class Knowledge {
   }
 
   /** `sshPorts` is undefined on a machine without a guard, which has only the callers of its settings. */
-  gather(local: LocalFacts, sshPorts: readonly number[] | undefined): Gathered {
+  gather(local: LocalFacts, sshPorts: readonly number[] | undefined, isAway = false): Gathered {
     const { allows, callers: settings, node, stamped, trusted } = this.#options;
     const hasGuard = sshPorts !== undefined;
     const containers = hasGuard ? (local.containers ?? this.saved.containers) : [];
@@ -142,7 +147,12 @@ export class Knowledge {
     const wanted = [...all, ...(hasGuard ? this.saved.claims : [])].filter((it) => this.#intentions.has(it.service));
     const names = distinct([...declared.map(({ name }) => name), ...wanted.map(({ service }) => service)]);
     const doubted = names.filter((name) => !allows(name));
-    this.#survey.need({ advertised: local.advertised, hosts: distinct(wanted.map(({ host }) => host)), doubted });
+    this.#survey.need({
+      advertised: local.advertised,
+      hosts: distinct(wanted.map(({ host }) => host)),
+      doubted,
+      hasGuard,
+    });
     const survey = this.#survey.facts;
     const refused = new Set(doubted.filter((name) => !survey.granted.includes(name)));
     const isPermitted = ({ service }: Offer): boolean => !refused.has(service) && survey.cores !== undefined;
@@ -168,7 +178,7 @@ export class Knowledge {
       reserved: [...ports.map((port) => ({ address: '', port })), ...survey.ownPlaces],
     };
     this.saved = { ...this.saved, claims, containers, departed, survey };
-    const isFresh = hasGuard && this.#follow(machine) && (wanted.length === 0 || survey.cores !== undefined);
+    const isFresh = hasGuard && this.#follow(machine, isAway) && (wanted.length === 0 || survey.cores !== undefined);
     return { machine, isFresh, refused: declared.flatMap(({ name }) => (refused.has(name) ? name : [])) };
   }
 
@@ -178,10 +188,12 @@ export class Knowledge {
   }
 
   /** Returns whether this process has read all that the machine needs. */
-  #follow(machine: MachineFacts): boolean {
-    const { isComplete, services } = this.#services.update(machine, this.#intentions, this.saved.services);
+  #follow(machine: MachineFacts, isAway: boolean): boolean {
+    const { isComplete, services } = this.#services.update(machine, this.#intentions, this.saved.services, isAway);
+    const concerned = new Set(services.map(({ service }) => service));
+    const others = [...this.#intentions].filter(([service]) => !concerned.has(service));
     const revision = isComplete ? this.#revision : undefined;
-    this.saved = { ...this.saved, services, revision: revision ?? this.saved.revision };
+    this.saved = { ...this.saved, services, others, revision: revision ?? this.saved.revision };
     return revision !== undefined;
   }
 

@@ -27,11 +27,12 @@ export class KnownServices {
     this.#options = options;
   }
 
-  /** Without `isComplete`, some services are missing or are as in `last`. */
+  /** Without `isComplete`, some services are missing or are as in `last`. `isAway`: the cluster cannot be read. */
   update(
     machine: MachineFacts,
     intentions: ReadonlyMap<string, StoredIntention>,
     last: readonly KnownService[],
+    isAway = false,
   ): { readonly services: readonly KnownService[]; readonly isComplete: boolean } {
     const here = new Set([...machine.offers, ...machine.claims].map(({ service }) => service));
     const before = new Map(last.map((known) => [known.service, known]));
@@ -53,7 +54,11 @@ export class KnownServices {
       }
       isComplete = false;
       // A caller that was the whole machine until this start needs its filter at once, or receivers would cut it.
-      return known?.calledBy === undefined ? (known ?? []) : { ...known, calledBy };
+      const kept = known?.calledBy === undefined ? known : { ...known, calledBy };
+      const isFirstHere = here.has(service) && kept?.callers === undefined;
+      const first = { service, intention, places: [], ...kept, callers: [] };
+      // No client is sent to an instance before it is guarded, so its port can be closed until its callers are known.
+      return isAway && isFirstHere && first.intention.mode === 'enforce' ? first : (kept ?? []);
     });
     this.#dropUnneeded();
     return { services, isComplete };

@@ -49,6 +49,8 @@ export interface SurveyNeeds {
   readonly hosts: readonly string[];
   /** The names in use that the join token does not allow. */
   readonly doubted: readonly string[];
+  /** The first instance may arrive while the core nodes are away, so they are read once before that. */
+  readonly hasGuard: boolean;
 }
 
 export interface SurveyOptions extends TaskEnvironment {
@@ -130,8 +132,8 @@ export class Survey {
 
   async #ask(): Promise<number> {
     const { askForRights, service } = this.#options;
-    const { doubted, hosts } = this.#needs!;
-    if (hosts.length > 0) {
+    const { doubted, hasGuard, hosts } = this.#needs!;
+    if (hosts.length > 0 || (hasGuard && this.facts.cores === undefined)) {
       const { members } = await service.memberList(MemberListRequest.create({}), outgoingCall({ timeoutMs }));
       const urls = distinct(members.flatMap(({ clientUrls, peerUrls }) => [...clientUrls, ...peerUrls]));
       const cores = urls

@@ -1,5 +1,6 @@
 // Intentions from the command to the packet: real hosts, guards and kernels in a secured cluster.
 
+import { readFileSync } from 'node:fs';
 import { startFakeEngine } from '../agent/docker/fake-engine.ts';
 import { eventually } from '../harness/eventually.ts';
 import { missingIsolation } from '../harness/isolated-machine.ts';
@@ -262,6 +263,7 @@ test('the port of `rollcall run` is guarded before its process starts', async (t
   const data = await world.join('data', { directory });
   await data.machine.shell(`mount -t tmpfs tmpfs /run && ln -s ${directory} /run/rollcall-guard`);
   for (const service of ['api', 'db']) await change(world, `allow 10.9.0.0/24 ${service} --force`);
+  await change(world, 'mode api enforce --force');
   await data.register('db', 5432);
   await world.shows(keys, /places\/db/);
   const run = [...rollcall, ...'run --service=api --port=8031 -- nft list ruleset'.split(' ')];
@@ -272,9 +274,16 @@ test('the port of `rollcall run` is guarded before its process starts', async (t
   t.regex((await data.machine.run(runAt('8034'))).stderr, /has not confirmed that port 8034 is guarded/);
   await data.startGuard();
 
+  await change(world, 'allow billing new --force');
+  await change(world, 'mode new enforce --force');
+  await eventually('the host has saved it', async () =>
+    readFileSync(`${directory}/host/intentions.json`, 'utf8').match(/"new".*enforce/),
+  );
   await world.core.end('SIGKILL');
   await data.host.restart();
   t.regex((await data.machine.run(runAt('8035'))).stdout, /8035/, 'the host does not know its address now');
+  const ofNew = runAt('8036').map((word) => word.replace('=api', '=new'));
+  t.regex((await data.machine.run(ofNew)).stdout, /8036/, 'nor has it ever read the callers of this service');
 });
 
 test('the virtual name works where the plain one does: behind NAT, and at a machine that was opened', async (t) => {
