@@ -25,6 +25,8 @@ export interface Write {
   readonly modRevision: number;
   /** How often an entry of Consul's KV has been locked; 0 for other keys. */
   readonly lockIndex: number;
+  /** It may have a lock that its value does not show. Agents put that back only while its `lockIndex` is 0. */
+  readonly mayHideLock?: boolean;
 }
 
 /** `equal`: it has the value of the backup. `inUse`: it differs, but has a lease or a lock. */
@@ -34,8 +36,8 @@ export interface KeyStates {
   readonly saved: Saved | undefined;
   readonly current: Row | undefined;
   readonly isRegistration: boolean;
-  /** A session has the note of a lock on it. */
-  readonly isNoted?: boolean;
+  /** Whether a session has the note of a lock on it; undefined if this user may not know. */
+  readonly isNoted: boolean | undefined;
 }
 
 /** These areas describe the running cluster, so an older value of an unknown kind would be false too. */
@@ -88,17 +90,22 @@ export function decide(key: string, { saved, current, isRegistration, isNoted }:
   const basis = { key, modRevision: current.modRevision, lockIndex: entry?.lockIndex ?? 0 };
   if (saved === undefined) return isInUse || isRegistration ? { action: 'ignore' } : { action: 'delete', ...basis };
   if (saved.digest === digestOf(key, current.value)) return { action: 'equal' };
-  return isInUse ? { action: 'inUse' } : { action: 'replace', ...basis };
+  const mayHideLock = isNoted === undefined && entry?.lockIndex === 0;
+  return isInUse ? { action: 'inUse' } : { action: 'replace', ...basis, mayHideLock };
 }
 
 /**
  * The bytes to store for a value of the backup. An entry of Consul's KV comes back without its
  * lock, and its count of locks never decreases, because clients use it for fencing.
  */
-export function restoredValue({ key, lockIndex }: Write, saved: Buffer): Buffer {
+export function restoredValue({ key, lockIndex, mayHideLock }: Write, saved: Buffer): Buffer {
   if (!key.startsWith(dataPrefix)) return saved;
   const entry = readStoredValue(saved);
-  return storedValue({ ...entry, lockIndex: Math.max(entry.lockIndex, lockIndex), holder: undefined });
+  return storedValue({
+    ...entry,
+    lockIndex: mayHideLock ? 0 : Math.max(entry.lockIndex, lockIndex),
+    holder: undefined,
+  });
 }
 
 /** Covers what a restore brings back: of an entry of Consul's KV, only value and flags. */

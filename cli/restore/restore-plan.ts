@@ -44,7 +44,7 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const add = (key: string, current: KeyValue | undefined): void => {
     const saved = backup.get(key)?.saved;
     const isRegistration = registrations.some((each) => key.startsWith(each));
-    const decision = decide(key, { saved, current, isRegistration, isNoted: noted.has(key) });
+    const decision = decide(key, { saved, current, isRegistration, isNoted: noted?.has(key) });
     if (saved?.kind === 'transient') plan.transient++;
     if (decision.action === 'equal') plan.equal++;
     if (decision.action === 'inUse') plan.inUse.push(key);
@@ -76,12 +76,12 @@ async function* comparableKeys(cluster: ClusterKeys, prefix: string): AsyncGener
   for await (const key of cluster.names(prefix)) if (isRestored(key, prefix)) yield key;
 }
 
-/** The keys of Consul's KV that sessions have locked. A user with rights to only some keys gets none. */
-async function notedKeys(cluster: ClusterKeys, prefix: string): Promise<ReadonlySet<string>> {
+/** The keys of Consul's KV that sessions have locked. Undefined for a user with rights to only some keys. */
+async function notedKeys(cluster: ClusterKeys, prefix: string): Promise<ReadonlySet<string> | undefined> {
   const keys = new Set<string>();
   if (!dataPrefix.startsWith(prefix) && !prefix.startsWith(dataPrefix)) return keys;
-  await unless(['permissionDenied'], async () => {
+  return unless(['permissionDenied'], async () => {
     for await (const note of cluster.names(locksPrefix)) keys.add(lockedKey(note));
+    return keys;
   });
-  return keys;
 }
