@@ -151,6 +151,8 @@ export class EdgeInvariants {
 
   /** The history is about to be compacted up to the present. */
   compacted(): void {
+    // A keeper that is away cannot learn afterwards whether an instance has expired or left, and must catch up first.
+    if (this.#site.core.trouble.calmMs <= settleMs) this.#keeperTrouble.note();
     for (const model of [this.#holds, this.drains, ...this.#hosts]) model.compacted();
   }
 
