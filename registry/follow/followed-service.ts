@@ -140,9 +140,11 @@ export class FollowedService {
   }
 
   /** Its process was drained under another key, so its own mark may be on its way. */
-  #mayLackMark(slot: Slot, { createRevision, value }: m.KeyValue): boolean {
+  #mayLackMark(slot: Slot, { createRevision, modRevision, value }: m.KeyValue): boolean {
     if (this.#shown.records.get(slot)?.createRevision === createRevision) return false;
     if (this.#doubts.isUnchecked(slot) || hasMarkHint(value)) return true;
+    // Only its first record has the hint, and a snapshot may have skipped that.
+    if (this.isLoaded && modRevision > createRevision && this.#mirrors[1]!.revision < createRevision) return true;
     const { marks, records } = this.#shown;
     return this.isLoaded && !records.has(slot) && !marks.has(slot) && relatives(slot, marks).length > 0;
   }
