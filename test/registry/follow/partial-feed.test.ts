@@ -1,6 +1,7 @@
 import test from 'ava';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
+import { FollowedService } from '../../../registry/follow/followed-service.ts';
 import { isSmall } from '../../../registry/follow/registry-size.ts';
 import { stepsPerTurn } from '../../../registry/follow/sliced-loads.ts';
 import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
@@ -396,4 +397,24 @@ test('in whatever order watches deliver, a drained process is not returned under
     await clock.runFor(5_000);
     t.deepEqual([[...seen], reader.members('new').length], [['2'], 2], `seed ${seed}`);
   }
+});
+
+test('a drained instance that arrives by a snapshot is not shown before its mark', async (t) => {
+  const { clock, etcd, random } = new World();
+  const [mirrors, keys] = [[], []];
+  new FollowedService({
+    ...{ name: 'web', prefix: '/rollcall/', service: etcd.service, clock, random, holdsExpired: false },
+    ...{ keeperState: () => 'current', hasLabel: () => false, label() {}, listings: () => [], mayRead: () => true },
+    open: (options) => mirrors.push(options) && { revision: 1 },
+    onChange: (events) => keys.push(...events.map(({ kv }) => String(kv.key))),
+  });
+  for (const { onSnapshot } of mirrors) onSnapshot([], 1);
+  etcd.put(drainedKey('web', 'i1'), formatDrainedMark(1));
+  const key = '/rollcall/services/web/i1';
+  const [createRevision, modRevision] = [etcd.put(key, '10.0.0.1:1'), etcd.put(key, '10.0.0.1:1')];
+
+  mirrors[0].onSnapshot([{ key: Buffer.from(key), value: Buffer.from('10.0.0.1:1'), createRevision, modRevision }]);
+  await clock.runFor(100);
+
+  t.deepEqual(keys, [drainedKey('web', 'i1'), key]);
 });
