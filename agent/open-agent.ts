@@ -117,7 +117,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
       await atMost(
         clock,
         saveTimeoutMs,
-        Promise.all([states.close(), store.close()]).then(() => {}),
+        Promise.all([states.close({ hasLeft: !handsOver }), store.close()]).then(() => {}),
       );
       // What the disk has refused until the end.
       await memory.changed();

@@ -63,6 +63,8 @@ export interface Absence {
    * copy from another host.
    */
   readonly rebooted: boolean;
+  /** The last agent has deregistered everything, so a dead process has left the answers at once. */
+  readonly hasLeft?: boolean;
 }
 
 /** After a longer absence, the old status is no longer used. */
@@ -86,7 +88,7 @@ const excusedMax = 5;
 export function afterAbsence(
   memory: CheckMemory,
   ttlMs: number | undefined,
-  { ms, rebooted }: Absence,
+  { hasLeft, ms, rebooted }: Absence,
 ): CheckMemory | undefined {
   const recent = isRecent({ ms, rebooted });
   const isCritical = memory.status === 'critical';
@@ -99,7 +101,7 @@ export function afterAbsence(
     ...(leftOfGraceMs > 0 ? { graceLeftMs: leftOfGraceMs } : {}),
     ...(rebooted || criticalMs === 0 ? {} : { criticalMs }),
   };
-  if (ttlMs === undefined && recent && !isCritical && ms > trustedMs) return { ...rest, isInDoubt: true };
+  if (ttlMs === undefined && recent && !isCritical && (ms > trustedMs || hasLeft)) return { ...rest, isInDoubt: true };
   if (ttlMs === undefined) return recent || isCritical ? rest : undefined;
   // Without a deadline, nothing says how old the last report is.
   if (silence === undefined) return isCritical ? rest : undefined;

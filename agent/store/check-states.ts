@@ -49,8 +49,8 @@ export interface CheckStates {
   begin(collect: () => RememberedStates): void;
   /** Something has changed and should be saved soon. */
   changed(): void;
-  /** Saves once more and stops. Never rejects. */
-  close(): Promise<void>;
+  /** Saves once more and stops. Never rejects. `hasLeft`: the instances leave the answers with this agent. */
+  close(end?: { readonly hasLeft: boolean }): Promise<void>;
 }
 
 /** For an agent without a data directory. */
@@ -66,6 +66,7 @@ interface SavedStates extends SavedTime {
   readonly checks: readonly RememberedCheck[];
   /** Missing in files of older versions. */
   readonly services?: readonly RememberedService[];
+  readonly hasLeft?: true;
 }
 
 export interface CheckStatesOptions extends TaskEnvironment {
@@ -87,6 +88,7 @@ class StatesFile implements CheckStates {
   readonly #pastServices: Map<string, RememberedService>;
   readonly #absence: Absence;
   #collect: (() => RememberedStates) | undefined;
+  #isLeaving = false;
   readonly #task: Task;
 
   constructor(options: CheckStatesOptions, last: SavedStates | undefined) {
@@ -127,7 +129,8 @@ class StatesFile implements CheckStates {
     this.#task.want();
   }
 
-  close(): Promise<void> {
+  close(end?: { readonly hasLeft: boolean }): Promise<void> {
+    this.#isLeaving = end?.hasLeft === true;
     return this.#task.finish();
   }
 
@@ -142,7 +145,8 @@ class StatesFile implements CheckStates {
     const { clock, files, home } = this.#options;
     if (this.#collect === undefined) return undefined;
     const { checks, services } = this.#collect();
-    const text = JSON.stringify({ ...timeToSave(home, clock), checks, services } satisfies SavedStates);
+    const left = this.#isLeaving ? ({ hasLeft: true } as const) : {};
+    const text = JSON.stringify({ ...timeToSave(home, clock), checks, services, ...left } satisfies SavedStates);
     await files.write(fileName, text);
     this.#task.rest(Math.max(savePauseMinMs, (text.length / savedBytesPerSecond) * 1000));
     return savePeriodMs;
@@ -155,7 +159,7 @@ export function checkName(serviceId: string, checkId: string): string {
 
 function absenceSince(last: SavedStates | undefined, { clock, home }: CheckStatesOptions): Absence {
   if (last === undefined) return { ms: 0, rebooted: false };
-  return { ms: msSince(last, home, clock), rebooted: last.home !== home.id };
+  return { ms: msSince(last, home, clock), rebooted: last.home !== home.id, hasLeft: last.hasLeft === true };
 }
 
 function readStates(text: string | undefined, log: Logger): SavedStates | undefined {

@@ -78,6 +78,16 @@ test('states come back after a restart, whatever the wall clock did meanwhile', 
   t.is((await open('another boot')).recall('jobs-1', ttl!), undefined);
 });
 
+test('after a leave, a probe must confirm a passing status, however short the absence was', async (t) => {
+  const { open } = await host(t);
+  for (const hasLeft of [false, true]) {
+    const last = await open();
+    last.begin(() => ({ checks: [{ ...reported('passing'), check: tcp!.id }], services: [] }));
+    await last.close({ hasLeft });
+    t.is((await open()).recall('jobs-1', tcp!)?.isInDoubt ?? false, hasLeft);
+  }
+});
+
 test('a change is saved at once, and a thousand changes a second cost a few saves', async (t) => {
   const { clock, dataDir, open } = await host(t);
   const states = await open();
