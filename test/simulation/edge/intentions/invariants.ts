@@ -151,6 +151,12 @@ export class IntentionInvariants {
     for (const service of guardedServices) {
       const [versions, now] = [this.#versions.get(service) ?? [undefined], this.#operator.intentionOf(service)];
       if (versions.at(-1)?.revision !== now?.revision) {
+        // A host keeps the name of a container that has ended, so it can lose a caller that no program is.
+        const revoked = versions.at(-1)?.callers.filter((name) => !now?.callers.includes(name)) ?? [];
+        for (const { containerNames, name } of this.#hosts) {
+          if (revoked.some((it) => containerNames.has(it)))
+            this.#lostMs.set(`${name} ${service}`, this.#site.timeline.nowMs);
+        }
         versions.push(now);
         this.look();
         void this.#operator.awaitConfirmation(service);
