@@ -5,6 +5,7 @@
 import { Resolver } from 'node:dns/promises';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { spawnProgram, temporaryDirectory } from '../../harness/rollcall.ts';
@@ -80,8 +81,18 @@ async function startResponder(run: Run): Promise<Server> {
   await each(0, names, registeringAtOnce, async (index) => void (await register(index)));
   const pid = await startRole(run, ['dns', core.endpoints, `--listen=127.0.0.1:${port}`]);
   await knowsNames(port);
+  await untilIdle(pid);
   const checkChanges = changeInBackground(run.cleanup, (count) => register(scattered(count, names), 9_000 + count));
   return { port, pid, checkChanges };
+}
+
+/** The responder is also the keeper, which first indexes all names. On a slow machine, that outlasts the warm-up. */
+function untilIdle(pid: number): Promise<unknown> {
+  return eventually('the responder is idle', async () => {
+    const before = processSeconds(pid);
+    await sleep(1_000);
+    return processSeconds(pid) - before < 0.1;
+  });
 }
 
 async function startDnsmasq({ product, cleanup }: Run, srvCount: number): Promise<Server> {
