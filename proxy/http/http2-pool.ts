@@ -129,11 +129,11 @@ export class Http2Pool {
 
 /**
  * A connection keeps its options, so calls under changed rules get a new one. Calls with large headers share
- * one only if their largest field, and all fields together, have the same number of KiB.
+ * one only if their largest fields have the same number of KiB, and their totals the same power of two.
  */
 function keyFor(place: Place, { fields, limits: { hasPreamble, unreadMs } }: Waiting): string {
   const bytes = fields.reduce((sum, field) => sum + field.size, 0);
-  const size = bytes > ordinaryHeadBytesMax && `${bytes >> 10} ${Math.max(...fields.map((it) => it.size)) >> 10}`;
+  const size = bytes > ordinaryHeadBytesMax && `${Math.clz32(bytes)} ${Math.max(...fields.map((it) => it.size)) >> 10}`;
   return hasPreamble || unreadMs || size ? `${keyOf(place)} ${hasPreamble} ${unreadMs} ${size}` : keyOf(place);
 }
 

@@ -279,7 +279,9 @@ export class Attempts implements LegOwner, TimedLoop {
   /** A refusal is no evidence against the instance, and another one may be at a port that is open. */
   #openAdmitted(leg: Leg): boolean {
     leg.isOnTrial = this.#trialsLeft > 0 && this.#isGuess(leg);
-    const isDenied = this.#isDenied(leg);
+    // The gate of a separate proxy knows only the ports of this datacenter, so it cannot judge a stand-in.
+    const isEscape = this.#denial !== undefined && leg.attempt?.instance.datacenter !== undefined;
+    const isDenied = isEscape || this.#isDenied(leg);
     if (isDenied) this.#end(leg);
     else this.#work.open(leg);
     return !isDenied;
