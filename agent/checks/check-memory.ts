@@ -16,7 +16,7 @@ export interface CheckMemory {
   /** See flap-window.ts. */
   readonly streak: number;
   readonly weakened?: boolean;
-  /** The agent was away for long, and no probe has confirmed the status since. */
+  /** The agent has left, or was away for long, and no probe has confirmed the status since. */
   readonly isInDoubt?: boolean;
   /** What remains of the grace period. Missing after the first success. */
   readonly graceLeftMs?: number;

@@ -46,7 +46,7 @@ export interface HostIntentionsOptions extends Omit<KnowledgeOptions, 'isReady' 
   readonly machine: IntentionsMachine;
   readonly guard: GuardLink;
   readonly registry: {
-    readonly home: Pick<Source, 'catalog' | 'freshness'> & { readonly isLoading: boolean };
+    readonly home: Pick<Source, 'catalog' | 'freshness' | 'problem'> & { readonly isLoading: boolean };
     readonly status: { readonly problems: ProblemList };
     readonly onChange: Changes;
     read(): void;
@@ -91,6 +91,8 @@ export class HostIntentions {
   #confirmed: readonly Confirmation[] = [];
   /** The version of the table of intentions; undefined while the registry is not in sync. */
   #version: number | undefined;
+  /** A read of the registry has failed, which is more than a start that is still loading. */
+  #isAway = false;
 
   /** Reads only the disk. */
   static async open(options: HostIntentionsOptions): Promise<HostIntentions> {
@@ -182,12 +184,16 @@ export class HostIntentions {
   }
 
   #readRegistry(): void {
-    const { catalog, freshness, isLoading } = this.#options.registry.home;
+    const { catalog, freshness, isLoading, problem } = this.#options.registry.home;
+    const wasAway = this.#isAway;
+    this.#isAway = freshness !== 'live' && problem !== undefined;
+    if (this.#isAway !== wasAway) this.changed();
     const version = freshness === 'live' && !isLoading ? catalog.routing.intentions.version : undefined;
     if (version === this.#version) return;
     if (this.#version === undefined) this.#records.audit();
     this.#version = version;
-    if (version !== undefined) this.#knowledge.read(catalog.routing.intentions);
+    if (version === undefined) return;
+    this.#knowledge.read(catalog.routing.intentions);
     this.changed();
   }
 
@@ -227,7 +233,7 @@ export class HostIntentions {
     const { state, status } = this.#guard;
     const hasGuard = state !== 'none';
     const sshPorts = hasGuard ? (status?.sshPorts ?? []) : undefined;
-    const gathered = this.#knowledge.gather(this.#local!(), sshPorts, this.#version === undefined);
+    const gathered = this.#knowledge.gather(this.#local!(), sshPorts, this.#isAway);
     const { intentions, saved } = this.#knowledge;
     const { effects, plan } = makePlan(gathered.machine, saved.services);
     const result = {

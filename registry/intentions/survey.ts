@@ -99,7 +99,7 @@ export class Survey {
 
   async #look(cores = this.facts.cores): Promise<number> {
     const { clock, isReady, machine } = this.#options;
-    const { advertised, hosts } = this.#needs!;
+    const { advertised, hasGuard, hosts } = this.#needs!;
     const all = new Set([advertised ?? [], cores?.map(({ host }) => host) ?? [], hosts].flat());
     const names = [...all].filter((host) => host !== '' && canonicalAddress(host) === undefined).slice(0, namesMax);
     const resolved = await Promise.all(
@@ -109,7 +109,7 @@ export class Survey {
         return [name, addresses.length > 0 ? addresses : this.addressesOf(name)] as const;
       }),
     );
-    this.#found({ resolved, ...(hosts.length > 0 && isReady() && { ownPlaces: await machine.ownPlaces() }) });
+    this.#found({ resolved, ...(hasGuard && isReady() && { ownPlaces: await machine.ownPlaces() }) });
     this.#readInterfaces();
     return lookMs;
   }
