@@ -120,6 +120,6 @@ export class BorderHost extends Machine {
     const isSteady = nowMs - (seen.passingSinceMs ?? nowMs) >= policyDefaults.failbackMs - 1;
     demand(!isBack || isSteady, () => `${siteRules.steady}: ${text}`);
     // A site that this process has not read yet has not failed, and need not recover first.
-    if (home.freshness === 'loading') seen.datacenter = undefined;
+    if (home.freshness === 'loading' && seen.datacenter === 'dc2') seen.datacenter = undefined;
   }
 }
