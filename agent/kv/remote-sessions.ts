@@ -152,7 +152,7 @@ export class RemoteSessions {
   async #isFailing(judged: Judged): Promise<boolean> {
     const { clock, nodes } = this.#options;
     const { failure, session } = judged;
-    // Nobody may have been watching while the host was away, and without a TTL, the lease of such a session does not expire.
+    // Without a TTL, its lease does not expire, and nobody may have been watching while the host was away.
     const since = session.isOfOtherHost && session.ttlMs === 0 ? session.createIndex : undefined;
     const hasHost = !session.isAgentless || session.isOfOtherHost;
     const revision = hasHost ? ((await nodes.failedAt(session.node, since)) ?? 0) : 0;

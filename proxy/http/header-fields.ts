@@ -55,13 +55,9 @@ export function isConnectionField(lowerName: string): boolean {
   return connectionFields.has(lowerName);
 }
 
-/**
- * Names and values. Repairs space before a colon, and folded lines (RFC 9112 section 5). Like a browser,
- * it drops a field with an invalid name, which a client could take for another one.
- */
-export function parseFields(lines: readonly string[]): RawHeaders {
+/** Names and values. Repairs space before a colon, and folded lines (RFC 9112 section 5). */
+export function parseFields(lines: readonly string[]): string[] {
   const fields: string[] = [];
-  let isValid = true;
   for (const line of lines) {
     if (fields.length > 0 && isBlank(line, 0)) {
       fields.push(trimmed(`${fields.pop()} ${trimmed(line, 0)}`, 0));
@@ -71,11 +67,10 @@ export function parseFields(lines: readonly string[]): RawHeaders {
     let nameEnd = Math.max(colon, 0);
     while (isBlank(line, nameEnd - 1)) nameEnd--;
     const name = line.slice(0, nameEnd);
-    if (name === '') throw new MessageError('invalid header: it has no name');
-    isValid &&= lowerNameOf(name) !== undefined;
+    if (lowerNameOf(name) === undefined) throw new MessageError(`invalid header: ${JSON.stringify(name.slice(0, 80))}`);
     fields.push(name, trimmed(line, colon + 1));
   }
-  return isValid ? fields : fields.filter((_, index) => fieldName.test(fields[index - (index % 2)]!));
+  return fields;
 }
 
 function isBlank(text: string, at: number): boolean {

@@ -95,12 +95,6 @@ test('sloppy heads that clients accept are repaired, and their connection is not
   }
 });
 
-test('a field with an invalid name is dropped, with its folded lines', (t) => {
-  const odd = 'Bad name: 1\r\n more\r\nTransfer-Encoding\v: chunked\r\n';
-  const { body, heads } = read(`HTTP/1.1 200 OK\r\nContent-Length: 2\r\n${odd}\r\nok`);
-  t.deepEqual([body, heads[0]!.headers], ['ok', ['Content-Length', '2']]);
-});
-
 test('an invalid response is an error', (t) => {
   const head = 'HTTP/1.1 200 OK\r\n';
   for (const bytes of [
@@ -110,6 +104,7 @@ test('an invalid response is an error', (t) => {
     `${head}Content-Length: -1\r\n\r\n`,
     `${head}Transfer-Encoding: gzip, chunked\r\n\r\n`,
     `${head}No colon\r\n\r\n`,
+    `${head}Bad name: 1\r\n\r\n`,
     `${head}X: a\0b\r\n\r\n`,
     `${head}X: a\rInjected: b\r\n\r\n`,
     `${head}Transfer-Encoding: chunked\r\n\r\nxyz\r\n`,
