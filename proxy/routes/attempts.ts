@@ -53,6 +53,7 @@ export class Attempts implements LegOwner, TimedLoop {
   #denial: Failure | undefined;
   #use: UseMark | undefined;
   #release: (() => void) | undefined;
+  #ticket = 0;
   #isOver = false;
 
   constructor(context: AttemptsContext, work: Work, plan: Plan) {
@@ -103,7 +104,7 @@ export class Attempts implements LegOwner, TimedLoop {
 
   /** Returns false if the work has been refused. */
   #takeSockets(isOpen: boolean): boolean {
-    this.#context.gate?.passed.add(this);
+    this.#ticket = this.#context.gate?.enter(this) ?? 0;
     const taken = this.#context.shares?.take(this.#plan, isOpen);
     if (typeof taken === 'string') this.abort({ kind: 'full', cause: taken });
     else this.#release = taken;
@@ -236,7 +237,7 @@ export class Attempts implements LegOwner, TimedLoop {
     this.#isOver = true;
     this.#deadlines.stop();
     this.#release?.();
-    this.#context.gate?.passed.delete(this);
+    this.#context.gate?.leave(this.#ticket);
     this.#abandon(this.legs);
     for (const leg of this.legs) {
       if (leg.silentMs > 0 && (this.#isDue || this.#work.isOwed?.(leg))) leg.attempt?.unserved();

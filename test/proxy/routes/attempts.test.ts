@@ -71,7 +71,7 @@ test('a caller that an intention refuses may try the other instances, but no sta
     let outcome = '';
     const isAdmitted = ({ datacenter, id = 'b' }) => datacenter !== undefined || !refusing.includes(id);
     const refusalOf = (_sender, _place, instance) => (isAdmitted(instance) ? undefined : 'refused');
-    const gate = { passed: new Set(), addressFor() {}, isGuess: () => false, refusalOf };
+    const gate = { enter() {}, leave() {}, addressFor() {}, isGuess: () => false, refusalOf };
     const open = (leg: Leg) => (outcome = idsOf([leg]));
     const work = { isRequest: true, repeat: 'safe', open, abort: ({ kind }) => (outcome = kind), ended() {} };
     new Attempts({ balancer, clock, gate }, work, { target: { service: 'web' }, limits: defaults }).start();
