@@ -5,7 +5,6 @@
 // An instance that has certainly not processed the work costs nothing: the next one is tried.
 // Otherwise the work is delivered twice at most, and only within the retry budget of its service.
 
-import type { Instance } from '../../registry/model/instance.ts';
 import { noRules } from '../../registry/model/service-rules.ts';
 import type { UseMark } from '../../registry/usage/use-mark.ts';
 import { Deadlines, type TimedLoop } from './deadlines.ts';
@@ -166,16 +165,22 @@ export class Attempts implements LegOwner, TimedLoop {
   #isDenied(leg: Leg): boolean {
     leg.isOnTrial &&= this.#isGuess(leg);
     if (leg.isOnTrial) return false;
-    const cause = this.#context.gate?.refusalOf(this.#plan.sender, leg, this.#judgedAs(leg));
+    const cause =
+      this.#refusalAtHome(leg) ?? this.#context.gate?.refusalOf(this.#plan.sender, leg, leg.attempt?.instance);
     if (cause !== undefined) this.#denial = { kind: 'denied', cause };
     return cause !== undefined;
   }
 
-  /** Until the name fails over, an instance in another datacenter only stands in for ours, so our intention applies. */
-  #judgedAs({ attempt, isConnected }: Leg): Pick<Instance, 'datacenter' | 'service'> | undefined {
-    const { target } = this;
-    if (attempt?.instance.datacenter === undefined || isConnected || !('service' in target)) return attempt?.instance;
-    return this.#context.balancer.isAnsweredAtHome(target) ? { service: attempt.instance.service } : attempt.instance;
+  /** Until the name fails over, an instance in another datacenter stands in for ours. One of those must admit the client. */
+  #refusalAtHome({ attempt, isConnected }: Leg): string | undefined {
+    const [{ balancer, gate }, { target }] = [this.#context, this];
+    if (attempt?.instance.datacenter === undefined || isConnected || !('service' in target)) return undefined;
+    let cause: string | undefined;
+    for (const place of balancer.atHome(target)) {
+      cause = gate?.refusalOf(this.#plan.sender, place, place.instance);
+      if (cause === undefined) break;
+    }
+    return cause;
   }
 
   #isGuess(leg: Leg): boolean {
@@ -280,9 +285,7 @@ export class Attempts implements LegOwner, TimedLoop {
   /** A refusal is no evidence against the instance, and another one may be at a port that is open. */
   #openAdmitted(leg: Leg): boolean {
     leg.isOnTrial = this.#trialsLeft > 0 && this.#isGuess(leg);
-    // The gate of a separate proxy knows only the ports of this datacenter, so it cannot judge a stand-in.
-    const isEscape = this.#denial !== undefined && leg.attempt?.instance.datacenter !== undefined;
-    const isDenied = isEscape || this.#isDenied(leg);
+    const isDenied = this.#isDenied(leg);
     if (isDenied) this.#end(leg);
     else this.#work.open(leg);
     return !isDenied;

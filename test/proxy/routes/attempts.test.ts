@@ -58,28 +58,32 @@ function registryOf(instances: Record<string, Registered>, isFrozen = false): Re
 
 const idsOf = (legs: readonly Leg[]): string => legs.map(({ attempt }) => attempt!.instance.id).join('');
 
-test('a caller that an intention refuses may try the other instances, but no stand-in of another datacenter', (t) => {
-  const registry = registryOf(ranked);
+test('a caller gets a stand-in of another datacenter only if one of our instances would admit it', (t) => {
+  const registry = registryOf({ 'web/a': { priority: 1 }, 'web/b': { priority: 2 } });
+  const remote = registryOf({ 'web/c': { address: '10.2.0.1' } });
   const { balancer, clock } = registry;
   const pick = balancer.pick.bind(balancer);
+  let areAvoided = false;
   balancer.pick = (...given) => {
-    const attempt = pick(...given);
-    if (attempt?.instance.id === 'c') Object.assign(attempt.instance, { datacenter: 'dc2' });
-    return attempt;
+    const attempt = areAvoided ? undefined : pick(...given);
+    const standIn = attempt ?? remote.balancer.pick(...given);
+    if (standIn !== attempt) Object.assign(standIn.instance, { datacenter: 'dc2' });
+    return standIn;
   };
+  // Like that of a separate proxy, this gate knows only addresses.
   const outcomeIfRefusedAt = (refusing: string) => {
     let outcome = '';
-    const isAdmitted = ({ datacenter, id = 'b' }) => datacenter !== undefined || !refusing.includes(id);
-    const refusalOf = (_sender, _place, instance) => (isAdmitted(instance) ? undefined : 'refused');
+    const refusalOf = (_sender, { host }) => (refusing.includes(host) ? 'refused' : undefined);
     const gate = { enter() {}, leave() {}, addressFor() {}, isGuess: () => false, refusalOf };
     const open = (leg: Leg) => (outcome = idsOf([leg]));
     const work = { isRequest: true, repeat: 'safe', open, abort: ({ kind }) => (outcome = kind), ended() {} };
     new Attempts({ balancer, clock, gate }, work, { target: { service: 'web' }, limits: defaults }).start();
     return outcome;
   };
-  t.deepEqual(['a', 'ab'].map(outcomeIfRefusedAt), ['b', 'denied']);
-  for (const _ of 'ab') registry.refused();
-  t.deepEqual(['', 'ab'].map(outcomeIfRefusedAt), ['c', 'denied'], 'the proxy now avoids both of ours');
+  const refusals = ['', '10.0.0.1', '10.0.0.1 10.0.0.2'];
+  t.deepEqual(refusals.map(outcomeIfRefusedAt), ['a', 'b', 'denied']);
+  areAvoided = true;
+  t.deepEqual(refusals.map(outcomeIfRefusedAt), ['c', 'c', 'denied']);
 });
 
 test('what is repeated depends on the work and on how its instance has failed', (t) => {
