@@ -30,6 +30,8 @@ const connectionFields = new Set([
 const notInTrailers = new Set(['content-length', 'host', 'expect', 'trailer', 'content-type', 'content-encoding']);
 
 const fieldName = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
+/** Most clients of HTTP/1 accept these too, such as `Cache Control`. None is a field that frames a message. */
+const sloppyName = /^[!-~][ -~]*$/;
 /** Clients and instances repeat a few names. The cache starts again when it is full. */
 const cachedNamesMax = 500;
 const cachedLengthMax = 40;
@@ -67,10 +69,14 @@ export function parseFields(lines: readonly string[]): string[] {
     let nameEnd = Math.max(colon, 0);
     while (isBlank(line, nameEnd - 1)) nameEnd--;
     const name = line.slice(0, nameEnd);
-    if (lowerNameOf(name) === undefined) throw new MessageError(`invalid header: ${JSON.stringify(name.slice(0, 80))}`);
+    if (lowerNameOf(name) === undefined && !sloppyName.test(name)) throw invalidName(name);
     fields.push(name, trimmed(line, colon + 1));
   }
   return fields;
+}
+
+export function invalidName(name: string): MessageError {
+  return new MessageError(`invalid header: ${JSON.stringify(name.slice(0, 80))}`);
 }
 
 function isBlank(text: string, at: number): boolean {
@@ -120,7 +126,7 @@ export function traceIdOf(traceparent = ''): string | undefined {
 }
 
 export function forwardedTrailers(trailers: RawHeaders): RawHeaders {
-  return fieldsWhere(trailers, (name) => !isConnectionField(name) && !notInTrailers.has(name));
+  return fieldsWhere(trailers, (name) => fieldName.test(name) && !isConnectionField(name) && !notInTrailers.has(name));
 }
 
 export function linesOf(fields: RawHeaders): string {

@@ -3,6 +3,7 @@
 
 import {
   fieldsWhere,
+  invalidName,
   isConnectionField,
   itemsOf,
   joined,
@@ -12,6 +13,7 @@ import {
   type RawHeaders,
 } from './header-fields.ts';
 import type { Framing } from './message-reader.ts';
+import type { RequestHead } from './request-fields.ts';
 
 export interface ResponseHead {
   readonly status: number;
@@ -25,8 +27,12 @@ export interface ResponseHead {
   readonly upgrade: string;
 }
 
-/** `method` is that of the request. Throws a MessageError. */
-export function readResponseHead(startLine: RegExpExecArray, fields: RawHeaders, method: string): ResponseHead {
+/** `method` and `version` are those of the client's request. Throws a MessageError. */
+export function readResponseHead(
+  startLine: RegExpExecArray,
+  fields: RawHeaders,
+  { method, version }: Pick<RequestHead, 'method' | 'version'>,
+): ResponseHead {
   const status = Number(startLine[2]);
   const headers: string[] = [];
   let connection = '';
@@ -34,7 +40,8 @@ export function readResponseHead(startLine: RegExpExecArray, fields: RawHeaders,
   let upgrade = '';
   let length: number | undefined;
   for (let index = 0; index + 1 < fields.length; index += 2) {
-    const name = lowerNameOf(fields[index]!)!;
+    const name = lowerNameOf(fields[index]!) ?? '';
+    if (name === '' && version === '2') throw invalidName(fields[index]!);
     const value = fields[index + 1]!;
     if (name === 'connection') connection = joined(connection, value);
     else if (name === 'transfer-encoding') coding = joined(coding, value);

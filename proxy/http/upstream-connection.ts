@@ -203,7 +203,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
 
   head(startLine: RegExpExecArray, fields: RawHeaders): Framing | 'interim' {
     const { leg, user, head: request } = this.#delivery!;
-    const head = readResponseHead(startLine, fields, request.method);
+    const head = readResponseHead(startLine, fields, request);
     const isInterim = head.status < 200 && head.status !== 101;
     if (isInterim && ++this.#interims > interimMax) throw new MessageError('too many informational responses');
     // The rest of a body in chunks could not pass unchanged.

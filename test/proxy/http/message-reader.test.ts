@@ -13,11 +13,14 @@ interface Read {
 }
 
 /** Reads `bytes` in pieces that end at these offsets. */
-function read(bytes: string, { method = 'GET', cuts = [] as readonly number[], closes = false } = {}): Read {
+function read(
+  bytes: string,
+  { method = 'GET', version = '1.1', cuts = [] as readonly number[], closes = false } = {},
+): Read {
   const result: Read = { heads: [], body: '', trailers: [], isOver: false, hasExcess: false };
   const reader = new MessageReader({
     head(startLine, fields) {
-      const head = readResponseHead(startLine, fields, method);
+      const head = readResponseHead(startLine, fields, { method, version });
       result.heads.push(head);
       return head.status < 200 ? 'interim' : head.framing;
     },
@@ -95,6 +98,13 @@ test('sloppy heads that clients accept are repaired, and their connection is not
   }
 });
 
+test('a sloppy name reaches a client of HTTP/1 unchanged, and is an error for one of HTTP/2', (t) => {
+  const bytes = 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nContent Length: 9\r\n\r\n0\r\nA b: 1\r\nC: 2\r\n\r\n';
+  t.like(read(bytes), { heads: [{ headers: ['Content Length', '9'] }], isOver: true });
+  t.deepEqual(read(bytes).trailers, ['C', '2']);
+  t.throws(() => read(bytes, { version: '2' }), { instanceOf: MessageError });
+});
+
 test('an invalid response is an error', (t) => {
   const head = 'HTTP/1.1 200 OK\r\n';
   for (const bytes of [
@@ -104,7 +114,7 @@ test('an invalid response is an error', (t) => {
     `${head}Content-Length: -1\r\n\r\n`,
     `${head}Transfer-Encoding: gzip, chunked\r\n\r\n`,
     `${head}No colon\r\n\r\n`,
-    `${head}Bad name: 1\r\n\r\n`,
+    `${head}Transfer-Encoding\v: chunked\r\n\r\n`,
     `${head}X: a\0b\r\n\r\n`,
     `${head}X: a\rInjected: b\r\n\r\n`,
     `${head}Transfer-Encoding: chunked\r\n\r\nxyz\r\n`,
