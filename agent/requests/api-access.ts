@@ -7,7 +7,8 @@ import type { IncomingMessage } from 'node:http';
 import { hiddenSecret } from '../../common/consul/consul-api.ts';
 import type { AccessScope } from '../../common/port/serve/access-tokens.ts';
 import type { TokenSource } from '../../common/port/serve/token-source.ts';
-import { type Changes, toldTo } from '../../common/runtime/wait.ts';
+import { TransientListeners } from '../../common/runtime/transient-map.ts';
+import type { Changes } from '../../common/runtime/wait.ts';
 import type { HostAcls } from '../../registry/acl/host-acls.ts';
 import { isFromThisHost, tokenIn, tokenRights } from '../../registry/acl/operations-sight.ts';
 import { labelledKinds, Rights } from '../../registry/acl/rights.ts';
@@ -36,9 +37,9 @@ export type ApiClient = Pick<IncomingMessage, 'headers' | 'socket'>;
 export class ApiAccess {
   readonly #options: ApiAccessOptions;
   /** For each request in progress: what ends it if it may no longer read. */
-  readonly #reviews = new Set<() => void>();
+  readonly #reviews = new TransientListeners();
   /** Calls `review` whenever rights may have changed, until the returned function is called. */
-  readonly whileReading: Changes = toldTo(this.#reviews);
+  readonly whileReading: Changes = this.#reviews.add;
   readonly #ofClosedPorts = new WeakSet<ApiClient['socket']>();
 
   constructor(options: ApiAccessOptions) {
@@ -105,7 +106,7 @@ export class ApiAccess {
 
   /** Ends the streams and blocking queries of revoked tokens. */
   tokensChanged(): void {
-    for (const review of this.#reviews) review();
+    this.#reviews.tell();
   }
 
   #ownRefusal(right: AccessScope, client: ApiClient): string | undefined {

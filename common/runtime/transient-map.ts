@@ -118,6 +118,24 @@ export class TransientMap<K extends number | bigint, V> {
   }
 }
 
+/** Listeners that come and go with requests. */
+export class TransientListeners {
+  readonly #byNumber = new TransientMap<number, () => void>();
+  #added = 0;
+
+  /** Returns a function that removes it. */
+  readonly add = (listener: () => void): (() => void) => {
+    const number = ++this.#added;
+    this.#byNumber.set(number, listener);
+    return () => void this.#byNumber.delete(number);
+  };
+
+  /** Calls those that are there from now until their turn, in no particular order. */
+  tell(): void {
+    for (const [number] of this.#byNumber.entries()) this.#byNumber.get(number)?.();
+  }
+}
+
 function emptySlots(capacity: number): undefined[] {
   return new Array(capacity).fill(undefined);
 }

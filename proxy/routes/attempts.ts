@@ -52,7 +52,7 @@ export class Attempts implements LegOwner, TimedLoop {
   #denial: Failure | undefined;
   #use: UseMark | undefined;
   #release: (() => void) | undefined;
-  #ticket = 0;
+  #leaveGate: (() => void) | undefined;
   #isOver = false;
 
   constructor(context: AttemptsContext, work: Work, plan: Plan) {
@@ -103,7 +103,7 @@ export class Attempts implements LegOwner, TimedLoop {
 
   /** Returns false if the work has been refused. */
   #takeSockets(isOpen: boolean): boolean {
-    this.#ticket = this.#context.gate?.enter(this) ?? 0;
+    this.#leaveGate = this.#context.gate?.onChange(() => this.askGate());
     const taken = this.#context.shares?.take(this.#plan, isOpen);
     if (typeof taken === 'string') this.abort({ kind: 'full', cause: taken });
     else this.#release = taken;
@@ -242,7 +242,7 @@ export class Attempts implements LegOwner, TimedLoop {
     this.#isOver = true;
     this.#deadlines.stop();
     this.#release?.();
-    this.#context.gate?.leave(this.#ticket);
+    this.#leaveGate?.();
     this.#abandon(this.legs);
     for (const leg of this.legs) {
       if (leg.silentMs > 0 && (this.#isDue || this.#work.isOwed?.(leg))) leg.attempt?.unserved();

@@ -3,7 +3,8 @@
 
 import { isIP, isIPv4 } from 'node:net';
 import type { HostPort } from '../../common/config/host-port.ts';
-import { TransientMap } from '../../common/runtime/transient-map.ts';
+import { TransientListeners } from '../../common/runtime/transient-map.ts';
+import type { Changes } from '../../common/runtime/wait.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import type { Sighting } from '../model/guard-records.ts';
 import type { Instance } from '../model/instance.ts';
@@ -41,9 +42,9 @@ interface State extends GateView {
 
 export class Gate {
   readonly #options: GateOptions;
-  /** The work that the proxy has open, by ticket. */
-  readonly #passed = new TransientMap<number, { askGate(): void }>();
-  #lastTicket = 0;
+  readonly #passed = new TransientListeners();
+  /** After each change, the work that the proxy has open must ask again. */
+  readonly onChange: Changes = this.#passed.add;
   #state: State | undefined;
 
   constructor(options: GateOptions) {
@@ -53,17 +54,7 @@ export class Gate {
   /** With undefined, everybody passes. */
   set(view: GateView | undefined): void {
     this.#state = view && { ...view, verdicts: new Verdicts(view.plan, view.machine.addresses), allowed: new Map() };
-    if (view !== undefined) for (const work of this.#passed.values()) work.askGate();
-  }
-
-  /** The work must ask again after each change, until it gives the resulting ticket to `leave`. */
-  enter(work: { askGate(): void }): number {
-    this.#passed.set(++this.#lastTicket, work);
-    return this.#lastTicket;
-  }
-
-  leave(ticket: number): void {
-    this.#passed.delete(ticket);
+    if (view !== undefined) this.#passed.tell();
   }
 
   /**

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
-import { TransientMap } from '../../../common/runtime/transient-map.ts';
+import { TransientListeners, TransientMap } from '../../../common/runtime/transient-map.ts';
 import fc from '../../harness/fast-check.ts';
 
 const mapUrl = new URL('../../../common/runtime/transient-map.js', import.meta.url).href;
@@ -105,4 +105,20 @@ test('unlike in a Map, deleted values are not kept alive by later ones', (t) => 
   t.log(`old generation grew by ${transient} bytes, with a Map by ${native}`);
   t.true(transient < 100_000);
   t.true(native > 1_000_000, 'V8 has learnt it: its Map would do');
+});
+
+test('a listener that another one removes or adds is not told of that change', (t) => {
+  const listeners = new TransientListeners();
+  let told = 0;
+  const removals = [1, 2, 3].map(() =>
+    listeners.add(() => {
+      told++;
+      for (const remove of removals) remove();
+      listeners.add(() => (told += 10));
+    }),
+  );
+  listeners.tell();
+  t.is(told, 1);
+  listeners.tell();
+  t.is(told, 11);
 });

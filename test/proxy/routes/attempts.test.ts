@@ -74,7 +74,7 @@ test('a caller gets a stand-in of another datacenter only if one of our instance
   const outcomeIfRefusedAt = (refusing: string) => {
     let outcome = '';
     const refusalOf = (_sender, { host }) => (refusing.includes(host) ? 'refused' : undefined);
-    const gate = { enter() {}, leave() {}, addressFor() {}, isGuess: () => false, refusalOf };
+    const gate = { onChange() {}, addressFor() {}, isGuess: () => false, refusalOf };
     const open = (leg: Leg) => (outcome = idsOf([leg]));
     const work = { isRequest: true, repeat: 'safe', open, abort: ({ kind }) => (outcome = kind), ended() {} };
     new Attempts({ balancer, clock, gate }, work, { target: { service: 'web' }, limits: defaults }).start();

@@ -140,7 +140,7 @@ export class GuardedHost extends Machine {
     opened.begin(Promise.resolve());
     registry.answer({ ttlSeconds: 1 });
     registry.campaign();
-    intentions.gate.enter({ askGate: () => this.onChange() });
+    intentions.gate.onChange(() => this.onChange());
     intentions.start();
     clock.after(life.random.below(2) * life.random.below(listingMsMax), () => {
       running.hasListed = true;
