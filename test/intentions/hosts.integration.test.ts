@@ -272,6 +272,8 @@ test('the port of `rollcall run` is guarded before its process starts', async (t
   const runAt = (port) => run.map((word) => word.replace('8031', port));
   await data.guard.end('SIGTERM');
   t.regex((await data.machine.run(runAt('8034'))).stderr, /has not confirmed that port 8034 is guarded/);
+  const stopped = await data.machine.run(['timeout', '--preserve-status', '4', ...runAt('8037')]);
+  t.deepEqual([stopped.stdout, /has not confirmed/.test(stopped.stderr)], ['', false], 'SIGTERM ends the wait');
   await data.startGuard();
 
   await change(world, 'allow billing new --force');

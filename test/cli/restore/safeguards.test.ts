@@ -3,7 +3,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import test from 'ava';
 import { offlineWarning } from '../../../cli/restore/acl-mode.ts';
-import { aclVersionKey } from '../../../registry/model/key-kinds.ts';
+import { decide, restoredValue, savedState } from '../../../cli/restore/key-rules.ts';
+import { aclVersionKey, dataPrefix } from '../../../registry/model/key-kinds.ts';
+import { readStoredValue, storedValue } from '../../../registry/model/kv-entry.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { holderRows, modeRow } from '../../registry/acl/records.ts';
 import { runToEnd } from '../verb-run.ts';
@@ -137,4 +139,15 @@ test('a missing mode comes back with the records, unless hosts enforce a stricte
   await cluster.put({ [aclVersionKey]: 'enforce' });
   t.regex((await cluster.restore('--prefix=/rollcall/acl/')).stderr, /has no mode of the ACLs.*rollcall acl enable/);
   t.deepEqual(await cluster.keys(), { ...host, ...records, [aclVersionKey]: 'enforce' });
+});
+
+test('a user who cannot see the notes of locks restores an overwritten key so that agents put its lock back', (t) => {
+  const key = `${dataPrefix}shop/leader`;
+  const value = storedValue({ value: Buffer.from('saved'), flags: 0n, lockIndex: 3, holder: undefined });
+  const current = { value: Buffer.from('careless'), lease: 0n, modRevision: 9 };
+  const outcomeIf = (isNoted) => {
+    const decision = decide(key, { saved: savedState(key, { ...current, value }), current, isNoted });
+    return decision.action === 'replace' ? readStoredValue(restoredValue(decision, value)).lockIndex : decision.action;
+  };
+  t.deepEqual([true, false, undefined].map(outcomeIf), ['inUse', 3, 0]);
 });
