@@ -200,6 +200,11 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
 
   // Called by the connections.
 
+  /** The client of a virtual address judges them, as it does with the plain name. HTTP/2 cannot carry them. */
+  get takesOddLines(): boolean {
+    return this.#request.peer.destination !== undefined && this.#request.head.version !== '2';
+  }
+
   head(head: ResponseHead, leg: Leg): void {
     const { status } = head;
     if (status === 100 && this.#isContinued) return;

@@ -30,8 +30,8 @@ const connectionFields = new Set([
 const notInTrailers = new Set(['content-length', 'host', 'expect', 'trailer', 'content-type', 'content-encoding']);
 
 const fieldName = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
-/** Most clients of HTTP/1 accept these too, such as `Cache Control`. None is a field that frames a message. */
-const sloppyName = /^[!-~][ -~]*$/;
+/** A line that no client can take for a field that frames the message, or for the rest of one. */
+const harmlessLine = /^[!-~\x80-\xff][\t -~\x80-\xff]*$/;
 /** Clients and instances repeat a few names. The cache starts again when it is full. */
 const cachedNamesMax = 500;
 const cachedLengthMax = 40;
@@ -57,7 +57,10 @@ export function isConnectionField(lowerName: string): boolean {
   return connectionFields.has(lowerName);
 }
 
-/** Names and values. Repairs space before a colon, and folded lines (RFC 9112 section 5). */
+/**
+ * Names and values. Repairs space before a colon, and folded lines (RFC 9112 section 5). A line that is
+ * no field, such as `Cache Control: no`, becomes a value with an empty name.
+ */
 export function parseFields(lines: readonly string[]): string[] {
   const fields: string[] = [];
   for (const line of lines) {
@@ -69,14 +72,18 @@ export function parseFields(lines: readonly string[]): string[] {
     let nameEnd = Math.max(colon, 0);
     while (isBlank(line, nameEnd - 1)) nameEnd--;
     const name = line.slice(0, nameEnd);
-    if (lowerNameOf(name) === undefined && !sloppyName.test(name)) throw invalidName(name);
-    fields.push(name, trimmed(line, colon + 1));
+    if (lowerNameOf(name) !== undefined) fields.push(name, trimmed(line, colon + 1));
+    else if (harmlessLine.test(line)) fields.push('', line);
+    else throw invalidLine(line);
   }
   return fields;
 }
 
-export function invalidName(name: string): MessageError {
-  return new MessageError(`invalid header: ${JSON.stringify(name.slice(0, 80))}`);
+/** The value may be a secret. */
+export function invalidLine(line: string): MessageError {
+  return new MessageError(
+    `invalid header: ${JSON.stringify(line.slice(0, Math.max(line.indexOf(':'), 0)).slice(0, 80))}`,
+  );
 }
 
 function isBlank(text: string, at: number): boolean {
@@ -126,7 +133,7 @@ export function traceIdOf(traceparent = ''): string | undefined {
 }
 
 export function forwardedTrailers(trailers: RawHeaders): RawHeaders {
-  return fieldsWhere(trailers, (name) => fieldName.test(name) && !isConnectionField(name) && !notInTrailers.has(name));
+  return fieldsWhere(trailers, (name) => name !== '' && !isConnectionField(name) && !notInTrailers.has(name));
 }
 
 export function linesOf(fields: RawHeaders): string {

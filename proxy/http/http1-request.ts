@@ -35,7 +35,7 @@ export class Http1Request implements ClientRequest {
     this.isPersistent = head.isPersistent;
   }
 
-  sendHead({ status, reason, headers, framing, upgrade }: ResponseHead): void {
+  sendHead({ status, reason, headers, oddLines = '', framing, upgrade }: ResponseHead): void {
     const { version, expectsContinue } = this.head;
     const options = upgrade === '' ? [] : ['Upgrade'];
     let text = `HTTP/1.1 ${status} ${reason}\r\n${linesOf(headers)}${upgrade && `Upgrade: ${upgrade}\r\n`}`;
@@ -50,7 +50,8 @@ export class Http1Request implements ClientRequest {
       else if (version === '1.0') options.push('keep-alive');
     } else if (version === '1.0') return;
     this.#isContinued ||= status === 100;
-    this.#unwritten += options.length === 0 ? `${text}\r\n` : `${text}Connection: ${options.join(', ')}\r\n\r\n`;
+    if (options.length > 0) text += `Connection: ${options.join(', ')}\r\n`;
+    this.#unwritten += `${text}${oddLines}\r\n`;
   }
 
   sendData(chunk: Buffer): void {

@@ -3,7 +3,6 @@
 
 import {
   fieldsWhere,
-  invalidName,
   isConnectionField,
   itemsOf,
   joined,
@@ -13,13 +12,14 @@ import {
   type RawHeaders,
 } from './header-fields.ts';
 import type { Framing } from './message-reader.ts';
-import type { RequestHead } from './request-fields.ts';
 
 export interface ResponseHead {
   readonly status: number;
   readonly reason: string;
   /** Without the fields that describe the connection. */
   readonly headers: RawHeaders;
+  /** The lines that are no fields, with their ends. Some clients read nothing after one, so they must come last. */
+  readonly oddLines?: string;
   readonly framing: Framing;
   /** The connection can carry another request afterwards. */
   readonly isPersistent: boolean;
@@ -27,28 +27,27 @@ export interface ResponseHead {
   readonly upgrade: string;
 }
 
-/** `method` and `version` are those of the client's request. Throws a MessageError. */
-export function readResponseHead(
-  startLine: RegExpExecArray,
-  fields: RawHeaders,
-  { method, version }: Pick<RequestHead, 'method' | 'version'>,
-): ResponseHead {
+/** `method` is that of the request. Throws a MessageError. */
+export function readResponseHead(startLine: RegExpExecArray, fields: RawHeaders, method: string): ResponseHead {
   const status = Number(startLine[2]);
   const headers: string[] = [];
   let connection = '';
   let coding = '';
   let upgrade = '';
+  let oddLines = '';
   let length: number | undefined;
   for (let index = 0; index + 1 < fields.length; index += 2) {
-    const name = lowerNameOf(fields[index]!) ?? '';
-    if (name === '' && version === '2') throw invalidName(fields[index]!);
+    const name = lowerNameOf(fields[index]!);
     const value = fields[index + 1]!;
-    if (name === 'connection') connection = joined(connection, value);
+    if (name === undefined) oddLines += `${value}\r\n`;
+    else if (name === 'connection') connection = joined(connection, value);
     else if (name === 'transfer-encoding') coding = joined(coding, value);
     else if (name === 'upgrade') upgrade = joined(upgrade, value);
     else if (name === 'content-length') {
-      if (length === undefined) headers.push(fields[index]!, value);
-      length = parseLength(value, length);
+      // A gateway may have joined equal fields (RFC 9110 section 8.6).
+      const items = value.includes(',') ? itemsOf(value) : [value];
+      if (length === undefined) headers.push(fields[index]!, items[0]!);
+      for (const item of items) length = parseLength(item, length);
     } else if (!isConnectionField(name)) headers.push(fields[index]!, value);
   }
   const hasBody = method !== 'HEAD' && status >= 200 && status !== 204 && status !== 304;
@@ -71,8 +70,9 @@ export function readResponseHead(
     headers: named
       ? fieldsWhere(headers, (name) => (name === 'content-length' ? keepsLength : !named.has(name)))
       : headers,
+    oddLines,
     framing,
-    isPersistent: isKeptAlive && isRegular && framing !== 'close',
+    isPersistent: isKeptAlive && isRegular && oddLines === '' && framing !== 'close',
     upgrade,
   };
 }

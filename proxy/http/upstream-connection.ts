@@ -7,7 +7,7 @@ import type { ClientBytes, Sink } from '../routes/client-bytes.ts';
 import { wasReset } from '../routes/joined-sockets.ts';
 import type { Leg } from '../routes/leg.ts';
 import { adoptInstance, type InstanceSocket, openInstance, type Place } from '../routes/open-instance.ts';
-import { linesOf, MessageError, type RawHeaders } from './header-fields.ts';
+import { invalidLine, linesOf, MessageError, type RawHeaders } from './header-fields.ts';
 import type { ReaderPosition } from './message-reader.ts';
 import { type Framing, MessageReader, type MessageReceiver } from './message-reader.ts';
 import type { RequestHead } from './request-fields.ts';
@@ -16,6 +16,8 @@ import type { TurnWrites } from './turn-writes.ts';
 
 export interface ConnectionUser {
   readonly body: ClientBytes;
+  /** See `ResponseHead.oddLines`. Otherwise they are an error. */
+  readonly takesOddLines: boolean;
   /** Any number of informational heads, then the final one. */
   head(head: ResponseHead, leg: Leg): void;
   /** The chunk is valid only during this call. */
@@ -203,7 +205,8 @@ export class UpstreamConnection implements MessageReceiver, Sink {
 
   head(startLine: RegExpExecArray, fields: RawHeaders): Framing | 'interim' {
     const { leg, user, head: request } = this.#delivery!;
-    const head = readResponseHead(startLine, fields, request);
+    const head = readResponseHead(startLine, fields, request.method);
+    if (head.oddLines && !user.takesOddLines) throw invalidLine(head.oddLines.split('\r')[0]!);
     const isInterim = head.status < 200 && head.status !== 101;
     if (isInterim && ++this.#interims > interimMax) throw new MessageError('too many informational responses');
     // The rest of a body in chunks could not pass unchanged.

@@ -110,6 +110,22 @@ test('a gateway can call a service, a loop ends, and odd requests arrive as they
   }
 });
 
+test('clients read a response with an invalid header line as they do by plain name', async (t) => {
+  const { machine, world } = await sharedWorld();
+  const port = world.nextPort();
+  const response = 'HTTP/1.0 200 OK\\r\\nCache Control: no\\r\\nPowered by hand\\r\\n\\r\\nbody';
+  await startProgram(
+    machine,
+    `net.createServer((it) => it.once('data', () => it.end('${response}'))).listen(${port}, () => console.log('ready'))`,
+  );
+  await world.register('sloppy/a', { port, protocol: 'http' });
+  const python = 'import http.client as h, sys; c = h.HTTPConnection(sys.argv[1]); c.request("GET", "/")';
+  for (const address of ['127.0.0.1', await world.addressOf('sloppy.virtual')]) {
+    const read = await machine.shell(`python3 -c '${python}; print(c.getresponse().read())' ${address}:${port}`);
+    t.is(read.trim(), "b'body'", address);
+  }
+});
+
 test('quiet connections outlast two flushes of the tracked connections, and a kill resets them', async (t) => {
   const { machine, places, world } = await sharedWorld();
   const port = world.nextPort();

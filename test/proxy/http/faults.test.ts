@@ -103,3 +103,10 @@ test('faults of clients and instances cost only their own exchange', async (t) =
   );
   t.is(new Set(lines.map(({ path }) => path)).size, lines.length);
 });
+
+test('the HTTP port passes on no response with an invalid header line', async (t) => {
+  const { url, serve } = await startPort(t);
+  serve(await httpInstance(t, ({ socket }) => socket.end('HTTP/1.1 200 OK\r\nCache Control: no\r\n\r\n')));
+  const { statusCode } = await new Promise((resolve) => request(url, { headers: { host: web } }, resolve).end());
+  t.is(statusCode, 502);
+});

@@ -13,14 +13,11 @@ interface Read {
 }
 
 /** Reads `bytes` in pieces that end at these offsets. */
-function read(
-  bytes: string,
-  { method = 'GET', version = '1.1', cuts = [] as readonly number[], closes = false } = {},
-): Read {
+function read(bytes: string, { method = 'GET', cuts = [] as readonly number[], closes = false } = {}): Read {
   const result: Read = { heads: [], body: '', trailers: [], isOver: false, hasExcess: false };
   const reader = new MessageReader({
     head(startLine, fields) {
-      const head = readResponseHead(startLine, fields, { method, version });
+      const head = readResponseHead(startLine, fields, method);
       result.heads.push(head);
       return head.status < 200 ? 'interim' : head.framing;
     },
@@ -98,11 +95,12 @@ test('sloppy heads that clients accept are repaired, and their connection is not
   }
 });
 
-test('a sloppy name reaches a client of HTTP/1 unchanged, and is an error for one of HTTP/2', (t) => {
-  const bytes = 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nContent Length: 9\r\n\r\n0\r\nA b: 1\r\nC: 2\r\n\r\n';
-  t.like(read(bytes), { heads: [{ headers: ['Content Length', '9'] }], isOver: true });
-  t.deepEqual(read(bytes).trailers, ['C', '2']);
-  t.throws(() => read(bytes, { version: '2' }), { instanceOf: MessageError });
+test('lines that are no fields are kept apart, and frame nothing', (t) => {
+  const odd = 'Content Length: 9\r\nNo colon\r\n: 1\r\n';
+  const { body, heads } = read(`HTTP/1.1 200 OK\r\n${odd}Content-Length: 2, 2\r\n\r\nok`);
+  t.deepEqual([body, heads[0].headers, heads[0].oddLines], ['ok', ['Content-Length', '2'], odd]);
+  const { trailers } = read('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nA b: 1\r\nC: 2\r\n\r\n');
+  t.deepEqual(trailers, ['C', '2']);
 });
 
 test('an invalid response is an error', (t) => {
@@ -113,8 +111,9 @@ test('an invalid response is an error', (t) => {
     `${head}Content-Length: 3\r\nContent-Length: 4\r\n\r\n`,
     `${head}Content-Length: -1\r\n\r\n`,
     `${head}Transfer-Encoding: gzip, chunked\r\n\r\n`,
-    `${head}No colon\r\n\r\n`,
+    `${head}Content-Length: 1, 2\r\n\r\n`,
     `${head}Transfer-Encoding\v: chunked\r\n\r\n`,
+    `${head} Folded: first\r\n\r\n`,
     `${head}X: a\0b\r\n\r\n`,
     `${head}X: a\rInjected: b\r\n\r\n`,
     `${head}Transfer-Encoding: chunked\r\n\r\nxyz\r\n`,
