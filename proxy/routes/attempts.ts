@@ -165,22 +165,10 @@ export class Attempts implements LegOwner, TimedLoop {
   #isDenied(leg: Leg): boolean {
     leg.isOnTrial &&= this.#isGuess(leg);
     if (leg.isOnTrial) return false;
-    const cause =
-      this.#refusalAtHome(leg) ?? this.#context.gate?.refusalOf(this.#plan.sender, leg, leg.attempt?.instance);
+    const instance = leg.isStandIn ? { service: leg.attempt!.instance.service } : leg.attempt?.instance;
+    const cause = this.#context.gate?.refusalOf(this.#plan.sender, leg, instance);
     if (cause !== undefined) this.#denial = { kind: 'denied', cause };
     return cause !== undefined;
-  }
-
-  /** Until the name fails over, an instance in another datacenter stands in for ours. One of those must admit the client. */
-  #refusalAtHome({ attempt, isConnected }: Leg): string | undefined {
-    const [{ balancer, gate }, { target }] = [this.#context, this];
-    if (attempt?.instance.datacenter === undefined || isConnected || !('service' in target)) return undefined;
-    let cause: string | undefined;
-    for (const place of balancer.atHome(target)) {
-      cause = gate?.refusalOf(this.#plan.sender, place, place.instance);
-      if (cause === undefined) break;
-    }
-    return cause;
   }
 
   #isGuess(leg: Leg): boolean {
@@ -267,6 +255,7 @@ export class Attempts implements LegOwner, TimedLoop {
       this.#tried.push(attempt.load);
       attempt.countAsRequest(this.#work.isRequest);
       leg = new Leg(this, attempt, attempt);
+      leg.isStandIn = attempt.instance.datacenter !== undefined && this.#context.balancer.isAnsweredAtHome(target);
     } else if (this.#journey.legCount === Number(this.#hasReturned)) leg = new Leg(this, target, undefined);
     else return false;
     this.#journey.opened(leg);
@@ -285,7 +274,8 @@ export class Attempts implements LegOwner, TimedLoop {
   /** A refusal is no evidence against the instance, and another one may be at a port that is open. */
   #openAdmitted(leg: Leg): boolean {
     leg.isOnTrial = this.#trialsLeft > 0 && this.#isGuess(leg);
-    const isDenied = this.#isDenied(leg);
+    const isUnjudged = leg.isStandIn && this.#context.gate?.cannotJudge(leg.attempt!.instance.service) === true;
+    const isDenied = isUnjudged || this.#isDenied(leg);
     if (isDenied) this.#end(leg);
     else this.#work.open(leg);
     return !isDenied;

@@ -103,13 +103,10 @@ export class Balancer {
     return speaksGrpc(this.#resolve(destination), this.rulesOf(destination).protocol);
   }
 
-  /** The instances that DNS would give clients, if they are in our own datacenter. */
-  *atHome(destination: Destination): Iterable<Pick<Attempt, 'host' | 'instance' | 'port'>> {
+  /** Whether DNS would give clients the instances of our own datacenter. */
+  isAnsweredAtHome(destination: Destination): boolean {
     const resolution = this.#resolve(destination);
-    if (resolution?.kind !== 'found' || !resolution.tier.place.isHome) return;
-    for (const load of this.#instancesOf(resolution.tier).rotation.loads()) {
-      yield { host: this.#hostOf(load), port: load.instance.port, instance: load.instance };
-    }
+    return resolution?.kind === 'found' && resolution.tier.place.isHome;
   }
 
   /** See `atDialedPort`. Call this when nothing is pending. */

@@ -36,6 +36,8 @@ export class Leg {
   isHeard = false;
   /** An intention probably refuses it, and the instance's machine decides. */
   isOnTrial = false;
+  /** It leads to another datacenter although the name had not failed over, so the intention of ours applies. */
+  isStandIn = false;
   /** Bytes of the client, and of the instance. */
   bytesSent = 0;
   bytesReceived = 0;

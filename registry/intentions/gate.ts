@@ -26,6 +26,8 @@ export interface GateView {
 export interface GateOptions {
   readonly lookup: (name: string) => Promise<readonly string[]>;
   readonly onRefused: (refused: Refused) => void;
+  /** The enforced intentions that the view lacks. */
+  readonly lacks?: (service: string) => boolean;
 }
 
 /** The programs of this machine that an intention allows. */
@@ -103,6 +105,11 @@ export class Gate {
     const { addresses, probers } = this.#state!.machine;
     const hasCallers = allowed.users?.length !== 0 || allowed.containers.length > 0;
     return !hasCallers && !probers.some((address) => addresses.includes(address));
+  }
+
+  /** Whether only the guarded ports of this service can tell if a client is allowed. */
+  cannotJudge(service: string): boolean {
+    return this.#options.lacks?.(labelOfService(service)) === true;
   }
 
   /** Why a check from the API may not go there. It may probe its own service on this machine. */

@@ -58,32 +58,38 @@ function registryOf(instances: Record<string, Registered>, isFrozen = false): Re
 
 const idsOf = (legs: readonly Leg[]): string => legs.map(({ attempt }) => attempt!.instance.id).join('');
 
-test('a caller gets a stand-in of another datacenter only if one of our instances would admit it', (t) => {
-  const registry = registryOf({ 'web/a': { priority: 1 }, 'web/b': { priority: 2 } });
-  const remote = registryOf({ 'web/c': { address: '10.2.0.1' } });
-  const { balancer, clock } = registry;
-  const pick = balancer.pick.bind(balancer);
-  let areAvoided = false;
-  balancer.pick = (...given) => {
-    const attempt = areAvoided ? undefined : pick(...given);
-    const standIn = attempt ?? remote.balancer.pick(...given);
-    if (standIn !== attempt) Object.assign(standIn.instance, { datacenter: 'dc2' });
-    return standIn;
+test('our intention decides about a stand-in of another datacenter, also after it has connected', (t) => {
+  const { balancer, clock } = registryOf({ 'web/a': {} });
+  const remote = registryOf({ 'web/c': {} });
+  remote.pick().instance.datacenter = 'dc2';
+  balancer.pick = (...given) => remote.balancer.pick(...given);
+  let [outcome, isAllowed, isUnknown, changed] = ['', false, false, () => {}];
+  const gate = {
+    onChange(listener) {
+      changed = listener;
+    },
+    addressFor() {},
+    isGuess: () => false,
+    cannotJudge: () => isUnknown,
+    refusalOf: (_sender, _place, { datacenter }) => (isAllowed || datacenter ? undefined : 'refused'),
   };
-  // Like that of a separate proxy, this gate knows only addresses.
-  const outcomeIfRefusedAt = (refusing: string) => {
-    let outcome = '';
-    const refusalOf = (_sender, { host }) => (refusing.includes(host) ? 'refused' : undefined);
-    const gate = { onChange() {}, addressFor() {}, isGuess: () => false, refusalOf };
-    const open = (leg: Leg) => (outcome = idsOf([leg]));
-    const work = { isRequest: true, repeat: 'safe', open, abort: ({ kind }) => (outcome = kind), ended() {} };
+  const open = (leg: Leg) => {
+    outcome = idsOf([leg]);
+    leg.connected();
+  };
+  const work = { isRequest: true, repeat: 'safe', open, abort: ({ kind }) => (outcome = kind), ended() {} };
+  const call = () => {
     new Attempts({ balancer, clock, gate }, work, { target: { service: 'web' }, limits: defaults }).start();
     return outcome;
   };
-  const refusals = ['', '10.0.0.1', '10.0.0.1 10.0.0.2'];
-  t.deepEqual(refusals.map(outcomeIfRefusedAt), ['a', 'b', 'denied']);
-  areAvoided = true;
-  t.deepEqual(refusals.map(outcomeIfRefusedAt), ['c', 'c', 'denied']);
+  t.is(call(), 'denied');
+  [isAllowed, isUnknown] = [true, true];
+  t.is(call(), 'no instance', 'a separate proxy does not know its callers');
+  isUnknown = false;
+  t.is(call(), 'c');
+  isAllowed = false;
+  changed();
+  t.is(outcome, 'denied');
 });
 
 test('what is repeated depends on the work and on how its instance has failed', (t) => {
