@@ -24,6 +24,8 @@ import type { SurveyedMachine } from './survey.ts';
 
 const pollMs = 2_000;
 const restMs = 50;
+/** The registry learns only after many seconds that the cluster has fallen silent. The reads for a plan show it sooner. */
+const readPatienceMs = 500;
 /** In this time, an agent recovers its registrations from the cluster, and the engine lists its containers. */
 const catchUpMs = 4_000;
 
@@ -91,8 +93,10 @@ export class HostIntentions {
   #confirmed: readonly Confirmation[] = [];
   /** The version of the table of intentions; undefined while the registry is not in sync. */
   #version: number | undefined;
-  /** A read of the registry has failed, which is more than a start that is still loading. */
+  /** A read has failed or is overdue, which is more than a start that is still loading. */
   #isAway = false;
+  /** Since when the plan has waited for reads although the registry is in sync, on the monotonic clock. */
+  #waitingSinceMs: number | undefined;
 
   /** Reads only the disk. */
   static async open(options: HostIntentionsOptions): Promise<HostIntentions> {
@@ -186,7 +190,8 @@ export class HostIntentions {
   #readRegistry(): void {
     const { catalog, freshness, isLoading, problem } = this.#options.registry.home;
     const wasAway = this.#isAway;
-    this.#isAway = freshness !== 'live' && problem !== undefined;
+    const waitedMs = this.#options.clock.monotonicMs() - (this.#waitingSinceMs ?? Number.POSITIVE_INFINITY);
+    this.#isAway = (freshness !== 'live' && problem !== undefined) || waitedMs >= readPatienceMs;
     if (this.#isAway !== wasAway) this.changed();
     const version = freshness === 'live' && !isLoading ? catalog.routing.intentions.version : undefined;
     if (version === this.#version) return;
@@ -226,7 +231,7 @@ export class HostIntentions {
     ]);
     if (takesPart || this.#sightings.all.length > 0) this.#records.changed();
     this.#task.rest(restMs);
-    return pollMs;
+    return this.#waitingSinceMs === undefined || this.#isAway ? pollMs : readPatienceMs;
   }
 
   #plan(): Planned {
@@ -234,6 +239,8 @@ export class HostIntentions {
     const hasGuard = state !== 'none';
     const sshPorts = hasGuard ? (status?.sshPorts ?? []) : undefined;
     const gathered = this.#knowledge.gather(this.#local!(), sshPorts, this.#isAway);
+    const isWaiting = hasGuard && !gathered.isFresh && (this.#version !== undefined || this.#isAway);
+    this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? this.#options.clock.monotonicMs()) : undefined;
     const { intentions, saved } = this.#knowledge;
     const { effects, plan } = makePlan(gathered.machine, saved.services);
     const result = {
