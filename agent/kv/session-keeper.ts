@@ -48,7 +48,7 @@ export class SessionKeeper {
   #sessions: ReadonlyMap<string, Session> = new Map();
   readonly #ending = new Set<string>();
   /** Checks of sessions that were healthy since this agent started. */
-  #healthy = new Set<string>();
+  #healthy: ReadonlySet<string>;
   #mirror: Mirror;
   readonly #timers: readonly Timer[];
   #retry: Timer | undefined;
@@ -58,6 +58,8 @@ export class SessionKeeper {
     const { clock } = options;
     this.#options = options;
     this.#startedAtMs = clock.monotonicMs();
+    // A check may fail before the sessions have been read.
+    this.#healthy = new Set([...options.checks()].flatMap(([check, status]) => (status === 'critical' ? [] : check)));
     this.#mirror = this.#follow();
     options.limitList?.add(sessionsInUse(() => this.#sessions));
     this.#timers = [

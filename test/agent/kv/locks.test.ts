@@ -151,6 +151,20 @@ test('a session ends when its check fails, but not because its agent starts agai
   t.deepEqual((await clock.outcome(second.sessions.all())).sessions, []);
 });
 
+test('a check that fails after a start, before the agent has read the sessions, ends its session', async (t) => {
+  const agents = new KvAgents(t);
+  const { checks, clock } = agents;
+  checks.set('alive', 'passing');
+  const first = agents.start('host-a');
+  await agents.session(first, { ServiceChecks: [{ ID: 'alive' }] });
+  first.close();
+  const second = agents.start('host-a');
+  checks.set('alive', 'critical');
+  second.keeper.checksChanged();
+  await clock.runFor(1_000);
+  t.deepEqual((await clock.outcome(second.sessions.all())).sessions, []);
+});
+
 test('a check that fails while the cluster is away ends its session later', async (t) => {
   const agents = new KvAgents(t);
   const { checks, clock, etcd } = agents;
