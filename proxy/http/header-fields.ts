@@ -64,7 +64,7 @@ export function isConnectionField(lowerName: string): boolean {
 export function parseFields(lines: readonly string[]): string[] {
   const fields: string[] = [];
   for (const line of lines) {
-    if (fields.length > 0 && isBlank(line, 0)) {
+    if (isBlank(line, 0) && fields.at(-2)) {
       fields.push(trimmed(`${fields.pop()} ${trimmed(line, 0)}`, 0));
       continue;
     }

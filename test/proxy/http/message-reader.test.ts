@@ -114,6 +114,7 @@ test('an invalid response is an error', (t) => {
     `${head}Content-Length: 1, 2\r\n\r\n`,
     `${head}Transfer-Encoding\v: chunked\r\n\r\n`,
     `${head} Folded: first\r\n\r\n`,
+    `${head}Transfer-Encoding\r\n : chunked\r\n\r\n`,
     `${head}X: a\0b\r\n\r\n`,
     `${head}X: a\rInjected: b\r\n\r\n`,
     `${head}Transfer-Encoding: chunked\r\n\r\nxyz\r\n`,
