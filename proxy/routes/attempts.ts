@@ -248,7 +248,8 @@ export class Attempts implements LegOwner, TimedLoop {
     if (deliveries >= deliveriesMax || this.#journey.legCount >= legsMax) return false;
     let leg: Leg;
     if ('service' in target) {
-      const wish = { tried: this.#tried, preferred: client.preferred, priorityMax, client };
+      const staysHome = this.#context.gate?.cannotJudge;
+      const wish = { tried: this.#tried, preferred: client.preferred, priorityMax, client, staysHome };
       const attempt = this.#context.balancer.pick(target, wish, deliveries > 0 && !this.#isPaid);
       if (attempt === undefined) return priorityMax === undefined && this.#openPlain(replaced);
       this.#isPaid = deliveries > 0;
@@ -274,8 +275,7 @@ export class Attempts implements LegOwner, TimedLoop {
   /** A refusal is no evidence against the instance, and another one may be at a port that is open. */
   #openAdmitted(leg: Leg): boolean {
     leg.isOnTrial = this.#trialsLeft > 0 && this.#isGuess(leg);
-    const isUnjudged = leg.isStandIn && this.#context.gate?.cannotJudge(leg.attempt!.instance.service) === true;
-    const isDenied = isUnjudged || this.#isDenied(leg);
+    const isDenied = this.#isDenied(leg);
     if (isDenied) this.#end(leg);
     else this.#work.open(leg);
     return !isDenied;

@@ -38,6 +38,8 @@ export interface BalancerOptions extends AttemptEnvironment {
 
 interface ClientWish extends Wish {
   readonly client?: Client;
+  /** Whether the service with this label may get no stand-in from another datacenter. */
+  readonly staysHome?: ((label: string) => boolean) | undefined;
 }
 
 /** Services without connections are forgotten once this many more have been used. */
@@ -142,8 +144,9 @@ export class Balancer {
     const wish = near === undefined ? asked : { ...asked, near };
     // A hedge stays near. Otherwise a farther instance is better than one that has just failed.
     if (tiers.length < 2 || wish.priorityMax !== undefined) return this.#pickOf(tiers[0], wish, isRepetition);
+    const staysHome = tiers[0]!.place.isHome && wish.staysHome?.(tiers[0]!.label) === true;
     for (const each of [{ ...wish, priorityMax: priorityValueMax }, wish]) {
-      for (const tier of tiers) {
+      for (const tier of staysHome ? tiers.filter(({ place }) => place.isHome) : tiers) {
         const attempt = this.#pickOf(tier, each, isRepetition);
         if (attempt !== undefined) return attempt;
       }

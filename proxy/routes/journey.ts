@@ -14,6 +14,8 @@ export interface SavedWork extends Pick<Plan, 'address' | 'limits' | 'sender' | 
   readonly place: Place;
   /** Absent for a host that is no instance. */
   readonly instance?: SavedInstance | undefined;
+  /** See `Leg`. Releases up to 0.4.0 do not save it. */
+  readonly isStandIn?: boolean;
   readonly record: AccessRecord;
   readonly ageMs: number;
   /** The age at which the answer began. */
@@ -55,16 +57,16 @@ export class Journey {
   }
 
   /** Continues the journey of an earlier process on `leg`. */
-  resume({ ageMs, answeredMs, bytesReceived, bytesSent }: SavedWork, leg: Leg): void {
+  resume({ ageMs, answeredMs, bytesReceived, bytesSent, isStandIn = false }: SavedWork, leg: Leg): void {
     this.#beganMs -= ageMs;
     this.#answeredMs = answeredMs;
-    this.opened(Object.assign(leg, { bytesSent, bytesReceived, isConnected: true }));
+    this.opened(Object.assign(leg, { bytesSent, bytesReceived, isConnected: true, isStandIn }));
   }
 
   /** `record`: the fields of the protocol. */
   save(record: AccessRecord, leg = this.latest!): SavedWork {
     const { address, limits, sender, target } = this.#plan;
-    const { attempt, bytesReceived, bytesSent, host, port } = leg;
+    const { attempt, bytesReceived, bytesSent, host, isStandIn, port } = leg;
     this.isSaved = true;
     return {
       target,
@@ -73,6 +75,7 @@ export class Journey {
       sender,
       place: { host, port },
       instance: attempt && savedInstance(attempt.instance),
+      isStandIn,
       record,
       ageMs: this.#ageMs,
       answeredMs: this.#answeredMs,

@@ -26,8 +26,8 @@ export interface GateView {
 export interface GateOptions {
   readonly lookup: (name: string) => Promise<readonly string[]>;
   readonly onRefused: (refused: Refused) => void;
-  /** The enforced intentions that the view lacks. */
-  readonly lacks?: (service: string) => boolean;
+  /** Whether the service with this label has an enforced intention that the view lacks. */
+  readonly cannotJudge?: (label: string) => boolean;
 }
 
 /** The programs of this machine that an intention allows. */
@@ -43,6 +43,8 @@ interface State extends GateView {
 }
 
 export class Gate {
+  /** See `GateOptions`. */
+  readonly cannotJudge: GateOptions['cannotJudge'];
   readonly #options: GateOptions;
   readonly #passed = new TransientListeners();
   /** After each change, the work that the proxy has open must ask again. */
@@ -51,6 +53,7 @@ export class Gate {
 
   constructor(options: GateOptions) {
     this.#options = options;
+    this.cannotJudge = options.cannotJudge;
   }
 
   /** With undefined, everybody passes. */
@@ -105,11 +108,6 @@ export class Gate {
     const { addresses, probers } = this.#state!.machine;
     const hasCallers = allowed.users?.length !== 0 || allowed.containers.length > 0;
     return !hasCallers && !probers.some((address) => addresses.includes(address));
-  }
-
-  /** Whether only the guarded ports of this service can tell if a client is allowed. */
-  cannotJudge(service: string): boolean {
-    return this.#options.lacks?.(labelOfService(service)) === true;
   }
 
   /** Why a check from the API may not go there. It may probe its own service on this machine. */

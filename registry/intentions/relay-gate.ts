@@ -41,9 +41,9 @@ export class RelayGate {
 
   private constructor(options: RelayGateOptions) {
     this.#options = options;
-    const lacks = (service: string): boolean =>
-      options.registry.home.catalog.routing.intentions.byLabel.get(service)?.mode === 'enforce';
-    this.gate = new Gate({ lookup: options.machine.lookup, onRefused: () => {}, lacks });
+    const cannotJudge = (label: string): boolean =>
+      options.registry.home.catalog.routing.intentions.byLabel.get(label)?.mode === 'enforce';
+    this.gate = new Gate({ lookup: options.machine.lookup, onRefused: () => {}, cannotJudge });
     this.#task = new Task(options, { name: 'read the plan of the guard', run: () => this.#read() });
   }
 

@@ -58,38 +58,64 @@ function registryOf(instances: Record<string, Registered>, isFrozen = false): Re
 
 const idsOf = (legs: readonly Leg[]): string => legs.map(({ attempt }) => attempt!.instance.id).join('');
 
-test('our intention decides about a stand-in of another datacenter, also after it has connected', (t) => {
-  const { balancer, clock } = registryOf({ 'web/a': {} });
-  const remote = registryOf({ 'web/c': {} });
-  remote.pick().instance.datacenter = 'dc2';
-  balancer.pick = (...given) => remote.balancer.pick(...given);
-  let [outcome, isAllowed, isUnknown, changed] = ['', false, false, () => {}];
-  const gate = {
-    onChange(listener) {
-      changed = listener;
+/** `web` has `a` and `b` here, and fails over to `c` in dc2. */
+function withStandIn(gate) {
+  const registry = registryOf({ 'web/a': { priority: 1 }, 'web/b': { priority: 2 } });
+  const { balancer, clock, resolver } = registry;
+  const far = registryOf({ 'web/c': {} });
+  far.pick().instance.datacenter = 'dc2';
+  const resolve = resolver.resolve.bind(resolver);
+  resolver.resolve = (...given) => {
+    const [near, { tier }] = [resolve(...given), far.resolver.resolve(...given)];
+    const remote = Object.assign(tier, { datacenter: 'dc2', place: { isHome: false } });
+    return { ...near, ranked: [near.tier, remote] };
+  };
+  const world = { registry, outcome: '' };
+  const work = {
+    isRequest: true,
+    repeat: 'safe',
+    open(leg: Leg) {
+      world.outcome = idsOf([leg]);
+      leg.connected();
     },
-    addressFor() {},
-    isGuess: () => false,
-    cannotJudge: () => isUnknown,
-    refusalOf: (_sender, _place, { datacenter }) => (isAllowed || datacenter ? undefined : 'refused'),
+    abort: ({ kind }) => Object.assign(world, { outcome: kind }),
+    ended() {},
+    record: () => ({}),
   };
-  const open = (leg: Leg) => {
-    outcome = idsOf([leg]);
-    leg.connected();
+  const context = { balancer, clock, gate: { onChange() {}, addressFor() {}, isGuess: () => false, ...gate } };
+  const begin = () => new Attempts(context, work, { target: { service: 'web' }, limits: defaults });
+  return Object.assign(world, { begin });
+}
+
+test('our intention decides about a stand-in of another datacenter, also in the next process', async (t) => {
+  let refusing = '';
+  const refusalOf = (_sender, _place, { datacenter, id = 'b' }) =>
+    !datacenter && refusing.includes(id) ? 'no' : undefined;
+  const world = withStandIn({ refusalOf });
+  const outcomeIfRefusedAt = (ids: string) => {
+    refusing = ids;
+    world.begin().start();
+    return world.outcome;
   };
-  const work = { isRequest: true, repeat: 'safe', open, abort: ({ kind }) => (outcome = kind), ended() {} };
-  const call = () => {
-    new Attempts({ balancer, clock, gate }, work, { target: { service: 'web' }, limits: defaults }).start();
-    return outcome;
-  };
-  t.is(call(), 'denied');
-  [isAllowed, isUnknown] = [true, true];
-  t.is(call(), 'no instance', 'a separate proxy does not know its callers');
-  isUnknown = false;
-  t.is(call(), 'c');
-  isAllowed = false;
-  changed();
-  t.is(outcome, 'denied');
+  t.deepEqual(['a', 'ab'].map(outcomeIfRefusedAt), ['b', 'denied']);
+  for (const _ of 'ab') world.registry.refused();
+  t.deepEqual(['ab', ''].map(outcomeIfRefusedAt), ['denied', 'c'], 'the proxy now avoids both of ours');
+  const [first, next] = [world.begin(), world.begin()];
+  first.start();
+  await next.resume(JSON.parse(JSON.stringify(first.save())));
+  refusing = 'ab';
+  for (const open of [first, next]) {
+    world.outcome = '';
+    open.askGate();
+    t.is(world.outcome, 'denied');
+  }
+});
+
+test('a proxy that cannot judge its callers takes an avoided instance instead of a stand-in', (t) => {
+  const world = withStandIn({ refusalOf() {}, cannotJudge: (label) => label === 'web' });
+  for (const _ of 'ab') world.registry.refused();
+  world.begin().start();
+  t.regex(world.outcome, /^[ab]$/);
 });
 
 test('what is repeated depends on the work and on how its instance has failed', (t) => {
