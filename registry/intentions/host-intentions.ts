@@ -95,8 +95,8 @@ export class HostIntentions {
   #version: number | undefined;
   /** A read has failed or is overdue, which is more than a start that is still loading. */
   #isAway = false;
-  /** Since when the plan has waited for reads although the registry is in sync, on the monotonic clock. */
-  #waitingSinceMs: number | undefined;
+  /** When the reads that the plan waits for are overdue, on the monotonic clock. */
+  #overdueAtMs = Number.POSITIVE_INFINITY;
 
   /** Reads only the disk. */
   static async open(options: HostIntentionsOptions): Promise<HostIntentions> {
@@ -190,8 +190,8 @@ export class HostIntentions {
   #readRegistry(): void {
     const { catalog, freshness, isLoading, problem } = this.#options.registry.home;
     const wasAway = this.#isAway;
-    const waitedMs = this.#options.clock.monotonicMs() - (this.#waitingSinceMs ?? Number.POSITIVE_INFINITY);
-    this.#isAway = (freshness !== 'live' && problem !== undefined) || waitedMs >= readPatienceMs;
+    const isOverdue = this.#options.clock.monotonicMs() >= this.#overdueAtMs;
+    this.#isAway = (freshness !== 'live' && problem !== undefined) || isOverdue;
     if (this.#isAway !== wasAway) this.changed();
     const version = freshness === 'live' && !isLoading ? catalog.routing.intentions.version : undefined;
     if (version === this.#version) return;
@@ -231,7 +231,7 @@ export class HostIntentions {
     ]);
     if (takesPart || this.#sightings.all.length > 0) this.#records.changed();
     this.#task.rest(restMs);
-    return this.#waitingSinceMs === undefined || this.#isAway ? pollMs : readPatienceMs;
+    return this.#isAway ? pollMs : Math.max(0, Math.min(pollMs, this.#overdueAtMs - clock.monotonicMs()));
   }
 
   #plan(): Planned {
@@ -239,8 +239,9 @@ export class HostIntentions {
     const hasGuard = state !== 'none';
     const sshPorts = hasGuard ? (status?.sshPorts ?? []) : undefined;
     const gathered = this.#knowledge.gather(this.#local!(), sshPorts, this.#isAway);
-    const isWaiting = hasGuard && !gathered.isFresh && (this.#version !== undefined || this.#isAway);
-    this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? this.#options.clock.monotonicMs()) : undefined;
+    const isWaiting = gathered.isReading && (this.#version !== undefined || this.#isAway);
+    const overdueAtMs = Math.min(this.#overdueAtMs, this.#options.clock.monotonicMs() + readPatienceMs);
+    this.#overdueAtMs = isWaiting ? overdueAtMs : Number.POSITIVE_INFINITY;
     const { intentions, saved } = this.#knowledge;
     const { effects, plan } = makePlan(gathered.machine, saved.services);
     const result = {

@@ -67,6 +67,8 @@ export interface Gathered {
   readonly machine: MachineFacts;
   /** Everything was read from the cluster by this process. */
   readonly isFresh: boolean;
+  /** Some intentions, callers or places have not been read yet. */
+  readonly isReading: boolean;
   /** The callers whose names this host may not use. */
   readonly refused: readonly string[];
 }
@@ -178,8 +180,9 @@ export class Knowledge {
       reserved: [...ports.map((port) => ({ address: '', port })), ...survey.ownPlaces],
     };
     this.saved = { ...this.saved, claims, containers, departed, survey };
-    const isFresh = hasGuard && this.#follow(machine, isAway) && (wanted.length === 0 || survey.cores !== undefined);
-    return { machine, isFresh, refused: declared.flatMap(({ name }) => (refused.has(name) ? name : [])) };
+    const isReading = hasGuard && !this.#follow(machine, isAway);
+    const isFresh = hasGuard && !isReading && (wanted.length === 0 || survey.cores !== undefined);
+    return { machine, isFresh, isReading, refused: declared.flatMap(({ name }) => (refused.has(name) ? name : [])) };
   }
 
   close(): void {

@@ -27,7 +27,7 @@ export class KnownServices {
     this.#options = options;
   }
 
-  /** Without `isComplete`, some services are missing or are as in `last`. `isAway`: the cluster cannot be read. */
+  /** Without `isComplete`, some services are missing or are as in `last`. `isAway`: reads fail or are overdue. */
   update(
     machine: MachineFacts,
     intentions: ReadonlyMap<string, StoredIntention>,

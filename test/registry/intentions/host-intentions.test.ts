@@ -53,6 +53,7 @@ test('the first port of an enforced service is closed before the registry notice
   host.changed();
   await clock.runFor(200);
   t.deepEqual(plan.doors, [], 'the allowed callers of a running server get no reset for an ordinary read');
-  await clock.runFor(500);
+  host.changed();
+  await clock.runFor(400);
   t.like(plan.doors, [{ isEnforced: true, places: [{ address: '10.0.0.2', port: 5432 }], sources: [] }]);
 });
