@@ -3,6 +3,7 @@
 // reboot. And it ends a session when one of its checks is critical or gone.
 
 import { followKeys } from '../../common/client/follow-keys.ts';
+import { isDenied } from '../../common/client/is-denied.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
 import { WatchStream } from '../../common/client/watch-stream.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
@@ -47,8 +48,10 @@ export class SessionKeeper {
   readonly #startedAtMs: number;
   #sessions: ReadonlyMap<string, Session> = new Map();
   readonly #ending = new Set<string>();
-  /** Checks of sessions that were healthy since this agent started. */
-  #healthy: ReadonlySet<string>;
+  /** Checks that were healthy since this agent started: all while `#isUnread`, and then those of sessions. */
+  #healthy = new Set<string>();
+  /** The cluster has neither told the sessions nor refused to. */
+  #isUnread = true;
   #mirror: Mirror;
   readonly #timers: readonly Timer[];
   #retry: Timer | undefined;
@@ -58,8 +61,7 @@ export class SessionKeeper {
     const { clock } = options;
     this.#options = options;
     this.#startedAtMs = clock.monotonicMs();
-    // A check may fail before the sessions have been read.
-    this.#healthy = new Set([...options.checks()].flatMap(([check, status]) => (status === 'critical' ? [] : check)));
+    this.checksChanged();
     this.#mirror = this.#follow();
     options.limitList?.add(sessionsInUse(() => this.#sessions));
     this.#timers = [
@@ -87,10 +89,13 @@ export class SessionKeeper {
   /** Must be called when `checks` may give another result. */
   checksChanged(): void {
     const { clock, log, sessions } = this.#options;
+    const isSettled = clock.monotonicMs() - this.#startedAtMs >= settlingMs;
+    if (this.#isUnread && !isSettled) {
+      for (const [check, status] of this.#options.checks()) if (status !== 'critical') this.#healthy.add(check);
+    }
     const bound = [...this.#sessions.values()].filter((session) => boundChecks(session).length > 0);
     if (bound.length === 0) return;
     const checks = this.#options.checks();
-    const isSettled = clock.monotonicMs() - this.#startedAtMs >= settlingMs;
     const healthy = new Set<string>();
     for (const session of bound) {
       for (const check of boundChecks(session)) {
@@ -137,12 +142,14 @@ export class SessionKeeper {
       parse: (kv) => readSession({ ...kv, key: kv.key.toString('latin1') }),
       onChange: (names) => {
         this.#sessions = followed.values;
+        this.#isUnread = false;
         if (this.#sessions.size > 0) this.#options.onSessions(followed.revision);
         if (names === undefined) mayBeOutdated = false;
         if (names === undefined && this.#sessions.size > 0) void this.renew();
         this.checksChanged();
       },
-      onConnection: (state) => {
+      onConnection: (state, error) => {
+        if (isDenied(error)) this.#isUnread = false;
         // A restored cluster that has passed the last revision looks like the old one.
         if (state === 'live' && mayBeOutdated) this.#followAgain();
         mayBeOutdated ||= state === 'lost';

@@ -158,9 +158,12 @@ test('a check that fails after a start, before the agent has read the sessions, 
   const first = agents.start('host-a');
   await agents.session(first, { ServiceChecks: [{ ID: 'alive' }] });
   first.close();
+  checks.clear();
   const second = agents.start('host-a');
-  checks.set('alive', 'critical');
-  second.keeper.checksChanged();
+  for (const status of ['passing', 'critical'] as const) {
+    checks.set('alive', status);
+    second.keeper.checksChanged();
+  }
   await clock.runFor(1_000);
   t.deepEqual((await clock.outcome(second.sessions.all())).sessions, []);
 });
