@@ -72,7 +72,7 @@ export function readResponseHead(startLine: RegExpExecArray, fields: RawHeaders,
       : headers,
     oddLines,
     framing,
-    isPersistent: isKeptAlive && isRegular && oddLines === '' && framing !== 'close',
+    isPersistent: isKeptAlive && isRegular && framing !== 'close',
     upgrade,
   };
 }
