@@ -165,8 +165,9 @@ export class Attempts implements LegOwner, TimedLoop {
   #isDenied(leg: Leg): boolean {
     leg.isOnTrial &&= this.#isGuess(leg);
     if (leg.isOnTrial) return false;
-    const instance = leg.isStandIn ? { service: leg.attempt!.instance.service } : leg.attempt?.instance;
-    const cause = this.#context.gate?.refusalOf(this.#plan.sender, leg, instance);
+    const [{ gate }, { sender }, instance] = [this.#context, this.#plan, leg.attempt?.instance];
+    const ofOurs = leg.isStandIn ? gate?.refusalOfStandIn(sender, instance!.service) : undefined;
+    const cause = ofOurs ?? gate?.refusalOf(sender, leg, instance);
     if (cause !== undefined) this.#denial = { kind: 'denied', cause };
     return cause !== undefined;
   }

@@ -59,7 +59,7 @@ export class Gate {
   /** With undefined, everybody passes. */
   set(view: GateView | undefined): void {
     this.#state = view && { ...view, verdicts: new Verdicts(view.plan, view.machine.addresses), allowed: new Map() };
-    if (view !== undefined) this.#passed.tell();
+    if (view !== undefined || this.cannotJudge !== undefined) this.#passed.tell();
   }
 
   /**
@@ -80,22 +80,33 @@ export class Gate {
     const state = this.#state;
     if (state === undefined) return undefined;
     const door = this.#doorAt(place);
-    const kind = sender === undefined ? 'proxy' : typeof sender === 'number' ? 'user' : 'container';
-    const refuse = (service: string, wasRefused: boolean): string | undefined =>
-      this.#refuse({ service, kind, who: String(sender ?? ''), wasRefused });
     if (door !== undefined) {
       if (door.users === undefined) return undefined;
       if (sender === undefined || !state.verdicts.admits(door, sender))
-        return refuse(state.serviceOf(door), door.isEnforced);
+        return this.#refuse({ ...sighted(sender), service: state.serviceOf(door), wasRefused: door.isEnforced });
       if (!door.isRemote) return undefined;
     }
     // The receiver would drop the SYN, which takes long and looks like its fault.
     const allowed = instance && this.#allowedAt(instance);
-    if (allowed === undefined) return undefined;
-    const { containers, intention, service, users } = allowed;
+    return allowed && this.#refusalBy(allowed, sender);
+  }
+
+  /** Why the client may not get an instance of another datacenter in place of ours. No guard of ours checks that. */
+  refusalOfStandIn(sender: Sender | undefined, name: string): string | undefined {
+    const [service, state] = [labelOfService(name), this.#state];
+    if (this.cannotJudge?.(service)) return `this proxy cannot apply the intention of ${service} in another datacenter`;
+    const intention = state?.intentions.get(service);
+    if (state === undefined || intention === undefined) return undefined;
+    return this.#refusalBy(
+      { ...programsOf(state.machine, intention, state.machine.published), intention, service },
+      sender,
+    );
+  }
+
+  #refusalBy({ containers, intention, service, users }: Allowed, sender: Sender | undefined): string | undefined {
     const passes =
       users === undefined || (typeof sender === 'number' ? users.includes(sender) : containers.includes(sender ?? ''));
-    return passes ? undefined : refuse(service, intention.mode === 'enforce');
+    return passes ? undefined : this.#refuse({ ...sighted(sender), service, wasRefused: intention.mode === 'enforce' });
   }
 
   /**
@@ -145,4 +156,9 @@ export class Gate {
       ? `the intention of ${service} refuses this caller; see "rollcall explain ${service}"`
       : undefined;
   }
+}
+
+function sighted(sender: Sender | undefined): Pick<Refused, 'kind' | 'who'> {
+  const kind = sender === undefined ? 'proxy' : typeof sender === 'number' ? 'user' : 'container';
+  return { kind, who: String(sender ?? '') };
 }

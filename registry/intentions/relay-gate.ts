@@ -52,16 +52,18 @@ export class RelayGate {
   }
 
   async #read(): Promise<number> {
-    const { machine } = this.#options;
-    const version = machine.planVersion();
+    const { machine, registry } = this.#options;
+    const planVersion = machine.planVersion();
+    // Open work must also ask again when `cannotJudge` has changed.
+    const version = `${planVersion} ${registry.home.catalog.routing.intentions.version}`;
     if (version !== this.#version) {
-      const plan = await machine.readPlan();
+      const plan = planVersion === '' ? undefined : await machine.readPlan();
       const facts = { addresses: machine.addresses(), callers: [], probers: [], published: [] };
       const view = { machine: facts, intentions: new Map(), serviceOf: (door: Door) => this.#serviceOf(door) };
       this.gate.set(plan?.trusted.includes(machine.user) ? { ...view, plan } : undefined);
       this.#version = version;
     }
-    return version === '' ? pollMs.otherwise : pollMs.guarded;
+    return planVersion === '' ? pollMs.otherwise : pollMs.guarded;
   }
 
   #serviceOf({ id, isEnforced }: Door): string {

@@ -89,9 +89,10 @@ function withStandIn(gate) {
 
 test('our intention decides about a stand-in of another datacenter, also in the next process', async (t) => {
   let refusing = '';
-  const refusalOf = (_sender, _place, { datacenter, id = 'b' }) =>
-    !datacenter && refusing.includes(id) ? 'no' : undefined;
-  const world = withStandIn({ refusalOf });
+  const world = withStandIn({
+    refusalOf: (_sender, _place, { id }) => (refusing.includes(id) ? 'no' : undefined),
+    refusalOfStandIn: () => (refusing === 'ab' ? 'no' : undefined),
+  });
   const outcomeIfRefusedAt = (ids: string) => {
     refusing = ids;
     world.begin().start();

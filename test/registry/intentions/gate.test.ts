@@ -1,0 +1,38 @@
+import test from 'ava';
+import { silentLogger } from '../../../common/log.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
+import { Gate } from '../../../registry/intentions/gate.ts';
+import { emptyPlan } from '../../../registry/intentions/plan.ts';
+import { RelayGate } from '../../../registry/intentions/relay-gate.ts';
+import { IntentionTable } from '../../../registry/model/intention-table.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
+
+test('a listed network admits a machine to a stand-in only by the addresses from which it calls', (t) => {
+  const machine = { addresses: ['10.0.1.2', '172.17.0.1'], published: ['10.0.1.2'], callers: [], probers: [] };
+  const isAdmittedBy = (network) => {
+    const gate = new Gate({ onRefused() {} });
+    const intentions = new Map([['db', { mode: 'enforce', callers: [], networks: [network] }]]);
+    gate.set({ plan: emptyPlan, machine, intentions });
+    return gate.refusalOfStandIn(2002, 'db') === undefined;
+  };
+  t.deepEqual(['10.0.1.0/24', '172.17.0.0/16'].map(isAdmittedBy), [true, false]);
+});
+
+test('a separate proxy asks again about an open stand-in when its intention is enforced', async (t) => {
+  const [clock, intentions] = [new SimulatedClock(), new IntentionTable()];
+  const setMode = (mode) => intentions.put('db', JSON.stringify({ mode, callers: ['billing'] }), 1);
+  setMode('log');
+  const machine = { user: 0, planVersion: () => '', addresses: () => [] };
+  const registry = { home: { catalog: { routing: { intentions } } } };
+  const { gate } = await clock.outcome(
+    RelayGate.open({ clock, random: seededRandom(1), log: silentLogger, machine, registry }),
+  );
+  let refusal = gate.refusalOfStandIn(undefined, 'db');
+  gate.onChange(() => {
+    refusal = gate.refusalOfStandIn(undefined, 'db');
+  });
+  t.is(refusal, undefined);
+  setMode('enforce');
+  await clock.runFor(1_500);
+  t.regex(refusal, /cannot apply the intention of db/);
+});
