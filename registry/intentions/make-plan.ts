@@ -25,6 +25,8 @@ export interface KnownService {
   readonly intention: StoredIntention;
   /** The records of the allowed callers, if this machine has an instance. */
   readonly callers?: readonly KnownCaller[] | undefined;
+  /** `callers` is empty only because it could not be read, so any open connection may be that of a caller. */
+  readonly isUnread?: true;
   /** For each allowed caller that this machine has seen denied, the last revision of the intention that denied it. */
   readonly denials?: readonly (readonly [caller: string, revision: number])[] | undefined;
   /** Present once the intention has allowed a caller of this machine; `programs` once that was not the whole machine. */
@@ -116,6 +118,9 @@ function receiving(machine: MachineFacts, known: KnownService, holders: Holders)
   const admittedAt = (revision: number): KnownCaller[] => others.filter((it) => isAdmittedAt(it, service, revision));
   const sourcesAt = (revision: number): string[] =>
     distinct([...near, ...admittedAt(revision).flatMap((it) => it.addresses)]);
+  // Until a machine filters a place, nobody filters its new connections. Those that are open have passed a filter, or are older.
+  const keptAt = (revision: number): string[] =>
+    distinct(admittedAt(0).flatMap((it) => (isAdmittedAt(it, service, revision) ? [] : it.addresses)));
   const own = new Map(
     places.flatMap((it) => (it.node === machine.node && !machine.isOut ? [[placeText(it), it.revision]] : [])),
   );
@@ -133,11 +138,7 @@ function receiving(machine: MachineFacts, known: KnownService, holders: Holders)
     places: placesOf(destinations.places ?? []),
     ports: distinct(destinations.ports ?? []),
     sources: sourcesAt(kind === 'address' ? revisionOf(first) : Number.POSITIVE_INFINITY),
-    // Without the place, nobody filters new connections. Those that are open have passed a filter.
-    kept:
-      kind === 'address' && !own.has(placeText(first))
-        ? distinct(admittedAt(0).flatMap((it) => (it.isWhole ? [] : it.addresses)))
-        : [],
+    kept: known.isUnread ? everybody : kind === 'address' ? keptAt(revisionOf(first)) : [],
     // Root passes every door in the kernel, and must not pass the proxy for that.
     users: users && distinct([users, ownerOf(first) || []].flat()),
   });

@@ -26,7 +26,7 @@ export interface Door {
   readonly ports: readonly number[];
   /** The addresses and networks whose packets pass. */
   readonly sources: readonly string[];
-  /** These addresses keep their TCP connections, but get no new ones. */
+  /** These addresses and networks keep their TCP connections, but get no new ones. */
   readonly kept: readonly string[];
   /** The users of this machine whose packets pass. Undefined admits all. */
   readonly users: readonly number[] | undefined;
@@ -109,7 +109,7 @@ const isDoor = recordOf<Door>({
   places: arePlaces,
   ports: listOf(isPort),
   sources: areNetworks,
-  kept: listOf(isAddress),
+  kept: areNetworks,
   users: (value) => value === undefined || areUsers(value),
 });
 const isPlan = recordOf<Plan>({

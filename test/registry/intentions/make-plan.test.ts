@@ -113,3 +113,16 @@ test('the user of a listener passes only where that listener answers', (t) => {
   t.deepEqual([passes(own, 5432), passes('127.0.0.1', 5432)], [false, false]);
   t.deepEqual(plan.tcpOnly, [5432]);
 });
+
+test('a machine keeps its open connections to a new place until it filters that', (t) => {
+  const places = [{ node: 'a', address: own, port: 5432, revision: 7 }];
+  const doorAfter = (revision: number) => {
+    const callers = [{ node: 'b', addresses: [remote], isWhole: false, filters: [{ service: 'db', revision }] }];
+    const [{ kept, sources }] = planned([offer()], { callers, places }).plan.doors;
+    return [kept.includes(remote), sources.includes(remote)];
+  };
+  t.deepEqual([0, 7].map(doorAfter), [
+    [true, false],
+    [false, true],
+  ]);
+});
