@@ -249,7 +249,8 @@ export class Attempts implements LegOwner, TimedLoop {
     if (deliveries >= deliveriesMax || this.#journey.legCount >= legsMax) return false;
     let leg: Leg;
     if ('service' in target) {
-      const staysHome = this.#context.gate?.cannotJudge;
+      const staysHome = (label: string): boolean =>
+        this.#context.gate?.refusalOfStandIn(client.sender, label) !== undefined;
       const wish = { tried: this.#tried, preferred: client.preferred, priorityMax, client, staysHome };
       const attempt = this.#context.balancer.pick(target, wish, deliveries > 0 && !this.#isPaid);
       if (attempt === undefined) return priorityMax === undefined && this.#openPlain(replaced);

@@ -39,7 +39,7 @@ export interface BalancerOptions extends AttemptEnvironment {
 interface ClientWish extends Wish {
   readonly client?: Client;
   /** Whether the service with this label may get no stand-in from another datacenter. */
-  readonly staysHome?: ((label: string) => boolean) | undefined;
+  readonly staysHome?: (label: string) => boolean;
 }
 
 /** Services without connections are forgotten once this many more have been used. */

@@ -43,8 +43,6 @@ interface State extends GateView {
 }
 
 export class Gate {
-  /** See `GateOptions`. */
-  readonly cannotJudge: GateOptions['cannotJudge'];
   readonly #options: GateOptions;
   readonly #passed = new TransientListeners();
   /** After each change, the work that the proxy has open must ask again. */
@@ -53,13 +51,12 @@ export class Gate {
 
   constructor(options: GateOptions) {
     this.#options = options;
-    this.cannotJudge = options.cannotJudge;
   }
 
-  /** With undefined, everybody passes. */
+  /** With undefined, only `cannotJudge` refuses anybody. */
   set(view: GateView | undefined): void {
     this.#state = view && { ...view, verdicts: new Verdicts(view.plan, view.machine.addresses), allowed: new Map() };
-    if (view !== undefined || this.cannotJudge !== undefined) this.#passed.tell();
+    if (view !== undefined || this.#options.cannotJudge !== undefined) this.#passed.tell();
   }
 
   /**
@@ -88,25 +85,23 @@ export class Gate {
     }
     // The receiver would drop the SYN, which takes long and looks like its fault.
     const allowed = instance && this.#allowedAt(instance);
-    return allowed && this.#refusalBy(allowed, sender);
+    if (allowed === undefined || isAmong(allowed, sender)) return undefined;
+    return this.#refuse({
+      ...sighted(sender),
+      service: allowed.service,
+      wasRefused: allowed.intention.mode === 'enforce',
+    });
   }
 
   /** Why the client may not get an instance of another datacenter in place of ours. No guard of ours checks that. */
   refusalOfStandIn(sender: Sender | undefined, name: string): string | undefined {
     const [service, state] = [labelOfService(name), this.#state];
-    if (this.cannotJudge?.(service)) return `this proxy cannot apply the intention of ${service} in another datacenter`;
     const intention = state?.intentions.get(service);
-    if (state === undefined || intention === undefined) return undefined;
-    return this.#refusalBy(
-      { ...programsOf(state.machine, intention, state.machine.published), intention, service },
-      sender,
-    );
-  }
-
-  #refusalBy({ containers, intention, service, users }: Allowed, sender: Sender | undefined): string | undefined {
-    const passes =
-      users === undefined || (typeof sender === 'number' ? users.includes(sender) : containers.includes(sender ?? ''));
-    return passes ? undefined : this.#refuse({ ...sighted(sender), service, wasRefused: intention.mode === 'enforce' });
+    const isRefused =
+      state !== undefined && intention?.mode === 'enforce'
+        ? !isAmong(programsOf(state.machine, intention, state.machine.published), sender)
+        : this.#options.cannotJudge?.(service);
+    return isRefused ? `the intention of ${service} does not admit this caller to another datacenter` : undefined;
   }
 
   /**
@@ -161,4 +156,10 @@ export class Gate {
 function sighted(sender: Sender | undefined): Pick<Refused, 'kind' | 'who'> {
   const kind = sender === undefined ? 'proxy' : typeof sender === 'number' ? 'user' : 'container';
   return { kind, who: String(sender ?? '') };
+}
+
+function isAmong({ containers, users }: ReturnType<typeof programsOf>, sender: Sender | undefined): boolean {
+  return (
+    users === undefined || (typeof sender === 'number' ? users.includes(sender) : containers.includes(sender ?? ''))
+  );
 }

@@ -112,8 +112,8 @@ test('our intention decides about a stand-in of another datacenter, also in the 
   }
 });
 
-test('a proxy that cannot judge its callers takes an avoided instance instead of a stand-in', (t) => {
-  const world = withStandIn({ refusalOf() {}, cannotJudge: (label) => label === 'web' });
+test('a client that may get no stand-in gets an avoided instance', (t) => {
+  const world = withStandIn({ refusalOf() {}, refusalOfStandIn: () => 'no' });
   for (const _ of 'ab') world.registry.refused();
   world.begin().start();
   t.regex(world.outcome, /^[ab]$/);

@@ -34,5 +34,5 @@ test('a separate proxy asks again about an open stand-in when its intention is e
   t.is(refusal, undefined);
   setMode('enforce');
   await clock.runFor(1_500);
-  t.regex(refusal, /cannot apply the intention of db/);
+  t.regex(refusal, /the intention of db does not admit/);
 });
