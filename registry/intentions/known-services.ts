@@ -56,7 +56,7 @@ export class KnownServices {
       // A caller that was the whole machine until this start needs its filter at once, or receivers would cut it.
       const kept = known?.calledBy === undefined ? known : { ...known, calledBy };
       const isFirstHere = here.has(service) && kept?.callers === undefined;
-      const first = { service, intention, places: [], ...kept, callers: [], isUnread: true } as const;
+      const first = { service, intention, places: [], ...kept, callers: [], isUnread: intention.callers.length > 0 };
       // No client is sent to an instance before it is guarded, so its port can be closed until its callers are known.
       return isAway && isFirstHere && first.intention.mode === 'enforce' ? first : (kept ?? []);
     });

@@ -26,7 +26,7 @@ export interface KnownService {
   /** The records of the allowed callers, if this machine has an instance. */
   readonly callers?: readonly KnownCaller[] | undefined;
   /** `callers` is empty only because it could not be read, so any open connection may be that of a caller. */
-  readonly isUnread?: true;
+  readonly isUnread?: boolean;
   /** For each allowed caller that this machine has seen denied, the last revision of the intention that denied it. */
   readonly denials?: readonly (readonly [caller: string, revision: number])[] | undefined;
   /** Present once the intention has allowed a caller of this machine; `programs` once that was not the whole machine. */
@@ -118,7 +118,8 @@ function receiving(machine: MachineFacts, known: KnownService, holders: Holders)
   const admittedAt = (revision: number): KnownCaller[] => others.filter((it) => isAdmittedAt(it, service, revision));
   const sourcesAt = (revision: number): string[] =>
     distinct([...near, ...admittedAt(revision).flatMap((it) => it.addresses)]);
-  // Until a machine filters a place, nobody filters its new connections. Those that are open have passed a filter, or are older.
+  // Until a machine filters a place, nobody filters its new connections. Those that are open stay until its
+  // filter judges them, although one that is older than the place may have passed no filter.
   const keptAt = (revision: number): string[] =>
     distinct(admittedAt(0).flatMap((it) => (isAdmittedAt(it, service, revision) ? [] : it.addresses)));
   const own = new Map(
@@ -138,7 +139,7 @@ function receiving(machine: MachineFacts, known: KnownService, holders: Holders)
     places: placesOf(destinations.places ?? []),
     ports: distinct(destinations.ports ?? []),
     sources: sourcesAt(kind === 'address' ? revisionOf(first) : Number.POSITIVE_INFINITY),
-    kept: known.isUnread ? everybody : kind === 'address' ? keptAt(revisionOf(first)) : [],
+    kept: known.isUnread ? ['0.0.0.0/0'] : kind === 'address' ? keptAt(revisionOf(first)) : [],
     // Root passes every door in the kernel, and must not pass the proxy for that.
     users: users && distinct([users, ownerOf(first) || []].flat()),
   });

@@ -187,6 +187,17 @@ test('a revocation ends the idle connections from and to a container on both sid
   t.true(await isAlive(kept));
 });
 
+test('a machine whose connections are kept opens no new one, even if it is a core node', async (t) => {
+  const { apply, machine, neighbor } = await arrange(t);
+  await echo(machine, [5432]);
+  const open = await session(neighbor, 'early', db);
+  for (const kept of ['0.0.0.0/0', '10.1.0.2']) {
+    await apply({ ...planOf({ kept: [kept] }), probers: ['10.1.0.2'] });
+    t.deepEqual(await surprises(neighbor, [{ ...db, passes: false }]), []);
+    t.true(await isAlive(open));
+  }
+});
+
 test('an outgoing connection from the number of a guarded port works, also through a change of the plan', async (t) => {
   const { apply, ask, machine, neighbor } = await arrange(t);
   await echo(neighbor, [53, 5353]);

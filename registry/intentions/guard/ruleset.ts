@@ -3,7 +3,7 @@
 // so use only what nft can print and read again. Pure.
 
 import type { Place } from '../../model/guard-records.ts';
-import { contains, parseNetwork } from '../../model/network.ts';
+import { contains, memberTest, parseNetwork } from '../../model/network.ts';
 import { type Door, digestOf, type Plan } from '../plan.ts';
 
 export const table = 'inet rollcall_guard';
@@ -144,13 +144,16 @@ function addDoor(rules: Rules, { probers, tcpOnly, trusted }: Plan, door: Door, 
   const idle = [syn, ...(isRemote || tcpOnly.length === 0 ? [] : [`udp dport ${listOf(tcpOnly)}`])];
   const exceptions = ['jump harmless', ...(isEnforced ? [] : idle.map((match) => `${match} accept`))];
   const knock = 'update @knocked { th dport }';
+  // With its SYN and its other packets, a machine could open connections.
+  const isKept = memberTest(door.kept);
+  const probing = isRemote ? [] : probers.filter((address) => !isKept(address));
   rules.add(
     `machines_${at}`,
     ...rules.matches('saddr', sources).map((match) => `${match} accept`),
     ...rules.matches('saddr', door.kept).map((match) => `${match} tcp flags & syn == 0 accept`),
     ...exceptions,
     // With TCP Fast Open, a SYN can carry data.
-    ...rules.matches('saddr', isRemote ? [] : probers).map((match) => `${match} ${syn} tcp option 34 missing accept`),
+    ...rules.matches('saddr', probing).map((match) => `${match} ${syn} tcp option 34 missing accept`),
     ...families.map(({ ip }, index) => `update @${notes[index]} { ${ip} saddr }`),
     knock,
     isEnforced ? 'goto refuse' : 'accept',
