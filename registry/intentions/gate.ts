@@ -9,7 +9,7 @@ import { labelOfService } from '../model/dns-label.ts';
 import type { Sighting } from '../model/guard-records.ts';
 import type { Instance } from '../model/instance.ts';
 import type { StoredIntention } from '../model/intention.ts';
-import { canonicalAddress } from '../model/network.ts';
+import { canonicalAddress, memberTest } from '../model/network.ts';
 import { type MachineFacts, programsOf } from './make-plan.ts';
 import type { Door, Plan, Sender } from './plan.ts';
 import { Verdicts } from './verdict.ts';
@@ -99,7 +99,7 @@ export class Gate {
     const intention = state?.intentions.get(service);
     const isRefused =
       state !== undefined && intention?.mode === 'enforce'
-        ? !isAmong(programsOf(state.machine, intention, state.machine.published), sender)
+        ? !isAmong({ ...programsOf(state.machine, intention, state.machine.published), intention }, sender)
         : this.#options.cannotJudge?.(service);
     return isRefused ? `the intention of ${service} does not admit this caller to another datacenter` : undefined;
   }
@@ -158,8 +158,8 @@ function sighted(sender: Sender | undefined): Pick<Refused, 'kind' | 'who'> {
   return { kind, who: String(sender ?? '') };
 }
 
-function isAmong({ containers, users }: ReturnType<typeof programsOf>, sender: Sender | undefined): boolean {
-  return (
-    users === undefined || (typeof sender === 'number' ? users.includes(sender) : containers.includes(sender ?? ''))
-  );
+function isAmong({ containers, intention, users }: Omit<Allowed, 'service'>, sender: Sender | undefined): boolean {
+  if (users === undefined || sender === undefined) return users === undefined;
+  if (typeof sender === 'number') return users.includes(sender);
+  return containers.includes(sender) || memberTest(intention.networks)(sender);
 }
