@@ -64,7 +64,12 @@ export function isConnectionField(lowerName: string): boolean {
 export function parseFields(lines: readonly string[]): string[] {
   const fields: string[] = [];
   for (const line of lines) {
-    if (isBlank(line, 0) && fields.at(-2)) {
+    // A bare name and its next line could together spell a field.
+    if (
+      fields.length > 0 &&
+      isBlank(line, 0) &&
+      (fields.at(-2) !== '' || !fieldName.test(trimmed(fields.at(-1)!, 0)))
+    ) {
       fields.push(trimmed(`${fields.pop()} ${trimmed(line, 0)}`, 0));
       continue;
     }

@@ -94,7 +94,9 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   /** Whether it can carry another request. */
   get isUsable(): boolean {
     const isClean = this.#isSent && !this.#hasExcess && this.#response?.isPersistent === true;
-    return isClean && this.#socket.writable && this.#socket.readable && this.#socket.writableLength === 0;
+    // An odd line may have meant that the instance closes it. A login cannot do without it.
+    const isTrusted = !this.#response?.oddLines || this.hasLogin;
+    return isClean && isTrusted && this.#socket.writable && this.#socket.readable && this.#socket.writableLength === 0;
   }
 
   get localAddress(): string | undefined {

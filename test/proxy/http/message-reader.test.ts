@@ -99,6 +99,7 @@ test('lines that are no fields are kept apart, and frame nothing', (t) => {
   const odd = 'Content Length: 9\r\nNo colon\r\n: 1\r\n';
   const { body, heads } = read(`HTTP/1.1 200 OK\r\n${odd}Content-Length: 2, 2\r\n\r\nok`);
   t.deepEqual([body, heads[0].headers, heads[0].oddLines], ['ok', ['Content-Length', '2'], odd]);
+  t.is(read('HTTP/1.1 204 OK\r\nPHP Warning: in\r\n\ta.php\r\n\r\n').heads[0].oddLines, 'PHP Warning: in a.php\r\n');
   t.true(heads[0].isPersistent, 'a login may belong to the connection');
   const { trailers } = read('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nA b: 1\r\nC: 2\r\n\r\n');
   t.deepEqual(trailers, ['C', '2']);
