@@ -24,7 +24,6 @@ import {
   servicesPrefix,
 } from '../model/key-kinds.ts';
 import { hasPrefix } from '../model/key-layout.ts';
-import type { LeaseCensus } from '../model/progress.ts';
 import { leaseCountOf, mayBeUndecided, progressOf } from '../model/progress.ts';
 import { expiries } from '../model/registry-change.ts';
 import {
@@ -79,7 +78,7 @@ export class SilentInstances {
   readonly #holds = new Map<Key, Hold>();
   #isKeeperCurrent = false;
   /** The leases in the last snapshot, for as long as the keeper may not have decided about those that it lacks. */
-  #census: (LeaseCensus & { spent: number }) | undefined;
+  #census: { readonly revision: number; readonly created: readonly number[]; spent: number } | undefined;
   #leaseCount: Buffer | undefined;
 
   /** `prefix`: that of the registry, `/rollcall/`. */
@@ -139,10 +138,9 @@ export class SilentInstances {
   contents(own: readonly KeyValue[], present: ReadonlySet<Key>, revision: number): readonly KeyValue[] {
     const valueAt = (key: string): Buffer | undefined => own.find((kv) => kv.key.toString() === key)?.value;
     const leases = own.filter(({ key }) => key.toString().startsWith(leasesPrefix(this.#prefix)));
-    const newest = leases.reduce((max, { createRevision }) => Math.max(max, createRevision), 0);
+    const created = leases.map(({ createRevision }) => createRevision);
     this.#leaseCount = valueAt(leaseCountKey(this.#prefix));
-    this.#census = this.#leaseCount &&
-      valueAt(progressKey(this.#prefix)) && { revision, count: leases.length, newest, spent: 0 };
+    this.#census = this.#leaseCount && valueAt(progressKey(this.#prefix)) && { revision, created, spent: 0 };
     for (const key of this.#undecided.keys()) if (present.has(key)) this.#undecided.delete(key);
     this.#holds.clear();
     this.hasKeeper = false;
@@ -240,8 +238,11 @@ export class SilentInstances {
       this.names.keeperIs(this.#isKeeperCurrent);
     } else if (name === progressKey(this.#prefix)) {
       const decided = isPut ? progressOf(kv.value) : 0;
-      if (this.#census && !mayBeUndecided(this.#census, decided, leaseCountOf(this.#leaseCount, decided)))
-        this.#endCensus();
+      const census = this.#census && {
+        ...this.#census,
+        count: this.#census.created.filter((at) => at <= decided).length,
+      };
+      if (census && !mayBeUndecided(census, decided, leaseCountOf(this.#leaseCount, decided))) this.#endCensus();
       return this.#deletions(({ revision }) => revision <= decided, kv.modRevision);
     } else if (name === leaseCountKey(this.#prefix)) {
       // The keeper writes it before the progress.

@@ -95,11 +95,10 @@ export class UnseenExpiries {
     if (!held!.kvs.every(({ key }) => followed.has(key.toString('latin1', Buffer.byteLength(holds))))) return false;
     const decided = progressOf(progress!.kvs[0]?.value ?? Buffer.alloc(0));
     const count = leaseCountOf(counted!.kvs[0]?.value, decided);
-    const census = { revision: this.#reads.get(followed)!.revision, count: present!.count, newest: 0 };
+    const census = { revision: this.#reads.get(followed)!.revision, count: present!.count };
     if (mayBeUndecided(census, decided, count)) return false;
     // A new lease may have taken the place of an expired one.
-    if (!mayBeUndecided({ ...census, newest: Infinity }, decided, count) || census.count > searchedLeasesMax)
-      return true;
+    if (count === undefined || decided >= census.revision || census.count > searchedLeasesMax) return true;
     const newer = {
       ...prefixRange(leases),
       revision: header!.revision,

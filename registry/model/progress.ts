@@ -24,12 +24,11 @@ export function leaseCountOf(value: Buffer | undefined, decided: number): number
 /** The records of leases as a reader has found them. */
 export interface LeaseCensus {
   readonly revision: number;
+  /** Only those that were created up to the keeper's progress can be compared with its count. */
   readonly count: number;
-  /** The revision at which the newest was created. */
-  readonly newest: number;
 }
 
 /** Whether a lease may have expired before the census, and after what the keeper has decided. */
 export function mayBeUndecided(census: LeaseCensus, decided: number, count: number | undefined): boolean {
-  return count !== undefined && decided < census.revision && (count !== census.count || census.newest > decided);
+  return count !== undefined && decided < census.revision && count !== census.count;
 }
