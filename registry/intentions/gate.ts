@@ -161,5 +161,7 @@ function sighted(sender: Sender | undefined): Pick<Refused, 'kind' | 'who'> {
 function isAmong({ containers, intention, users }: Omit<Allowed, 'service'>, sender: Sender | undefined): boolean {
   if (users === undefined || sender === undefined) return users === undefined;
   if (typeof sender === 'number') return users.includes(sender);
-  return containers.includes(sender) || memberTest(intention.networks)(sender);
+  // Behind NAT, a listed address gets in only if the receivers admit this machine.
+  const hasCallers = users.length + containers.length > 0;
+  return containers.includes(sender) || (hasCallers && memberTest(intention.networks)(sender));
 }

@@ -18,12 +18,17 @@ test('a listed network admits a machine to a stand-in only by the addresses from
   t.deepEqual(['10.0.1.0/24', '172.17.0.0/16'].map(isAdmittedBy), [true, false]);
 });
 
-test('a container that is listed by its address passes, like at the door of the kernel', (t) => {
+test('a container that is listed by its address passes if its machine has an allowed caller', (t) => {
   const gate = new Gate({ onRefused() {} });
-  const intentions = new Map([['db', { mode: 'enforce', callers: [], networks: ['172.17.0.11/32'] }]]);
-  gate.set({ plan: emptyPlan, machine: { addresses: [], published: [], callers: [] }, intentions });
-  const passes = (sender) => gate.refusalOf(sender, { host: '10.0.2.2', port: 5432 }, { service: 'db' }) === undefined;
-  t.deepEqual(['172.17.0.11', '172.17.0.12', 2002, undefined].map(passes), [true, false, false, false]);
+  const intentions = new Map([['db', { mode: 'enforce', callers: ['billing'], networks: ['172.17.0.11/32'] }]]);
+  const passingWith = (callers) => {
+    gate.set({ plan: emptyPlan, machine: { addresses: [], published: [], callers }, intentions });
+    const senders = ['172.17.0.11', '172.17.0.12', 2002, undefined];
+    const atHome = senders.filter((it) => !gate.refusalOf(it, { host: '10.0.2.2', port: 5432 }, { service: 'db' }));
+    return [atHome, senders.filter((it) => !gate.refusalOfStandIn(it, 'db'))];
+  };
+  t.deepEqual(passingWith([{ name: 'billing', users: [2001], containers: [] }]), [['172.17.0.11'], ['172.17.0.11']]);
+  t.deepEqual(passingWith([]), [[], []]);
 });
 
 test('a separate proxy asks again about an open stand-in when its intention is enforced', async (t) => {
