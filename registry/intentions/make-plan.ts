@@ -119,12 +119,9 @@ function receiving(machine: MachineFacts, known: KnownService, holders: Holders)
   const sourcesAt = (revision: number): string[] =>
     distinct([...near, ...admittedAt(revision).flatMap((it) => it.addresses)]);
   // Until a machine filters a place, nobody filters its new connections. Those that are open stay until its
-  // filter judges them, although one that is older than the place may have passed no filter. A core node
-  // must go on probing for holds, and with its SYN it could open connections.
+  // filter judges them, although one that is older than the place may have passed no filter.
   const keptAt = (revision: number): string[] =>
-    distinct(admittedAt(0).flatMap((it) => (isAdmittedAt(it, service, revision) ? [] : it.addresses))).filter(
-      (address) => !machine.probers.includes(address),
-    );
+    distinct(admittedAt(0).flatMap((it) => (isAdmittedAt(it, service, revision) ? [] : it.addresses)));
   const own = new Map(
     places.flatMap((it) => (it.node === machine.node && !machine.isOut ? [[placeText(it), it.revision]] : [])),
   );

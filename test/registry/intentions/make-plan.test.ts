@@ -16,7 +16,7 @@ const offer = (more: Partial<Offer> = {}): Offer => ({
 });
 
 /** The intention of db allows billing, which is one user and one container of this machine. */
-function planned(offers: readonly Offer[], known: Partial<KnownService> = {}, listeners = [], probers = []) {
+function planned(offers: readonly Offer[], known: Partial<KnownService> = {}, listeners = []) {
   const [addresses, innerAddresses] = [
     [own, second],
     [ofDb, ofBilling, ofNobody],
@@ -36,7 +36,7 @@ function planned(offers: readonly Offer[], known: Partial<KnownService> = {}, li
       claims,
       offers,
       published: [own],
-      probers,
+      probers: [],
       stamped: [],
       trusted: [0],
     },
@@ -116,12 +116,13 @@ test('the user of a listener passes only where that listener answers', (t) => {
 
 test('a machine keeps its open connections to a new place until it filters that', (t) => {
   const places = [{ node: 'a', address: own, port: 5432, revision: 7 }];
-  const doorAfter = (revision: number, probers = []) => {
+  const doorAfter = (revision: number) => {
     const callers = [{ node: 'b', addresses: [remote], isWhole: false, filters: [{ service: 'db', revision }] }];
-    const [{ kept, sources }] = planned([offer()], { callers, places }, [], probers).plan.doors;
+    const [{ kept, sources }] = planned([offer()], { callers, places }).plan.doors;
     return [kept.includes(remote), sources.includes(remote)];
   };
-  t.deepEqual(doorAfter(0), [true, false]);
-  t.deepEqual(doorAfter(7), [false, true]);
-  t.deepEqual(doorAfter(0, [remote]), [false, false], 'the probe of a core node matters more');
+  t.deepEqual([0, 7].map(doorAfter), [
+    [true, false],
+    [false, true],
+  ]);
 });
