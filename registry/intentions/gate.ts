@@ -77,20 +77,19 @@ export class Gate {
     const state = this.#state;
     if (state === undefined) return undefined;
     const door = this.#doorAt(place);
+    const kind = sender === undefined ? 'proxy' : typeof sender === 'number' ? 'user' : 'container';
+    const refuse = (service: string, wasRefused: boolean): string | undefined =>
+      this.#refuse({ service, kind, who: String(sender ?? ''), wasRefused });
     if (door !== undefined) {
       if (door.users === undefined) return undefined;
       if (sender === undefined || !state.verdicts.admits(door, sender))
-        return this.#refuse({ ...sighted(sender), service: state.serviceOf(door), wasRefused: door.isEnforced });
+        return refuse(state.serviceOf(door), door.isEnforced);
       if (!door.isRemote) return undefined;
     }
     // The receiver would drop the SYN, which takes long and looks like its fault.
     const allowed = instance && this.#allowedAt(instance);
     if (allowed === undefined || isAmong(allowed, sender)) return undefined;
-    return this.#refuse({
-      ...sighted(sender),
-      service: allowed.service,
-      wasRefused: allowed.intention.mode === 'enforce',
-    });
+    return refuse(allowed.service, allowed.intention.mode === 'enforce');
   }
 
   /** Why the client may not get an instance of another datacenter in place of ours. No guard of ours checks that. */
@@ -151,11 +150,6 @@ export class Gate {
       ? `the intention of ${service} refuses this caller; see "rollcall explain ${service}"`
       : undefined;
   }
-}
-
-function sighted(sender: Sender | undefined): Pick<Refused, 'kind' | 'who'> {
-  const kind = sender === undefined ? 'proxy' : typeof sender === 'number' ? 'user' : 'container';
-  return { kind, who: String(sender ?? '') };
 }
 
 function isAmong({ containers, intention, users }: Omit<Allowed, 'service'>, sender: Sender | undefined): boolean {
