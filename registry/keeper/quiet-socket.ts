@@ -7,6 +7,7 @@ import { getSystemErrorName } from 'node:util';
 import { addressOctets } from '../../common/host/address-octets.ts';
 import { assert } from '../../common/runtime/assert.ts';
 import type { CLibrary } from '../../common/runtime/c-library.ts';
+import { probeSegmentBytes } from '../model/guard-records.ts';
 
 export interface QuietSocket {
   /** Whether the server has yet to answer the SYN. */
@@ -28,6 +29,7 @@ const socketLevel = 1;
 const socketError = 4;
 const linger = 13;
 const tcpLevel = 6;
+const maxSegment = 2;
 const tcpInfo = 11;
 const quickAck = 12;
 /** Offsets in `struct tcp_info` of Linux 4.2 and later. */
@@ -48,6 +50,7 @@ export function quietSockets({ call, check }: CLibrary): OpenQuietSocket {
     'int getsockopt(int, int, int, void *, void *)',
   );
   const [value, length] = [Buffer.alloc(infoAt.end), Buffer.alloc(4)];
+  const segment = Buffer.from(Int32Array.of(probeSegmentBytes).buffer);
   /** Valid until the next call. Fields that the kernel lacks are 0. */
   const read = (fd: number, level: number, name: number): Buffer => {
     length.writeUInt32LE(value.length);
@@ -61,6 +64,7 @@ export function quietSockets({ call, check }: CLibrary): OpenQuietSocket {
     // If the kernel ignores these, it sends the ACK, and `close` reports that.
     setOption(fd, tcpLevel, quickAck, Buffer.alloc(4), 4);
     setOption(fd, socketLevel, linger, Buffer.of(1, 0, 0, 0, 0, 0, 0, 0), 8);
+    setOption(fd, tcpLevel, maxSegment, segment, 4);
     /** The kernel's delay began after this moment. */
     let unansweredMs = performance.now();
     try {

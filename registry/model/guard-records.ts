@@ -7,6 +7,9 @@ import { guardCallersPrefix, guardPlacesPrefix } from './key-kinds.ts';
 import { canonicalAddress } from './network.ts';
 import { countOf, type Fields, fieldsOf, listOf, parseFields, textOf } from './stored-json.ts';
 
+/** The segment size that the SYN of a probe announces. No link has it, and firewalls take only smaller ones for attacks. */
+export const probeSegmentBytes = 537;
+
 export interface Place {
   readonly address: string;
   readonly port: number;

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { messagesOf } from '../../registry/intentions/guard-socket.ts';
 import { digestOf, emptyPlan } from '../../registry/intentions/plan.ts';
 import { Verdicts } from '../../registry/intentions/verdict.ts';
+import { probeSegmentBytes } from '../../registry/model/guard-records.ts';
 import { eventually } from '../harness/eventually.ts';
 import fc from '../harness/fast-check.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
@@ -196,6 +197,24 @@ test('a machine whose connections are kept opens no new one, even if it is a cor
     t.deepEqual(await surprises(neighbor, [{ ...db, passes: false }]), []);
     t.true(await isAlive(open));
   }
+});
+
+test('a core node whose connections are kept can probe the port, and gets no connection by that', async (t) => {
+  const { apply, directory, machine, neighbor } = await arrange(t);
+  await echo(machine, [5432]);
+  const open = await session(neighbor, 'early', db);
+  await apply({ ...planOf({ kept: ['10.1.0.2'], ports: [5432, 5433] }), probers: ['10.1.0.2'] });
+  const probe = new URL('../../registry/keeper/tcp-reach.js', import.meta.url);
+  const program = `import('${probe}').then((it) => Promise.all([5432, 5433].map((port) => it.tcpReach('${db.host}', port))))
+    .then((all) => console.log(all.join()))`;
+  t.like(await neighbor.run([process.execPath, '-e', program]), { stdout: 'alive,dead\n' });
+  await machine.shell(`nft list ruleset > ${directory}/saved.nft; nft --check -f ${directory}/saved.nft`);
+
+  await neighbor.shell(`ip route add ${db.host} dev eth0 advmss ${probeSegmentBytes}`);
+  const client = `net.connect(${JSON.stringify(db)})
+    .on('data', () => (console.log('got in'), process.exit())).on('error', () => console.log('reset')).write('x')`;
+  t.like(await neighbor.run([process.execPath, '-e', client]), { stdout: 'reset\n' });
+  t.true(await isAlive(open));
 });
 
 test('an outgoing connection from the number of a guarded port works, also through a change of the plan', async (t) => {

@@ -2,7 +2,7 @@
 // and ../DESIGN.md why they track no connections. Operators save their firewall with `nft list ruleset`,
 // so use only what nft can print and read again. Pure.
 
-import type { Place } from '../../model/guard-records.ts';
+import { type Place, probeSegmentBytes } from '../../model/guard-records.ts';
 import { contains, memberTest, parseNetwork } from '../../model/network.ts';
 import { type Door, digestOf, type Plan } from '../plan.ts';
 
@@ -27,6 +27,10 @@ const hooks: Readonly<Record<string, number>> = { prerouting: -300, output: -300
 const transports = 'meta l4proto { tcp, udp }';
 const syn = 'tcp flags & (syn | ack) == syn';
 const reset = 'meta l4proto tcp reject with tcp reset';
+/** With TCP Fast Open, a SYN can carry data. */
+const bareSyn = `${syn} tcp option 34 missing`;
+/** Linux forgets an unfinished handshake within two minutes, also with SYN cookies. */
+const probeSeconds = 180;
 /** Linux takes the ports of outgoing connections from here on. */
 const ephemeralPortMin = 32_768;
 
@@ -144,16 +148,15 @@ function addDoor(rules: Rules, { probers, tcpOnly, trusted }: Plan, door: Door, 
   const idle = [syn, ...(isRemote || tcpOnly.length === 0 ? [] : [`udp dport ${listOf(tcpOnly)}`])];
   const exceptions = ['jump harmless', ...(isEnforced ? [] : idle.map((match) => `${match} accept`))];
   const knock = 'update @knocked { th dport }';
-  // With its SYN and its other packets, a machine could open connections.
-  const isKept = memberTest(door.kept);
-  const probing = isRemote ? [] : probers.filter((address) => !isKept(address));
+  const [isKept, probing] = [memberTest(door.kept), isRemote || !isEnforced ? [] : probers];
+  const [keptProbers, otherProbers] = [probing.filter(isKept), probing.filter((address) => !isKept(address))];
   rules.add(
     `machines_${at}`,
     ...rules.matches('saddr', sources).map((match) => `${match} accept`),
+    ...probesOfKept(rules, keptProbers),
     ...rules.matches('saddr', door.kept).map((match) => `${match} tcp flags & syn == 0 accept`),
     ...exceptions,
-    // With TCP Fast Open, a SYN can carry data.
-    ...rules.matches('saddr', probing).map((match) => `${match} ${syn} tcp option 34 missing accept`),
+    ...rules.matches('saddr', otherProbers).map((match) => `${match} ${bareSyn} accept`),
     ...families.map(({ ip }, index) => `update @${notes[index]} { ${ip} saddr }`),
     knock,
     isEnforced ? 'goto refuse' : 'accept',
@@ -167,6 +170,23 @@ function addDoor(rules: Rules, { probers, tcpOnly, trusted }: Plan, door: Door, 
   // An open connection is left to the guard, which resets both of its ends.
   const verdict = isEnforced ? [`${syn} reject with tcp reset`, 'drop'] : ['accept'];
   rules.add(`user_${at}`, ...exceptions, `update @${notes[2]} { meta skuid }`, knock, ...verdict);
+}
+
+/**
+ * All but the SYN of a kept machine passes, so with its SYN it would have a connection. Only a marked SYN
+ * passes therefore. Any program can set the mark, so nothing may follow it but a reset.
+ */
+function probesOfKept(rules: Rules, addresses: readonly string[]): string[] {
+  return families.flatMap(({ has, ip, type }) =>
+    rules.matches('saddr', addresses.filter(has)).flatMap((match) => {
+      const [set, ends] = [`probes_${ip}`, `${ip} saddr . tcp sport . ${ip} daddr . tcp dport`];
+      rules.notes(set, `${type} . inet_service . ${type} . inet_service`, { seconds: probeSeconds, size: 65_535 });
+      return [
+        `${match} ${bareSyn} tcp option maxseg size ${probeSegmentBytes} update @${set} { ${ends} } accept`,
+        `${match} tcp flags & (syn | rst) == 0 ${ends} @${set} goto refuse`,
+      ];
+    }),
+  );
 }
 
 /** nft cannot copy a user id into a packet, except bit by bit. The urgent pointer says that it has. */
