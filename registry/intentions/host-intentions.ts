@@ -15,6 +15,7 @@ import { type Applied, HostMemory, type Memory, type MemoryOptions } from './hos
 import { problemsOf, recordsOf } from './host-records.ts';
 import { type Gathered, Knowledge, type KnowledgeOptions, type LocalFacts, noKnowledge } from './knowledge.ts';
 import { type DoorKind, doorId, doorKinds, makePlan } from './make-plan.ts';
+import { Outage } from './outage.ts';
 import { OwnRecords, type WantedRecords } from './own-records.ts';
 import { digestOf, type GuardStatus, type Knock, type Plan } from './plan.ts';
 import { type Offer, offerText } from './port-claims.ts';
@@ -24,8 +25,6 @@ import type { SurveyedMachine } from './survey.ts';
 
 const pollMs = 2_000;
 const restMs = 50;
-/** The registry learns only after many seconds that the cluster has fallen silent. The reads for a plan show it sooner. */
-const readPatienceMs = 500;
 /** In this time, an agent recovers its registrations from the cluster, and the engine lists its containers. */
 const catchUpMs = 4_000;
 
@@ -71,6 +70,7 @@ export class HostIntentions {
   readonly #knowledge: Knowledge;
   readonly #sightings: Sightings;
   readonly #records: OwnRecords;
+  readonly #outage = new Outage();
   readonly #task: Task;
   readonly #unfollow: () => void;
   #local: (() => LocalFacts) | undefined;
@@ -93,10 +93,6 @@ export class HostIntentions {
   #confirmed: readonly Confirmation[] = [];
   /** The version of the table of intentions; undefined while the registry is not in sync. */
   #version: number | undefined;
-  /** A read has failed or is overdue, which is more than a start that is still loading. */
-  #isAway = false;
-  /** When the reads that the plan waits for are overdue, on the monotonic clock. */
-  #overdueAtMs = Number.POSITIVE_INFINITY;
 
   /** Reads only the disk. */
   static async open(options: HostIntentionsOptions): Promise<HostIntentions> {
@@ -189,10 +185,8 @@ export class HostIntentions {
 
   #readRegistry(): void {
     const { catalog, freshness, isLoading, problem } = this.#options.registry.home;
-    const wasAway = this.#isAway;
-    const isOverdue = this.#options.clock.monotonicMs() >= this.#overdueAtMs;
-    this.#isAway = (freshness !== 'live' && problem !== undefined) || isOverdue;
-    if (this.#isAway !== wasAway) this.changed();
+    const hasFailed = freshness !== 'live' && problem !== undefined;
+    if (this.#outage.update(hasFailed, this.#options.clock.monotonicMs())) this.changed();
     const version = freshness === 'live' && !isLoading ? catalog.routing.intentions.version : undefined;
     if (version === this.#version) return;
     if (this.#version === undefined) this.#records.audit();
@@ -231,17 +225,16 @@ export class HostIntentions {
     ]);
     if (takesPart || this.#sightings.all.length > 0) this.#records.changed();
     this.#task.rest(restMs);
-    return this.#isAway ? pollMs : Math.max(0, Math.min(pollMs, this.#overdueAtMs - clock.monotonicMs()));
+    return Math.max(0, Math.min(pollMs, this.#outage.dueAtMs - clock.monotonicMs()));
   }
 
   #plan(): Planned {
     const { state, status } = this.#guard;
     const hasGuard = state !== 'none';
     const sshPorts = hasGuard ? (status?.sshPorts ?? []) : undefined;
-    const gathered = this.#knowledge.gather(this.#local!(), sshPorts, this.#isAway);
-    const isWaiting = gathered.isReading && (this.#version !== undefined || this.#isAway);
-    const overdueAtMs = Math.min(this.#overdueAtMs, this.#options.clock.monotonicMs() + readPatienceMs);
-    this.#overdueAtMs = isWaiting ? overdueAtMs : Number.POSITIVE_INFINITY;
+    const gathered = this.#knowledge.gather(this.#local!(), sshPorts, this.#outage.isOn);
+    const reads = { isInSync: this.#version !== undefined, isReading: gathered.isReading };
+    this.#outage.notePlan(reads, this.#options.clock.monotonicMs());
     const { intentions, saved } = this.#knowledge;
     const { effects, plan } = makePlan(gathered.machine, saved.services);
     const result = {
