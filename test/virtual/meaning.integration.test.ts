@@ -126,6 +126,27 @@ test('clients read a response with an invalid header line as they do by plain na
   }
 });
 
+test('after an invalid header line, the next client gets another connection to the instance', async (t) => {
+  const { machine, world } = await sharedWorld();
+  const port = world.nextPort();
+  const program = `let count = 0;
+    net.createServer((it) => {
+      const id = ++count;
+      it.on('error', () => {}).on('data', (request) => {
+        const line = request.includes('/odd') ? 'Connection close' : 'Connection: keep-alive';
+        it.write(['HTTP/1.1 200 OK', 'Content-Length: 3', line, '', String(id).padStart(3, '0')].join('\\r\\n'));
+      });
+    }).listen(${port}, () => console.log('ready'))`;
+  await startProgram(machine, program);
+  await world.register('closing/a', { port, protocol: 'http' });
+  const address = await world.addressOf('closing.virtual');
+  const python = `import urllib.request as u, sys; print(*[u.urlopen(it).read() for it in sys.argv[1:]])`;
+  const urls = ['plain', 'odd', 'plain'].map((path) => `http://${address}:${port}/${path}`).join(' ');
+  const [first, odd, next] = (await machine.shell(`no_proxy=* python3 -c '${python}' ${urls}`)).trim().split(' ');
+  t.is(odd, first);
+  t.not(next, odd);
+});
+
 test('quiet connections outlast two flushes of the tracked connections, and a kill resets them', async (t) => {
   const { machine, places, world } = await sharedWorld();
   const port = world.nextPort();
