@@ -145,12 +145,13 @@ export class VirtualPort {
   #serve({ client, destination: named, dialed, from, sender }: Dialing): void {
     const { context, sides } = this.#parts;
     if (client.destroyed) return;
-    const destination = context.balancer.atPort(named, () => dialedPlace(client)?.port);
+    const target = context.balancer.atPort(named, dialedPlace(client)?.port ?? 0);
+    const destination = target();
     if (context.balancer.isHttp(destination)) {
       const { http, http2, peers } = sides();
       const { clock, log } = context;
       this.#clients.delete(client);
-      peers.set(client, { socket: client, address: from.host, destination, sender });
+      peers.set(client, { socket: client, address: from.host, destination: named, target, sender });
       this.#sniffer ??= new Sniffer({
         clock,
         log,

@@ -20,6 +20,8 @@ import type { UpstreamConnection } from './upstream-connection.ts';
 export interface Peer {
   /** The service whose virtual address the client has dialed. Its requests go there, whatever host they name. */
   readonly destination?: Destination | undefined;
+  /** With `destination`: the port of that service to which the dialed number leads now. */
+  readonly target?: (() => Destination) | undefined;
   /** As in `Plan`. */
   readonly sender?: Sender | undefined;
   readonly socket: Socket;

@@ -41,7 +41,7 @@ export class HttpProxy {
     }
     const target =
       loopRefusal(head.via, head.cdnLoop) ??
-      peer.destination ??
+      peer.target?.() ??
       this.#rules.target(url.authority, head.method === 'CONNECT' ? 443 : 80);
     if ('error' in target) this.#refuse(request, target);
     else if (head.method === 'CONNECT') this.#connect(request, url, target);
@@ -53,7 +53,7 @@ export class HttpProxy {
     const hops = call.head.fields.flatMap(({ name, value }) => (name === 'via' || name === 'cdn-loop' ? value : []));
     const named = (): Target | Refusal =>
       authority ? this.#rules.target(authority, 80) : badRequest('the :authority is not a valid host');
-    const target = loopRefusal(...hops) ?? call.peer.destination ?? named();
+    const target = loopRefusal(...hops) ?? call.peer.target?.() ?? named();
     if (!('error' in target)) return new GrpcRelay(this.#context, call, target).start(hasEnded);
     refuseCall(call, Status.PERMISSION_DENIED, target);
     this.#refused(callRecord(call, String(Status.PERMISSION_DENIED)), target);
@@ -78,7 +78,7 @@ export class HttpProxy {
       address: peer.address,
       sender: peer.sender,
       protocol: 'http1',
-      target: peer.destination!,
+      target: peer.target!(),
       limits: this.#context.limits.tunnel,
       isVirtual: true,
       isPassable: true,

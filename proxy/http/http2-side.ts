@@ -32,8 +32,8 @@ export function createHttp2Side({ balancer, clock, limits, peerOf }: HttpContext
       let [needsHttp2, knownUntilMs] = [false, Number.NEGATIVE_INFINITY];
       const isRelayed = (head: RequestHead): boolean => {
         if (isGrpc(head)) return true;
-        if (peer.destination !== undefined && clock.monotonicMs() >= knownUntilMs) {
-          const found = balancer.isGrpc(peer.destination);
+        if (peer.target !== undefined && clock.monotonicMs() >= knownUntilMs) {
+          const found = balancer.isGrpc(peer.target());
           if (found !== undefined) [needsHttp2, knownUntilMs] = [found, clock.monotonicMs() + protocolMs];
         }
         return needsHttp2 && head.method !== 'CONNECT';

@@ -18,7 +18,7 @@ import type { UseMark } from '../../registry/usage/use-mark.ts';
 import { Attempt, type AttemptEnvironment } from './attempt.ts';
 import { type Absence, absenceOf, type Destination, locate } from './destination.ts';
 import { affinityOf, byTagHeader, type Client, labelOf, rulesOf } from './destination-rules.ts';
-import { atDialedPort } from './dialed-port.ts';
+import { followDialedPort } from './dialed-port.ts';
 import { speaksGrpc, speaksHttp } from './http-services.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import { type Method, priorityValueMax, Rotation, type Wish } from './rotation.ts';
@@ -111,9 +111,9 @@ export class Balancer {
     return resolution?.kind === 'found' && resolution.tier.place.isHome;
   }
 
-  /** See `atDialedPort`. Call this when nothing is pending. */
-  atPort(destination: Destination, dialedPort: () => number | undefined): Destination {
-    return atDialedPort(destination, this.#resolve(destination), dialedPort);
+  /** See `followDialedPort`. Call this when nothing is pending. */
+  atPort(destination: Destination, port: number): () => Destination {
+    return followDialedPort(destination, port, () => this.#resolve(destination));
   }
 
   /** What counts a client of this destination. Undefined if nothing does. */

@@ -1,11 +1,12 @@
 // Which port of a service a client of a virtual address means by the number that it has dialed. The
 // number of a named port means that port, and every other number the default one. Pure.
 
-import type { Selection } from '../../registry/catalog/selection.ts';
+import type { InstanceEntry, Selection } from '../../registry/catalog/selection.ts';
 import type { Known, Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Destination } from './destination.ts';
 
-type PortNames = ReadonlyMap<number, string>;
+type PortNames = ReadonlyMap<number, string | undefined>;
+type Resolved = Known | Unavailable | undefined;
 
 const known = new WeakMap<Selection, { readonly version: number; readonly names: PortNames }>();
 /** The balancer caches by these objects. */
@@ -13,17 +14,23 @@ const atPorts = new WeakMap<Destination, Map<string, Destination>>();
 /** Instances may come and go with ever new names for their ports. */
 const atPortsMax = 64;
 
-/** `dialedPort` is called only if the number can matter. A port in the name takes precedence. */
-export function atDialedPort(
-  destination: Destination,
-  resolution: Known | Unavailable | undefined,
-  dialedPort: () => number | undefined,
-): Destination {
-  if (destination.portName !== undefined || resolution === undefined || resolution.kind === 'unavailable') {
-    return destination;
-  }
-  const names = portNamesOf(resolution.tier.selection);
-  const portName = names.size === 0 ? undefined : names.get(dialedPort() ?? 0);
+/**
+ * Returns a function that says where the number leads now, because ports may change while a connection is
+ * open. While the name has no instance, it repeats its last answer. A port in the name takes precedence.
+ */
+export function followDialedPort(destination: Destination, port: number, resolve: () => Resolved): () => Destination {
+  if (destination.portName !== undefined) return () => destination;
+  let last = atDialedPort(destination, port, resolve());
+  return () => {
+    const resolution = resolve();
+    if (resolution?.kind === 'found') last = atDialedPort(destination, port, resolution);
+    return last;
+  };
+}
+
+function atDialedPort(destination: Destination, port: number, resolution: Resolved): Destination {
+  if (resolution === undefined || resolution.kind === 'unavailable') return destination;
+  const portName = portNamesOf(resolution.tier.selection).get(port);
   if (portName === undefined) return destination;
   const byName = atPorts.get(destination) ?? new Map<string, Destination>();
   if (byName.size >= atPortsMax) byName.clear();
@@ -31,19 +38,25 @@ export function atDialedPort(
   return byName.get(portName)!;
 }
 
-/** Instances that are not available count too. A number that is the default of any instance has no name. */
+/** Instances that are not available decide only about the numbers that no other has. */
 function portNamesOf(selection: Selection): PortNames {
   const before = known.get(selection);
   if (before?.version === selection.version) return before.names;
-  const names = new Map<number, string>();
-  for (const { instance } of selection.members()) {
+  const all = [...selection.members()];
+  const hasNames = all.some(({ instance }) => instance.ports?.length);
+  const names = new Map(hasNames ? [...namesOf(all), ...namesOf(selection.serving)] : []);
+  known.set(selection, { version: selection.version, names });
+  return names;
+}
+
+/** A number that is the default of any of these instances has no name. */
+function namesOf(entries: readonly InstanceEntry[]): PortNames {
+  const names = new Map<number, string | undefined>();
+  for (const { instance } of entries) {
     for (const { name, port, protocol = instance.protocol } of instance.ports ?? []) {
       if (protocol.toLowerCase() !== 'udp' && !names.has(port)) names.set(port, name);
     }
+    if (instance.protocol !== 'udp') names.set(instance.port, undefined);
   }
-  if (names.size > 0) {
-    for (const { instance } of selection.members()) if (instance.protocol !== 'udp') names.delete(instance.port);
-  }
-  known.set(selection, { version: selection.version, names });
   return names;
 }

@@ -58,3 +58,20 @@ test('a drain sees what is open at all ports of an instance', (t) => {
   t.is(registry.pick(grpc), undefined);
   t.like(registry.balancer.leftOpen(), [{ slot: 'a', connections: 2 }]);
 });
+
+test('a dialed number means what the available instances mean by it', (t) => {
+  const registry = new Registry();
+  const named = (name): Registered => ({ ports: [withGrpc(0).ports[0], { name, port: 9001 }] });
+  registry.set({ 'web/a': withGrpc(9001) });
+  const target = registry.balancer.atPort({ service: 'web' }, 9001);
+  for (const [instances, expected] of [
+    [{ 'web/a': withGrpc(9001), 'web/b': { port: 9001 } }, undefined],
+    [{ 'web/a': withGrpc(9001), 'web/b': { port: 9001, status: 'draining' } }, 'grpc'],
+    [{ 'web/a': { ...withGrpc(9001), status: 'critical' }, 'web/b': named('rpc') }, 'rpc'],
+    [{}, 'rpc'],
+    [{ 'web/a': { ...withGrpc(9001), status: 'critical' }, 'web/b': {} }, 'grpc'],
+  ]) {
+    registry.set(instances);
+    t.is(target().portName, expected, JSON.stringify(instances));
+  }
+});
