@@ -69,6 +69,8 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   wasStale = false;
   /** When it last began to wait for a request; undefined if it never has. */
   idleSinceMs: number | undefined;
+  /** The client of a virtual address that has used it last; upstream-pool.ts sets it. */
+  client: Socket | undefined;
   readonly #socket: InstanceSocket;
   readonly #reader = new MessageReader(this);
   #delivery: Delivery | undefined;

@@ -7,7 +7,11 @@
 //
 // A connection that has a login, or names a client in a PROXY protocol header, stays with that
 // client's connection and ends with it.
+//
+// A server may have one worker for each connection. So the connections that a client of a virtual
+// address has used last end soon after its own, as they do with the plain name.
 
+import type { Socket } from 'node:net';
 import type { LostTest } from '../../common/client/open-sockets.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { BulkTurns } from '../routes/bulk-turns.ts';
@@ -25,6 +29,8 @@ const sweepMs = 5_000;
 /** Servers close idle connections after 2 seconds (gunicorn), 5 (Node) or 75 (nginx). */
 const idleMsMax = 30_000;
 const keptMsAtStart = 1_000;
+/** Each close costs a local port for a minute, so an instance gets one in this time. The others are used again meanwhile. */
+const leftCloseMs = 10;
 
 export interface Need {
   readonly peer: Peer;
@@ -46,9 +52,12 @@ interface Shelf {
 
 export class UpstreamPool {
   readonly #shelves = new Map<string, Shelf>();
+  /** The clients of virtual addresses whose end is awaited. */
+  readonly #followed = new WeakSet<Socket>();
   readonly #clock: Clock;
   readonly #pace: Pick<ConnectionOptions, 'turns' | 'writes'>;
   readonly #sweeper: Timer;
+  #closer: Timer | undefined;
   #size = 0;
   #isClosed = false;
 
@@ -104,6 +113,8 @@ export class UpstreamPool {
       shelf.usedAtMs = nowMs;
       if (shelf.idle.length === 0) this.#shelves.set(connection.key, shelf);
       shelf.idle.push(connection);
+      connection.client = peer.destination && peer.socket;
+      if (connection.client !== undefined) this.#follow(connection.client);
       if (++this.#size > idleTotalMax || shelf.idle.length > idleMax) this.#closeOldest(shelf);
     }
   }
@@ -128,6 +139,24 @@ export class UpstreamPool {
     this.#sweeper.cancel();
     this.#sweep(0);
   }
+
+  #follow(client: Socket): void {
+    if (client.destroyed) this.#closeLeftSoon();
+    else if (!this.#followed.has(client)) this.#followed.add(client.once('close', this.#closeLeftSoon));
+  }
+
+  readonly #closeLeftSoon = (): void => {
+    this.#closer ??= this.#clock.after(leftCloseMs, () => {
+      this.#closer = undefined;
+      for (const { idle } of this.#shelves.values()) {
+        const at = idle.findIndex(({ client }) => client?.destroyed);
+        if (at < 0) continue;
+        idle.splice(at, 1)[0]!.destroy();
+        this.#size--;
+        this.#closeLeftSoon();
+      }
+    });
+  };
 
   #stale(connection: UpstreamConnection): void {
     const shelf = this.#shelves.get(connection.key);
