@@ -82,6 +82,10 @@ export class GrpcRelay implements Work, StreamReceiver {
     return !isGrpc(this.#call.head) && this.#instance !== undefined && this.#messages.isAwaited;
   }
 
+  get keepaliveMs(): number | undefined {
+    return this.#call.client.host.keepaliveMs;
+  }
+
   get repeat(): Repeat {
     if (!this.#messages.isKept) return 'never';
     return repeats.get(this.#call.head.method) ?? 'unprocessed';

@@ -42,6 +42,7 @@ export class Http2Upstream implements ConnectionEvents, Link {
   readonly #events: Http2UpstreamEvents;
   /** The fields that were sent for a head. A client that repeats a call repeats its head. */
   readonly #sent = new WeakMap<RequestHead, RepeatedFields>();
+  #hasAsked = false;
 
   constructor(
     place: Place,
@@ -81,6 +82,15 @@ export class Http2Upstream implements ConnectionEvents, Link {
   linkState(): LinkState | undefined {
     const state = this.#socket.linkState();
     return state && { ...state, bytesAccepted: undefined };
+  }
+
+  /** Servers forgive two PINGs that come too soon, so only the first call sends one. */
+  ignoresPing(): boolean {
+    if (!this.#hasAsked && !this.#transport.isPingOpen) {
+      this.#hasAsked = true;
+      this.#transport.ping();
+    }
+    return this.#transport.isPingOpen;
   }
 
   /** `fieldsOf` is called once for each head. */

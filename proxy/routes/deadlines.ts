@@ -2,7 +2,8 @@
 // as well, and when an instance is doubted. attempts.ts decides what follows from that.
 //
 // Without a limit that the operator has set, only one thing ends a connection that TCP would keep: its
-// machine answers nothing, and the registry no longer offers its instance.
+// machine answers nothing, and the registry no longer offers its instance. For a client with the keepalive
+// of HTTP/2, it is enough that the process of such an instance answers nothing.
 
 import type { Timer } from '../../common/runtime/clock.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
@@ -18,6 +19,8 @@ const awayMsMax = 60_000;
 const idleAwayMsMax = 5 * 60_000;
 /** How long a client waits for a refusal that its proxy expects. */
 const trialLimits = { connectMs: 300, lastConnectMs: 300 } as const;
+/** gRPC's default time for the answer to a keepalive. A client does not tell its own. */
+const pingTimeoutMs = 20_000;
 const awayLookMs = 5_000;
 /** After an instance has been frozen for this long, a safe request goes to another one as well. */
 const frozenHedgeMs = 60_000;
@@ -135,6 +138,9 @@ export class Deadlines {
     if (leg.unheardMs % awayLookMs < tickMs && this.#isDead(leg, frozenForMs)) {
       leg.lost('timeout', 'instance: it is no longer available, and its machine does not answer');
     }
+    if (this.#failsKeepalive(leg, tickMs)) {
+      leg.lost('timeout', 'instance: it is no longer available, and answers no keepalive');
+    }
     if (this.#work.isOwed?.(leg)) leg.attempt?.owing(leg.silentMs);
     if (!isDue || !this.#loop.legs.includes(leg)) return;
     if (isRequest) leg.attempt?.waiting(leg.silentMs);
@@ -174,6 +180,14 @@ export class Deadlines {
     const standing = awayMs < awayMsMax ? 'offered' : this.#standingOf(leg);
     if (standing !== 'missing') return standing === 'down';
     return (leg.waitedMs ?? 0) >= awayMsMax || awayMs >= idleAwayMsMax;
+  }
+
+  #failsKeepalive(leg: Leg, tickMs: number): boolean {
+    const { keepaliveMs } = this.#work;
+    if (keepaliveMs === undefined) return false;
+    const isIgnored = leg.unheardMs > doubtMs && this.#standingOf(leg) !== 'offered' && leg.link?.ignoresPing?.();
+    leg.pingedMs = isIgnored ? leg.pingedMs + tickMs : 0;
+    return leg.pingedMs > keepaliveMs + pingTimeoutMs;
   }
 
   #standingOf({ attempt }: Leg): Standing {

@@ -23,6 +23,8 @@ export interface LegOwner {
 export interface Link {
   /** Undefined if the system does not tell. */
   linkState(): LinkState | undefined;
+  /** Asks the instance for a sign of life, if its protocol can. Returns whether that is still missing. */
+  ignoresPing?(): boolean;
 }
 
 export class Leg {
@@ -45,6 +47,8 @@ export class Leg {
   silentMs = 0;
   /** How long the instance has sent nothing; the loop counts it. */
   unheardMs = 0;
+  /** How long an instance that is not offered has left a PING unanswered; the loop counts it. */
+  pingedMs = 0;
   /** How long the destination has not led to the instance; the loop counts it. */
   unmatchedMs = 0;
   /** How long the client has waited since the instance last accepted its bytes; undefined if it has an answer. */

@@ -81,6 +81,76 @@ test('the number of a named port leads to that port, and only UDP gets no addres
   t.deepEqual(await resolve(machine, 'mq.virtual.stats.port'), ['ENODATA']);
 });
 
+test('an open HTTP connection follows the port that its number means', async (t) => {
+  const { machine, world } = await sharedWorld();
+  const [front, back] = [world.nextPort(), world.nextPort()];
+  await startProgram(
+    machine,
+    `const serve = (name) => http.createServer((_, it) => it.end(name));
+     serve('front').listen(${front}, () => serve('back').listen(${back}, () => console.log('ready')))`,
+  );
+  const register = (...names) => {
+    const ports = [{ name: 'web', port: front, isDefault: true }, ...names.map((name) => ({ name, port: back }))];
+    return world.register('shop/a', { port: front, protocol: 'http', ports });
+  };
+  await register();
+  const client = await startProgram(
+    machine,
+    `const socket = net.connect(${back}, '${await world.addressOf('shop.virtual')}', () => console.log('ready'));
+     const ask = () => socket.write('GET / HTTP/1.1\\r\\nHost: shop\\r\\n\\r\\n');
+     socket.on('data', (it) => (console.log(String(it).split('\\n').at(-1)), setTimeout(ask, 20))); ask()`,
+  );
+  await client.waitFor('front');
+  await register('adm');
+  await client.waitFor('back');
+  await register('admin');
+  await world.addressOf('shop.virtual.admin.port');
+  await register();
+  await eventually('the default port', () => client.output().endsWith('front\n'));
+  t.regex(client.output(), /^ready\n(front\n)+(back\n)+(front\n)+$/);
+});
+
+test("the connection to an instance ends with the client's, so it does not occupy a worker", async (t) => {
+  const { machine, world } = await sharedWorld();
+  const port = world.nextPort();
+  const server = await startProgram(
+    machine,
+    `http.createServer({ keepAliveTimeout: 0 }, ({ socket }, it) => {
+       const sinceMs = Date.now();
+       socket.on('close', () => console.log(Date.now() - sinceMs < 25000 ? 'closed' : 'closed when idle'));
+       it.end();
+     }).listen(${port}, () => console.log('ready'))`,
+  );
+  await world.register('single/a', { port, protocol: 'http' });
+  await machine.shell(`curl -sSf --noproxy '*' ${await world.addressOf('single.virtual')}`);
+  await server.waitFor('closed');
+  t.is(server.output(), 'ready\nclosed\n');
+});
+
+test('the keepalive of a client ends its call at a paused server that has left the registry', async (t) => {
+  const { machine, world } = await sharedWorld();
+  const port = world.nextPort();
+  const server = await startProgram(
+    machine,
+    `http2.createServer((_, it) => it.write('hello')).listen(${port}, () => console.log('ready'))`,
+  );
+  await world.register('feed/a', { port, protocol: 'grpc' });
+  const address = await world.addressOf('feed.virtual');
+  const client = (keepalive) =>
+    startProgram(
+      machine,
+      `const session = http2.connect('http://${address}'); ${keepalive}
+       session.request({ ':method': 'POST', 'content-type': 'application/grpc' }).on('data', () => console.log('ready'))
+         .on('trailers', (it) => console.log(it['grpc-message']))`,
+    );
+  const [patient, pinging] = [await client(''), await client('setInterval(() => session.ping(() => {}), 300);')];
+  server.child.kill('SIGSTOP');
+  t.teardown(() => server.child.kill('SIGCONT'));
+  await world.register('feed/a', { port, protocol: 'grpc', status: 'critical' });
+  await pinging.waitFor('keepalive');
+  t.is(patient.output(), 'ready\n');
+});
+
 test('a gateway can call a service, a loop ends, and odd requests arrive as they were sent', async (t) => {
   const { machine, world } = await sharedWorld();
   const [gate, raw] = [world.nextPort(), world.nextPort()];
@@ -126,23 +196,22 @@ test('clients read a response with an invalid header line as they do by plain na
   }
 });
 
-test('after an invalid header line, the next client gets another connection to the instance', async (t) => {
+test('after an invalid header line, the next request gets another connection to the instance', async (t) => {
   const { machine, world } = await sharedWorld();
   const port = world.nextPort();
   const program = `let count = 0;
     net.createServer((it) => {
       const id = ++count;
       it.on('error', () => {}).on('data', (request) => {
-        const line = request.includes('/odd') ? 'Connection close' : 'Connection: keep-alive';
+        const line = request.includes('/odd') ? 'Con nection: close' : 'Connection: keep-alive';
         it.write(['HTTP/1.1 200 OK', 'Content-Length: 3', line, '', String(id).padStart(3, '0')].join('\\r\\n'));
       });
     }).listen(${port}, () => console.log('ready'))`;
   await startProgram(machine, program);
   await world.register('closing/a', { port, protocol: 'http' });
   const address = await world.addressOf('closing.virtual');
-  const python = `import urllib.request as u, sys; print(*[u.urlopen(it).read() for it in sys.argv[1:]])`;
   const urls = ['plain', 'odd', 'plain'].map((path) => `http://${address}:${port}/${path}`).join(' ');
-  const [first, odd, next] = (await machine.shell(`no_proxy=* python3 -c '${python}' ${urls}`)).trim().split(' ');
+  const [first, odd, next] = (await machine.shell(`curl -sS --noproxy '*' -w ' ' ${urls}`)).trim().split(' ');
   t.is(odd, first);
   t.not(next, odd);
 });

@@ -422,6 +422,10 @@ export class Http2Connection implements StreamHost {
     this.sender.writeFrame(encodeFrame(FrameType.PING, Flag.ACK, 0, payload));
   }
 
+  get keepaliveMs(): number | undefined {
+    return this.#pings.keepaliveMs;
+  }
+
   pingAcknowledged(payload: Buffer): void {
     if (payload.equals(drainPing)) this.endDrain();
   }

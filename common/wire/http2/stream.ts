@@ -59,6 +59,8 @@ export interface StreamHost {
   readonly sender: Sender;
   /** Server: a complete request has arrived, or a response has begun. */
   hasServed: boolean;
+  /** As in `PingPolicy`. */
+  readonly keepaliveMs: number | undefined;
   /** Both sides have ended, or either has reset. */
   streamFinished(stream: Http2Stream, resetByUs: boolean): void;
   /** Sends RST_STREAM and forgets the stream. */

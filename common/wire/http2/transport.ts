@@ -33,6 +33,8 @@ export const closedByPeer = 'connection closed by peer';
 const lingerMs = 1000;
 
 export class Http2Transport {
+  /** Nothing has arrived since a PING was sent. */
+  isPingOpen = false;
   readonly #connection: Http2Connection;
   readonly #socket: Duplex;
   readonly #clock: Clock;
@@ -104,6 +106,11 @@ export class Http2Transport {
     if (this.#times.keepAliveMs > 0 && !this.#connection.closed) this.#watchSilence(this.#times.keepAliveMs);
   }
 
+  ping(): void {
+    this.isPingOpen = true;
+    this.#connection.ping();
+  }
+
   setPaused(isPaused: boolean): void {
     if (isPaused === this.#isPaused) return;
     this.#isPaused = isPaused;
@@ -170,6 +177,7 @@ export class Http2Transport {
   #read(chunk: Buffer): void {
     this.#receivedAtMs = this.#clock.monotonicMs();
     this.#pinged = false;
+    this.isPingOpen = false;
     this.#connection.receive(chunk);
     this.flush();
   }
@@ -243,7 +251,7 @@ export class Http2Transport {
       this.#watchSilence(keepAliveMs - silentMs);
     } else if (this.#connection.streams.size > 0 || keepAliveWithoutStreams) {
       this.#pinged = true;
-      this.#connection.ping();
+      this.ping();
       this.#watchSilence(keepAliveTimeoutMs);
     } else {
       this.#watchSilence(keepAliveMs);
