@@ -211,22 +211,10 @@ test('a core node whose connections are kept can probe the port, and gets no con
   await machine.shell(`nft list ruleset > ${directory}/saved.nft; nft --check -f ${directory}/saved.nft`);
 
   await neighbor.shell(`ip route add ${db.host} dev eth0 advmss ${probeSegmentBytes}`);
-  t.deepEqual(await surprises(neighbor, [{ ...db, passes: false }]), []);
+  const client = `net.connect(${JSON.stringify(db)})
+    .on('data', () => (console.log('got in'), process.exit())).on('error', () => console.log('reset')).write('x')`;
+  t.like(await neighbor.run([process.execPath, '-e', client]), { stdout: 'reset\n' });
   t.true(await isAlive(open));
-});
-
-test("a program of a core node's machine that dials before it is admitted gets through afterwards", async (t) => {
-  const { apply, ask, machine, neighbor } = await arrange(t);
-  await echo(machine, [5432]);
-  const plan = (fields) => ({ ...planOf(fields), probers: ['10.1.0.2'] });
-  await apply(plan({}));
-  const program = `net.connect(${JSON.stringify(db)}).on('data', () => console.log('got in')).write('x')`;
-  const client = neighbor.start([process.execPath, '-e', program]);
-  await eventually('its data are refused', async () => (await ask()).knocks.length > 0);
-  await apply(plan({ kept: ['10.1.0.2'] }));
-  t.is(client.output(), '');
-  await apply(plan({ sources: ['10.1.0.2'] }));
-  await client.waitFor('got in');
 });
 
 test('an outgoing connection from the number of a guarded port works, also through a change of the plan', async (t) => {

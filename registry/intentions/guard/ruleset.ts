@@ -123,11 +123,6 @@ function addCommon(rules: Rules, plan: Plan): void {
       if (ports.length > 0) rules.add('postrouting', `udp sport ${listOf(ports)} ${condition} ${query}`);
     }
   }
-  for (const family of families.filter(({ has }) => plan.probers.some(has))) {
-    const [{ ends, set }, end] = [probesOf(family), `${family.type} . inet_service`];
-    rules.notes(set, `${end} . ${end}`, { seconds: probeSeconds, size: 65_535 });
-    rules.add('refuse', `${ends} @${set} drop`);
-  }
   rules.add('refuse', `${syn} drop`, reset, 'drop');
 }
 
@@ -153,14 +148,15 @@ function addDoor(rules: Rules, { probers, tcpOnly, trusted }: Plan, door: Door, 
   const idle = [syn, ...(isRemote || tcpOnly.length === 0 ? [] : [`udp dport ${listOf(tcpOnly)}`])];
   const exceptions = ['jump harmless', ...(isEnforced ? [] : idle.map((match) => `${match} accept`))];
   const knock = 'update @knocked { th dport }';
-  const probes = probing(rules, isRemote || !isEnforced ? [] : probers, door);
+  const [isKept, probing] = [memberTest(door.kept), isRemote || !isEnforced ? [] : probers];
+  const [keptProbers, otherProbers] = [probing.filter(isKept), probing.filter((address) => !isKept(address))];
   rules.add(
     `machines_${at}`,
     ...rules.matches('saddr', sources).map((match) => `${match} accept`),
-    ...probes.ofKept,
+    ...probesOfKept(rules, keptProbers),
     ...rules.matches('saddr', door.kept).map((match) => `${match} tcp flags & syn == 0 accept`),
     ...exceptions,
-    ...probes.ofOthers,
+    ...rules.matches('saddr', otherProbers).map((match) => `${match} ${bareSyn} accept`),
     ...families.map(({ ip }, index) => `update @${notes[index]} { ${ip} saddr }`),
     knock,
     isEnforced ? 'goto refuse' : 'accept',
@@ -177,31 +173,20 @@ function addDoor(rules: Rules, { probers, tcpOnly, trusted }: Plan, door: Door, 
 }
 
 /**
- * The rules by which the SYN of a core node passes, and nothing that follows it. Any program of that machine
- * may have sent it. If the machine is admitted a moment later, TCP completes such a connection.
+ * All but the SYN of a kept machine passes, so with its SYN it would have a connection. Only a marked SYN
+ * passes therefore. Any program can set the mark, so nothing may follow it but a reset.
  */
-function probing(rules: Rules, addresses: readonly string[], door: Door): Record<'ofKept' | 'ofOthers', string[]> {
-  const [isKept, ofKept, ofOthers] = [memberTest(door.kept), [] as string[], [] as string[]];
-  for (const family of families) {
-    const own = addresses.filter(family.has);
-    const { ends, set } = probesOf(family);
-    const note = `update @${set} { ${ends} }`;
-    // The programs of a kept machine may wait for long, and are better off with another instance.
-    for (const match of rules.matches('saddr', own.filter(isKept))) {
-      ofKept.push(`${match} ${bareSyn} tcp option maxseg size ${probeSegmentBytes} ${note} accept`);
-      ofKept.push(`${match} tcp flags & (syn | rst) == 0 ${ends} @${set} goto refuse`);
-    }
-    const others = own.filter((address) => !isKept(address));
-    for (const match of rules.matches('saddr', others)) {
-      ofOthers.push(`${match} ${bareSyn} ${note}`, `${match} ${bareSyn} accept`);
-    }
-  }
-  return { ofKept, ofOthers };
-}
-
-/** The set of the handshakes that core nodes have begun, and its key. */
-function probesOf({ ip }: (typeof families)[number]): Record<'ends' | 'set', string> {
-  return { ends: `${ip} saddr . tcp sport . ${ip} daddr . tcp dport`, set: `probes_${ip}` };
+function probesOfKept(rules: Rules, addresses: readonly string[]): string[] {
+  return families.flatMap(({ has, ip, type }) =>
+    rules.matches('saddr', addresses.filter(has)).flatMap((match) => {
+      const [set, ends] = [`probes_${ip}`, `${ip} saddr . tcp sport . ${ip} daddr . tcp dport`];
+      rules.notes(set, `${type} . inet_service . ${type} . inet_service`, { seconds: probeSeconds, size: 65_535 });
+      return [
+        `${match} ${bareSyn} tcp option maxseg size ${probeSegmentBytes} update @${set} { ${ends} } accept`,
+        `${match} tcp flags & (syn | rst) == 0 ${ends} @${set} goto refuse`,
+      ];
+    }),
+  );
 }
 
 /** nft cannot copy a user id into a packet, except bit by bit. The urgent pointer says that it has. */
