@@ -16,14 +16,18 @@ const atPortsMax = 64;
 
 /**
  * Returns a function that says where the number leads now, because ports may change while a connection is
- * open. While the name has no instance, it repeats its last answer. A port in the name takes precedence.
+ * open. It keeps its last answer while the name has no instance, or if that port has only got other numbers.
+ * A port in the name takes precedence.
  */
 export function followDialedPort(destination: Destination, port: number, resolve: () => Resolved): () => Destination {
   if (destination.portName !== undefined) return () => destination;
   let last = atDialedPort(destination, port, resolve());
   return () => {
     const resolution = resolve();
-    if (resolution?.kind === 'found') last = atDialedPort(destination, port, resolution);
+    if (resolution?.kind !== 'found') return last;
+    const names = portNamesOf(resolution.tier.selection);
+    const hasMoved = last.portName !== undefined && !names.has(port) && [...names.values()].includes(last.portName);
+    if (!hasMoved) last = atDialedPort(destination, port, resolution);
     return last;
   };
 }

@@ -70,6 +70,8 @@ test('a dialed number means what the available instances mean by it', (t) => {
     [{ 'web/a': { ...withGrpc(9001), status: 'critical' }, 'web/b': named('rpc') }, 'rpc'],
     [{}, 'rpc'],
     [{ 'web/a': { ...withGrpc(9001), status: 'critical' }, 'web/b': {} }, 'grpc'],
+    [{ 'web/b': withGrpc(9002) }, 'grpc'],
+    [{ 'web/b': {} }, undefined],
   ]) {
     registry.set(instances);
     t.is(target().portName, expected, JSON.stringify(instances));
