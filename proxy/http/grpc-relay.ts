@@ -82,10 +82,6 @@ export class GrpcRelay implements Work, StreamReceiver {
     return !isGrpc(this.#call.head) && this.#instance !== undefined && this.#messages.isAwaited;
   }
 
-  get keepaliveMs(): number | undefined {
-    return this.#call.client.host.keepaliveMs;
-  }
-
   get repeat(): Repeat {
     if (!this.#messages.isKept) return 'never';
     return repeats.get(this.#call.head.method) ?? 'unprocessed';
@@ -148,6 +144,12 @@ export class GrpcRelay implements Work, StreamReceiver {
 
   drained(): void {
     this.#instance?.resume();
+  }
+
+  askServer(): boolean {
+    const { legs } = this.#attempts;
+    for (const leg of legs) leg.askServer();
+    return legs.length === 0 || legs.some(({ unansweredMs }) => unansweredMs === undefined);
   }
 
   #send(leg: Leg, upstream: Http2Upstream): void {

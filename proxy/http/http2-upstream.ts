@@ -3,6 +3,7 @@
 import { type LinkState, lossMsMax } from '../../common/port/listener/kernel-tcp.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { type ConnectionEvents, Http2Connection } from '../../common/wire/http2/connection.ts';
+import { encodeSettings } from '../../common/wire/http2/frame.ts';
 import type { HeaderField } from '../../common/wire/http2/header-field.ts';
 import type { RequestHead } from '../../common/wire/http2/header-rules.ts';
 import { RepeatedFields } from '../../common/wire/http2/hpack-encoder.ts';
@@ -15,6 +16,10 @@ import { type InstanceSocket, openInstance, type Place } from '../routes/open-in
 /** grpc-go's servers close connections on which PINGs come more often than every 5 minutes. */
 const keepAliveMs = 6 * 60_000;
 const keepAliveTimeoutMs = lossMsMax;
+/** A server must acknowledge SETTINGS (RFC 9113 section 6.5.3), and its limit for PINGs does not apply to them. */
+const question = encodeSettings([]);
+/** A sign of life counts for this long, so an instance gets at most one question in this time. */
+const aliveMs = 1_000;
 /** A client that does not read leaves one window in the proxy. */
 const limits = { ...clientLimits, streamWindow: 1024 * 1024 };
 
@@ -42,7 +47,8 @@ export class Http2Upstream implements ConnectionEvents, Link {
   readonly #events: Http2UpstreamEvents;
   /** The fields that were sent for a head. A client that repeats a call repeats its head. */
   readonly #sent = new WeakMap<RequestHead, RepeatedFields>();
-  #hasAsked = false;
+  /** When the last bytes before the latest question arrived. */
+  #askedAfterMs: number | undefined;
 
   constructor(
     place: Place,
@@ -84,13 +90,16 @@ export class Http2Upstream implements ConnectionEvents, Link {
     return state && { ...state, bytesAccepted: undefined };
   }
 
-  /** Servers forgive two PINGs that come too soon, so only the first call sends one. */
-  ignoresPing(): boolean {
-    if (!this.#hasAsked && !this.#transport.isPingOpen) {
-      this.#hasAsked = true;
-      this.#transport.ping();
-    }
-    return this.#transport.isPingOpen;
+  get isAsked(): boolean {
+    return this.#askedAfterMs === this.#transport.receivedAtMs;
+  }
+
+  askServer(): boolean {
+    const { receivedAtMs } = this.#transport;
+    if (this.#connection.nowMs() - receivedAtMs < aliveMs) return true;
+    if (!this.isAsked) this.#connection.sender.writeFrame(question);
+    this.#askedAfterMs = receivedAtMs;
+    return false;
   }
 
   /** `fieldsOf` is called once for each head. */

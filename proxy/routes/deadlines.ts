@@ -2,8 +2,8 @@
 // as well, and when an instance is doubted. attempts.ts decides what follows from that.
 //
 // Without a limit that the operator has set, only one thing ends a connection that TCP would keep: its
-// machine answers nothing, and the registry no longer offers its instance. For a client with the keepalive
-// of HTTP/2, it is enough that the process of such an instance answers nothing.
+// machine answers nothing, and the registry no longer offers its instance. A process that ignores
+// its client's keepalive counts like such a machine.
 
 import type { Timer } from '../../common/runtime/clock.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
@@ -19,8 +19,6 @@ const awayMsMax = 60_000;
 const idleAwayMsMax = 5 * 60_000;
 /** How long a client waits for a refusal that its proxy expects. */
 const trialLimits = { connectMs: 300, lastConnectMs: 300 } as const;
-/** gRPC's default time for the answer to a keepalive. A client does not tell its own. */
-const pingTimeoutMs = 20_000;
 const awayLookMs = 5_000;
 /** After an instance has been frozen for this long, a safe request goes to another one as well. */
 const frozenHedgeMs = 60_000;
@@ -119,6 +117,7 @@ export class Deadlines {
       return;
     }
     leg.unheardMs += tickMs;
+    if (leg.unansweredMs !== undefined) leg.unansweredMs = leg.link?.isAsked ? leg.unansweredMs + tickMs : undefined;
     const { hedgeMs, responseMs, idleMs, frozenMs, unmatchedMs } = this.#limits;
     const { isClientsTurn, isRequest, repeat } = this.#work;
     const isDue = !this.#loop.isAnswered && !isClientsTurn;
@@ -137,9 +136,6 @@ export class Deadlines {
     }
     if (leg.unheardMs % awayLookMs < tickMs && this.#isDead(leg, frozenForMs)) {
       leg.lost('timeout', 'instance: it is no longer available, and its machine does not answer');
-    }
-    if (this.#failsKeepalive(leg, tickMs)) {
-      leg.lost('timeout', 'instance: it is no longer available, and answers no keepalive');
     }
     if (this.#work.isOwed?.(leg)) leg.attempt?.owing(leg.silentMs);
     if (!isDue || !this.#loop.legs.includes(leg)) return;
@@ -176,18 +172,10 @@ export class Deadlines {
   /** Where the system does not tell whether the machine answers, the probe does. */
   #isDead(leg: Leg, frozenForMs: number): boolean {
     if (leg.unheardMs < awayMsMax) return false;
-    const awayMs = leg.link?.linkState()?.awayMs ?? frozenForMs;
+    const awayMs = Math.max(leg.link?.linkState()?.awayMs ?? frozenForMs, leg.unansweredMs ?? 0);
     const standing = awayMs < awayMsMax ? 'offered' : this.#standingOf(leg);
     if (standing !== 'missing') return standing === 'down';
     return (leg.waitedMs ?? 0) >= awayMsMax || awayMs >= idleAwayMsMax;
-  }
-
-  #failsKeepalive(leg: Leg, tickMs: number): boolean {
-    const { keepaliveMs } = this.#work;
-    if (keepaliveMs === undefined) return false;
-    const isIgnored = leg.unheardMs > doubtMs && this.#standingOf(leg) !== 'offered' && leg.link?.ignoresPing?.();
-    leg.pingedMs = isIgnored ? leg.pingedMs + tickMs : 0;
-    return leg.pingedMs > keepaliveMs + pingTimeoutMs;
   }
 
   #standingOf({ attempt }: Leg): Standing {

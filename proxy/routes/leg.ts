@@ -23,8 +23,10 @@ export interface LegOwner {
 export interface Link {
   /** Undefined if the system does not tell. */
   linkState(): LinkState | undefined;
-  /** Asks the instance for a sign of life, if its protocol can. Returns whether that is still missing. */
-  ignoresPing?(): boolean;
+  /** Whether the process of the instance has just shown a sign of life. If not, it is asked for one. */
+  askServer?(): boolean;
+  /** Whether nothing has arrived since that question. */
+  readonly isAsked?: boolean;
 }
 
 export class Leg {
@@ -47,8 +49,8 @@ export class Leg {
   silentMs = 0;
   /** How long the instance has sent nothing; the loop counts it. */
   unheardMs = 0;
-  /** How long an instance that is not offered has left a PING unanswered; the loop counts it. */
-  pingedMs = 0;
+  /** How long the instance has left its client's keepalive unanswered, if it has; the loop counts it. */
+  unansweredMs: number | undefined;
   /** How long the destination has not led to the instance; the loop counts it. */
   unmatchedMs = 0;
   /** How long the client has waited since the instance last accepted its bytes; undefined if it has an answer. */
@@ -65,6 +67,11 @@ export class Leg {
     this.host = host;
     this.port = port;
     this.attempt = attempt;
+  }
+
+  /** Passes on the client's keepalive. */
+  askServer(): void {
+    this.unansweredMs = this.link?.askServer?.() === false ? (this.unansweredMs ?? 0) : undefined;
   }
 
   connected(): void {

@@ -30,8 +30,6 @@ export interface Work {
   readonly repeat: Repeat;
   /** The instance has taken all that the client has sent, and needs more. */
   readonly isClientsTurn: boolean;
-  /** The period of the client's keepalive, if the proxy answers that in place of the instance. */
-  readonly keepaliveMs?: number | undefined;
   /** Whether the client certainly waits for more from the instance that it stays with. */
   isOwed?(leg: Leg): boolean;
   /** Starts the work on this leg, and sets `leg.cancel`. */

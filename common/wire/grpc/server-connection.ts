@@ -14,6 +14,7 @@ import { type ConnectionEvents, Http2Connection } from '../http2/connection.ts';
 import type { ConnectionTurns } from '../http2/connection-turns.ts';
 import type { RequestHead } from '../http2/header-rules.ts';
 import type { Http2Limits } from '../http2/limits.ts';
+import { RelayedPings } from '../http2/relayed-pings.ts';
 import { type Http2Stream, type StreamReceiver, silentReceiver } from '../http2/stream.ts';
 import { Http2Transport, type TransportTimes } from '../http2/transport.ts';
 import type { Activity, Occupant } from '../occupant.ts';
@@ -83,6 +84,7 @@ type Verdict =
 
 export class GrpcServerConnection implements ConnectionEvents, Occupant {
   readonly connection: Http2Connection;
+  readonly pinged: ConnectionEvents['pinged'];
   readonly #transport: Http2Transport;
   readonly #parts: ServerConnectionParts;
   readonly #context: CallContext;
@@ -114,6 +116,9 @@ export class GrpcServerConnection implements ConnectionEvents, Occupant {
     const { http2: limits, unsent } = parts;
     this.connection = new Http2Connection({ role: 'server', limits, events: this, nowMs, unsent });
     this.#transport = new Http2Transport(this.connection, socket, parts.clock, parts.times, parts.connectionTurns);
+    // Only a proxy has no methods of its own.
+    const pings = parts.routes.size === 0 ? new RelayedPings(this.connection, parts.clock) : undefined;
+    this.pinged = pings?.add.bind(pings);
   }
 
   start(alreadyRead?: Buffer): void {

@@ -59,6 +59,8 @@ export interface ConnectionEvents {
    * socket.
    */
   closed(cause: AbortCause): void;
+  /** Without this, a PING is answered at once. One that follows our data is no keepalive, but may measure bandwidth. */
+  readonly pinged?: ((answer: () => void, isKeepalive: boolean) => void) | undefined;
 }
 
 export interface ConnectionOptions {
@@ -415,15 +417,14 @@ export class Http2Connection implements StreamHost {
   }
 
   answerPing(payload: Buffer): void {
+    const isKeepalive = !this.#pings.sentSincePing;
     if (!this.#pings.allows(this.nowMs(), this.streams.size)) {
       // gRPC clients recognize this message and then send fewer PINGs.
       throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, 'too_many_pings');
     }
-    this.sender.writeFrame(encodeFrame(FrameType.PING, Flag.ACK, 0, payload));
-  }
-
-  get keepaliveMs(): number | undefined {
-    return this.#pings.keepaliveMs;
+    const answer = encodeFrame(FrameType.PING, Flag.ACK, 0, payload);
+    if (this.events.pinged === undefined) this.sender.writeFrame(answer);
+    else this.events.pinged(() => this.sender.writeFrame(answer), isKeepalive);
   }
 
   pingAcknowledged(payload: Buffer): void {

@@ -5,17 +5,11 @@
 
 import { type Http2Limits, pingWithoutStreamsMs } from './limits.ts';
 
-/** A PING that measures bandwidth may cross our data, so two in a row prove no keepalive. */
-const keepaliveInRow = 3;
-
 export class PingPolicy {
-  /** The period of the peer's keepalive, once it has shown one. */
-  keepaliveMs: number | undefined;
   /** Set whenever HEADERS or DATA are sent. */
   sentSincePing = false;
   #lastPingMs = Number.NEGATIVE_INFINITY;
   #strikes = 0;
-  #inRow = 0;
   readonly #limits: Http2Limits;
 
   constructor(limits: Http2Limits) {
@@ -27,8 +21,6 @@ export class PingPolicy {
     const { pingIntervalMinMs, pingStrikesMax, pingWithoutStreams } = this.#limits;
     const sincePingMs = nowMs - this.#lastPingMs;
     this.#lastPingMs = nowMs;
-    this.#inRow = this.sentSincePing ? 1 : this.#inRow + 1;
-    if (this.#inRow >= keepaliveInRow) this.keepaliveMs = sincePingMs;
     if (this.sentSincePing || pingIntervalMinMs === 0) {
       this.sentSincePing = false;
       this.#strikes = 0;

@@ -33,6 +33,8 @@ export interface StreamReceiver {
    * is reset.
    */
   unread?(): void;
+  /** For a relay: whether its server has just shown a sign of life. If not, the relay asks for one. */
+  askServer?(): boolean;
 }
 
 /** For streams whose events are no longer needed. */
@@ -59,8 +61,6 @@ export interface StreamHost {
   readonly sender: Sender;
   /** Server: a complete request has arrived, or a response has begun. */
   hasServed: boolean;
-  /** As in `PingPolicy`. */
-  readonly keepaliveMs: number | undefined;
   /** Both sides have ended, or either has reset. */
   streamFinished(stream: Http2Stream, resetByUs: boolean): void;
   /** Sends RST_STREAM and forgets the stream. */

@@ -33,8 +33,6 @@ export const closedByPeer = 'connection closed by peer';
 const lingerMs = 1000;
 
 export class Http2Transport {
-  /** Nothing has arrived since a PING was sent. */
-  isPingOpen = false;
   readonly #connection: Http2Connection;
   readonly #socket: Duplex;
   readonly #clock: Clock;
@@ -106,9 +104,9 @@ export class Http2Transport {
     if (this.#times.keepAliveMs > 0 && !this.#connection.closed) this.#watchSilence(this.#times.keepAliveMs);
   }
 
-  ping(): void {
-    this.isPingOpen = true;
-    this.#connection.ping();
+  /** When bytes last arrived, on the monotonic clock. */
+  get receivedAtMs(): number {
+    return this.#receivedAtMs;
   }
 
   setPaused(isPaused: boolean): void {
@@ -177,7 +175,6 @@ export class Http2Transport {
   #read(chunk: Buffer): void {
     this.#receivedAtMs = this.#clock.monotonicMs();
     this.#pinged = false;
-    this.isPingOpen = false;
     this.#connection.receive(chunk);
     this.flush();
   }
@@ -251,7 +248,7 @@ export class Http2Transport {
       this.#watchSilence(keepAliveMs - silentMs);
     } else if (this.#connection.streams.size > 0 || keepAliveWithoutStreams) {
       this.#pinged = true;
-      this.ping();
+      this.#connection.ping();
       this.#watchSilence(keepAliveTimeoutMs);
     } else {
       this.#watchSilence(keepAliveMs);

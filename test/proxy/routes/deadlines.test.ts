@@ -36,9 +36,6 @@ function world(instances: Record<string, Registered>, isFrozen = false) {
       abort: (failure: Failure) => void Object.assign(client, { failure }),
       ended() {},
       record: () => ({}),
-      get keepaliveMs() {
-        return client.keepaliveMs;
-      },
     };
     const route = routeOf(`0=web?${settings}`);
     new Attempts({ balancer, clock, accessLog: undefined }, work, {
@@ -134,22 +131,6 @@ test('a machine that is away loses its connections only when the registry says s
     t.is(await ended({}, {}, isWaiting), 1);
     t.is(await ended({ node: 'far' }, {}, isWaiting), isWaiting ? 1 : 5, 'its lease may have expired in the same loss');
   }
-});
-
-test("a client's keepalive ends its call only if the instance is not offered and ignores a PING", async (t) => {
-  const ends = async (keepaliveMs, after, isIgnored, withinMs) => {
-    const { clock, join, registry } = world({ 'web/a': {} });
-    const client = Object.assign(join(), { keepaliveMs });
-    client.leg.link.ignoresPing = () => isIgnored;
-    registry.set(after);
-    await clock.runFor(withinMs);
-    return client.failure !== undefined;
-  };
-  t.true(await ends(minuteMs, {}, true, 85_000));
-  t.false(await ends(minuteMs, {}, true, 80_000));
-  t.false(await ends(minuteMs, {}, false, 10 * minuteMs));
-  t.false(await ends(minuteMs, { 'web/a': {} }, true, 10 * minuteMs));
-  t.false(await ends(undefined, {}, true, 10 * minuteMs));
 });
 
 test('a deregistered instance keeps its connections while its machine answers', async (t) => {
