@@ -9,7 +9,8 @@
 // client's connection and ends with it.
 //
 // A server may have one worker for each connection. So the connections that a client of a virtual
-// address has used last end soon after its own, as they do with the plain name.
+// address has used last end soon after its own, as they do with the plain name. If such a client
+// cannot use an idle connection, its new one replaces that.
 
 import type { Socket } from 'node:net';
 import type { LostTest } from '../../common/client/open-sockets.ts';
@@ -82,10 +83,15 @@ export class UpstreamPool {
       peer.connections!.delete(key);
       return own;
     }
+    if (own?.hasLogin === false && peer.connections!.delete(key)) own.destroy();
     const newest = shelf?.idle.at(-1);
-    if (newest === undefined || !fits(newest) || idleMsOf(newest) >= safeMs) return undefined;
+    if (newest === undefined) return undefined;
+    const isFit = fits(newest) && idleMsOf(newest) < safeMs;
+    if (!isFit && peer.destination === undefined) return undefined;
     this.#size--;
-    return shelf!.idle.pop();
+    shelf!.idle.pop();
+    if (!isFit) newest.destroy();
+    return isFit ? newest : undefined;
   }
 
   /** For a connection that an earlier process has opened. */
