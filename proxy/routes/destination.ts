@@ -4,6 +4,7 @@
 import type { Obstacle } from '../../registry/catalog/source.ts';
 import { dnsLabel } from '../../registry/model/dns-label.ts';
 import { executionOf } from '../../registry/queries/execution.ts';
+import { atPortNumber } from '../../registry/resolve/port-number.ts';
 import type { Known, Query, Resolution, Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { atPortNamed, byId, byTag, narrowed, type Selector } from '../../registry/resolve/selector.ts';
@@ -12,6 +13,8 @@ import type { VirtualName } from '../../registry/virtual/virtual-name.ts';
 export interface Destination extends VirtualName {
   /** The service that a route says its clients are. */
   readonly caller?: string | undefined;
+  /** The number that the client has dialed. `portName` then applies only to the instances that lack it. */
+  readonly portNumber?: number | undefined;
 }
 
 /** Why there is no instance for a client. */
@@ -57,19 +60,24 @@ export function locate(resolver: Resolver, destination: Destination, mayWait: bo
 }
 
 /** A prepared query gets a tag only from a header, and a port from the number that was dialed. */
-function within(selector: Selector, { portName, tag }: Destination): Selector {
-  if (tag === undefined) return atPortNamed(selector, portName);
+function within(selector: Selector, destination: Destination): Selector {
+  const { tag } = destination;
+  if (tag === undefined) return atPortOf(destination, selector);
   const label = dnsLabel(tag);
   const tagged = narrowed(selector, `tag ${label}`, ({ tags }) => tags.some((each) => dnsLabel(each) === label));
-  return atPortNamed({ ...tagged, follows: undefined }, portName);
+  return atPortOf(destination, { ...tagged, follows: undefined });
+}
+
+function atPortOf({ portName, portNumber }: Destination, selector: Selector): Selector {
+  return portNumber === undefined ? atPortNamed(selector, portName) : atPortNumber(selector, portNumber, portName);
 }
 
 function queryOf(destination: Destination): Query {
   let query = queries.get(destination);
   if (query === undefined) {
-    const { datacenter, id, portName, service, tag } = destination;
+    const { datacenter, id, service, tag } = destination;
     const selector = id === undefined ? byTag(tag) : byId(dnsLabel(id));
-    query = { service, datacenter, selector: atPortNamed(selector, portName) };
+    query = { service, datacenter, selector: atPortOf(destination, selector) };
     queries.set(destination, query);
   }
   return query;

@@ -1,5 +1,6 @@
 // Which port of a service a client of a virtual address means by the number that it has dialed. The
-// number of a named port means that port, and every other number the default one. Pure.
+// number of a named port means that port, and every other number the default one. That matters only at
+// instances that lack the number (registry/resolve/port-number.ts). Pure.
 
 import type { InstanceEntry, Selection } from '../../registry/catalog/selection.ts';
 import type { Known, Unavailable } from '../../registry/resolve/resolution.ts';
@@ -10,8 +11,8 @@ type Resolved = Known | Unavailable | undefined;
 
 const known = new WeakMap<Selection, { readonly version: number; readonly names: PortNames }>();
 /** The balancer caches by these objects. */
-const atPorts = new WeakMap<Destination, Map<string, Destination>>();
-/** Instances may come and go with ever new names for their ports. */
+const atPorts = new WeakMap<Destination, Map<number, Destination>>();
+/** Instances may come and go with ever new numbers for their ports. */
 const atPortsMax = 64;
 
 /**
@@ -34,12 +35,15 @@ export function followDialedPort(destination: Destination, port: number, resolve
 
 function atDialedPort(destination: Destination, port: number, resolution: Resolved): Destination {
   if (resolution === undefined || resolution.kind === 'unavailable') return destination;
-  const portName = portNamesOf(resolution.tier.selection).get(port);
-  if (portName === undefined) return destination;
-  const byName = atPorts.get(destination) ?? new Map<string, Destination>();
-  if (byName.size >= atPortsMax) byName.clear();
-  if (!byName.has(portName)) atPorts.set(destination, byName.set(portName, { ...destination, portName }));
-  return byName.get(portName)!;
+  const names = portNamesOf(resolution.tier.selection);
+  if (!names.has(port)) return destination;
+  const portName = names.get(port);
+  const byNumber = atPorts.get(destination) ?? new Map<number, Destination>();
+  const before = byNumber.get(port);
+  if (before !== undefined && before.portName === portName) return before;
+  if (byNumber.size >= atPortsMax) byNumber.clear();
+  atPorts.set(destination, byNumber.set(port, { ...destination, portName, portNumber: port }));
+  return byNumber.get(port)!;
 }
 
 /** Instances that are not available decide only about the numbers that no other has. */

@@ -77,3 +77,35 @@ test('a dialed number means what the available instances mean by it', (t) => {
     t.is(target().portName, expected, JSON.stringify(instances));
   }
 });
+
+test('an instance that has the dialed number is reached there, whatever the others call it', (t) => {
+  const registry = new Registry();
+  const reached = (number) => {
+    const target = registry.balancer.atPort({ service: 'web' }, number);
+    const picked = Array.from({ length: 12 }, () => registry.pick(target()).instance);
+    return [...new Set(picked.map(({ id, port }) => `${id}:${port}`))].sort();
+  };
+  const old = { ...withGrpc(9001), port: 80 };
+  const renamed = { port: 80, ports: [old.ports[0], { name: 'rpc', port: 9001 }] };
+  const swapped = {
+    port: 9001,
+    ports: [
+      { name: 'http', port: 80 },
+      { name: 'grpc', port: 9001, isDefault: true },
+    ],
+  };
+  registry.set({ 'web/a': old });
+  const target = registry.balancer.atPort({ service: 'web' }, 9001)();
+  const open = registry.pick(target);
+
+  registry.set({ 'web/a': old, 'web/b': renamed, 'web/c': withGrpc(9002), 'web/d': {} });
+  t.deepEqual(reached(9001), ['a:9001', 'b:9001', 'c:9002']);
+  registry.set({ 'web/a': old, 'web/b': swapped });
+  t.deepEqual([9001, 80, 1].map(reached), [
+    ['a:9001', 'b:9001'],
+    ['a:80', 'b:80'],
+    ['a:80', 'b:9001'],
+  ]);
+  registry.set({ 'web/a': renamed });
+  t.true(registry.balancer.matches(target, open), '--unmatched-timeout spares a port that was only renamed');
+});

@@ -1,0 +1,33 @@
+// Selects instances for a client that has dialed the number of a port. An instance that listens on this
+// number gets the client there, whatever it calls the port. So a rollout may rename a port, or change the default. Pure.
+
+import { type InstanceEntry, partOf, type Selection } from '../catalog/selection.ts';
+import { dnsLabel } from '../model/dns-label.ts';
+import { portViews } from '../model/port-views.ts';
+import type { Selector } from './selector.ts';
+
+const known = new WeakMap<Selection, { readonly version: number; readonly byKey: Map<string, Selection> }>();
+
+/** The other instances are selected as by `atPortNamed`. Pass only registered numbers, because each is cached. */
+export function atPortNumber(selector: Selector, number: number, name: string | undefined): Selector {
+  const label = name ? dnsLabel(name) : '';
+  const key = `number ${number} ${label}`;
+  const viewOf = (member: InstanceEntry): InstanceEntry[] => {
+    const views = new Map([['', member.instance], ...portViews(member.instance)]);
+    const exact = [...views.values()].find(({ port, protocol }) => port === number && protocol !== 'udp');
+    const instance = exact ?? views.get(label);
+    return instance === undefined ? [] : [{ ...member, instance }];
+  };
+  return {
+    ...selector,
+    key: `${key} ${selector.key}`,
+    select(entry, catalog, datacenter) {
+      const all = selector.select(entry, catalog, datacenter);
+      if (all.size === 0) return all;
+      if (known.get(all)?.version !== all.version) known.set(all, { version: all.version, byKey: new Map() });
+      const { byKey } = known.get(all)!;
+      if (!byKey.has(key)) byKey.set(key, partOf(all, [...all.members()].flatMap(viewOf)));
+      return byKey.get(key)!;
+    },
+  };
+}
