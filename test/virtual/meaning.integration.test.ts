@@ -127,28 +127,49 @@ test("the connection to an instance ends with the client's, so it does not occup
   t.is(server.output(), 'ready\nclosed\n');
 });
 
-test('the keepalive of a client ends its call at a paused server that has left the registry', async (t) => {
+test('a client that pauses between two POSTs does not wait behind its own idle connection', async (t) => {
+  const { machine, world } = await sharedWorld();
+  const port = world.nextPort();
+  await startProgram(
+    machine,
+    `const worker = http.createServer({ keepAliveTimeout: 0 }, (_, it) => it.end('done;'));
+     let turn = Promise.resolve();
+     net.createServer({ pauseOnConnect: true }, (it) => {
+       turn = turn.then(() => new Promise((next) => (worker.emit('connection', it.on('close', next)), it.resume())));
+     }).listen(${port}, () => console.log('ready'))`,
+  );
+  await world.register('worker/a', { port, protocol: 'http' });
+  const url = `http://${await world.addressOf('worker.virtual')}/`;
+  t.is(await machine.shell(`curl -sS --noproxy '*' -m 25 --rate 40/m -d x ${url} ${url}`), 'done;done;');
+});
+
+test("a client's keepalive gets no answer while its server is paused, and the call goes on afterwards", async (t) => {
   const { machine, world } = await sharedWorld();
   const port = world.nextPort();
   const server = await startProgram(
     machine,
-    `http2.createServer((_, it) => it.write('hello')).listen(${port}, () => console.log('ready'))`,
+    `http2.createServer((request, it) => request.pipe(it)).listen(${port}, () => console.log('ready'))`,
   );
-  await world.register('feed/a', { port, protocol: 'grpc' });
-  const address = await world.addressOf('feed.virtual');
-  const client = (keepalive) =>
-    startProgram(
-      machine,
-      `const session = http2.connect('http://${address}'); ${keepalive}
-       session.request({ ':method': 'POST', 'content-type': 'application/grpc' }).on('data', () => console.log('ready'))
-         .on('trailers', (it) => console.log(it['grpc-message']))`,
-    );
-  const [patient, pinging] = [await client(''), await client('setInterval(() => session.ping(() => {}), 300);')];
-  server.child.kill('SIGSTOP');
   t.teardown(() => server.child.kill('SIGCONT'));
-  await world.register('feed/a', { port, protocol: 'grpc', status: 'critical' });
-  await pinging.waitFor('keepalive');
-  t.is(patient.output(), 'ready\n');
+  await world.register('feed/a', { port, protocol: 'grpc' });
+  for (const address of ['127.0.0.1', await world.addressOf('feed.virtual')]) {
+    const client = await startProgram(
+      machine,
+      `const session = http2.connect('http://${address}:${port}');
+       const call = session.request({ ':method': 'POST', 'content-type': 'application/grpc' });
+       const ping = () => {
+         let isLate = false;
+         const timer = setTimeout(() => (isLate = true, console.log('unanswered')), 1000);
+         session.ping(() => (clearTimeout(timer), isLate ? call.write('resumed') : setTimeout(ping, 100)));
+       };
+       call.on('data', (it) => console.log(String(it))).once('data', ping).write('ready')`,
+    );
+    server.child.kill('SIGSTOP');
+    await client.waitFor('unanswered');
+    server.child.kill('SIGCONT');
+    await client.waitFor('resumed');
+    t.is(client.output(), 'ready\nunanswered\nresumed\n', address);
+  }
 });
 
 test('a gateway can call a service, a loop ends, and odd requests arrive as they were sent', async (t) => {

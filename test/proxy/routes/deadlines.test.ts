@@ -133,6 +133,22 @@ test('a machine that is away loses its connections only when the registry says s
   }
 });
 
+test("an instance that ignores its client's keepalive counts as a silent machine", async (t) => {
+  const ends = async ({ hasKeepalive = true, status = 'critical', isAsked = true, withinMs = 10 * minuteMs }) => {
+    const { clock, join, registry } = world({ 'web/a': {} });
+    const client = join();
+    Object.assign(client.leg.link, { askServer: () => false, isAsked });
+    if (hasKeepalive) client.leg.askServer();
+    registry.set({ 'web/a': { status } });
+    await clock.runFor(withinMs);
+    return client.failure !== undefined;
+  };
+  t.true(await ends({ withinMs: 70_000 }));
+  for (const change of [{ withinMs: 55_000 }, { isAsked: false }, { status: 'passing' }, { hasKeepalive: false }]) {
+    t.false(await ends(change), JSON.stringify(change));
+  }
+});
+
 test('a deregistered instance keeps its connections while its machine answers', async (t) => {
   const { clock, join, registry } = world({ 'web/a': {} });
   const client = join();
