@@ -5,6 +5,7 @@
 // An instance that has certainly not processed the work costs nothing: the next one is tried.
 // Otherwise the work is delivered twice at most, and only within the retry budget of its service.
 
+import { waitUntil } from '../../common/runtime/wait.ts';
 import { noRules } from '../../registry/model/service-rules.ts';
 import type { UseMark } from '../../registry/usage/use-mark.ts';
 import { Deadlines, type TimedLoop } from './deadlines.ts';
@@ -21,6 +22,8 @@ const legsMax = 32;
 const anyPriority = 0xffff;
 /** A host stops following a service that nobody asks for, and drains of it would not know of this proxy. */
 const askAgainMs = 3_600_000;
+/** How long the program of a container may be ahead of its engine's report. */
+const newcomerMs = 3_000;
 
 export class Attempts implements LegOwner, TimedLoop {
   /** Those that are open: one, or two while the work is hedged. */
@@ -328,9 +331,21 @@ export class Attempts implements LegOwner, TimedLoop {
   }
 
   #giveUp(cause: string): void {
-    const { target } = this.#plan;
+    const { sender, target } = this.#plan;
     const absence = 'service' in target ? this.#context.balancer.absence(target) : undefined;
-    this.abort(this.#failure ?? this.#denial ?? { kind: 'no instance', cause, absence });
+    const failure = this.#failure ?? this.#denial ?? { kind: 'no instance', cause, absence };
+    if (failure === this.#denial && this.#context.gate!.isUnknown(sender)) void this.#awaitSender(failure);
+    else this.abort(failure);
+  }
+
+  /** By the plain name, a new container only loses a SYN. */
+  async #awaitSender(denial: Failure): Promise<void> {
+    const { clock, gate } = this.#context;
+    const isMet = (): boolean => !gate!.isUnknown(this.#plan.sender);
+    const isKnown = await waitUntil(clock, { isMet, changes: gate!.onChange, timeoutMs: newcomerMs });
+    if (this.#isOver) return;
+    [this.#tried, this.#denial, this.#journey.legCount] = [[], undefined, 0];
+    if (!isKnown || this.#work.repeat === 'never' || !this.#openNext()) this.abort(denial);
   }
 
   abort(failure: Failure): void {

@@ -18,7 +18,7 @@ export type Refused = Pick<Sighting, 'kind' | 'service' | 'wasRefused' | 'who'>;
 
 export interface GateView {
   readonly plan: Plan;
-  readonly machine: Pick<MachineFacts, 'addresses' | 'callers' | 'probers' | 'published'>;
+  readonly machine: Pick<MachineFacts, 'addresses' | 'callers' | 'innerAddresses' | 'probers' | 'published'>;
   readonly intentions: ReadonlyMap<string, StoredIntention>;
   readonly serviceOf: (door: Door) => string;
 }
@@ -113,6 +113,11 @@ export class Gate {
     const { addresses, probers } = this.#state!.machine;
     const hasCallers = allowed.users?.length !== 0 || allowed.containers.length > 0;
     return !hasCallers && !probers.some((address) => addresses.includes(address));
+  }
+
+  /** Whether the client may be a container that its engine has yet to report. */
+  isUnknown(sender: Sender | undefined): boolean {
+    return typeof sender === 'string' && this.#state?.machine.innerAddresses.includes(sender) === false;
   }
 
   /** Why a check from the API may not go there. It may probe its own service on this machine. */

@@ -58,7 +58,7 @@ export class RelayGate {
     const version = `${planVersion} ${registry.home.catalog.routing.intentions.version}`;
     if (version !== this.#version) {
       const plan = planVersion === '' ? undefined : await machine.readPlan();
-      const facts = { addresses: machine.addresses(), callers: [], probers: [], published: [] };
+      const facts = { addresses: machine.addresses(), callers: [], innerAddresses: [], probers: [], published: [] };
       const view = { machine: facts, intentions: new Map(), serviceOf: (door: Door) => this.#serviceOf(door) };
       this.gate.set(plan?.trusted.includes(machine.user) ? { ...view, plan } : undefined);
       this.#version = version;

@@ -1,11 +1,14 @@
 import test from 'ava';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { Attempts } from '../../../proxy/routes/attempts.ts';
+import { limitsFor } from '../../../proxy/routes/limits.ts';
 import { Gate } from '../../../registry/intentions/gate.ts';
 import { emptyPlan } from '../../../registry/intentions/plan.ts';
 import { RelayGate } from '../../../registry/intentions/relay-gate.ts';
 import { IntentionTable } from '../../../registry/model/intention-table.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
+import { Registry } from '../../proxy/routes/registry.ts';
 
 test('a listed network admits a machine to a stand-in only by the addresses from which it calls', (t) => {
   const machine = { addresses: ['10.0.1.2', '172.17.0.1'], published: ['10.0.1.2'], callers: [], probers: [] };
@@ -48,4 +51,41 @@ test('a separate proxy asks again about an open stand-in when its intention is e
   setMode('enforce');
   await clock.runFor(1_500);
   t.regex(refusal, /the intention of db does not admit/);
+});
+
+test('the proxy waits for the report of a new container before it refuses that', async (t) => {
+  const [registry, gate] = [new Registry(), new Gate({ onRefused() {} })];
+  registry.set(Object.fromEntries(Array.from({ length: 40 }, (_, id) => [`db/${id}`, {}])));
+  const { balancer, clock } = registry;
+  const report = (containers, innerAddresses) => {
+    const callers = [{ name: 'batch', users: [2001], containers }];
+    const machine = { addresses: [], published: [], probers: [], callers, innerAddresses };
+    const intentions = new Map([['db', { mode: 'enforce', callers: ['batch'], networks: [] }]]);
+    gate.set({ plan: emptyPlan, machine, intentions });
+  };
+  const [allowed, other, unknown, user] = ['172.17.0.2', '172.17.0.3', '172.17.0.4', 2002];
+  const events = [];
+  report([], []);
+  for (const sender of [allowed, other, unknown, user]) {
+    const open = (leg) => {
+      leg.connected();
+      events.push([sender, 'connected']);
+    };
+    const work = { repeat: 'unprocessed', open, abort: ({ kind }) => events.push([sender, kind]), ended() {} };
+    new Attempts({ balancer, clock, gate }, work, {
+      target: { service: 'db' },
+      limits: limitsFor('tcp'),
+      sender,
+    }).start();
+  }
+  await clock.runFor(500);
+  t.deepEqual(events.splice(0), [[user, 'denied']]);
+  report([allowed], [allowed, other]);
+  await clock.runFor(1);
+  t.deepEqual(events.splice(0).sort(), [
+    [allowed, 'connected'],
+    [other, 'denied'],
+  ]);
+  await clock.runFor(3_000);
+  t.deepEqual(events, [[unknown, 'denied']]);
 });
