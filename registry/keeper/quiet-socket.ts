@@ -19,8 +19,8 @@ export interface QuietSocket {
   close(): 'unanswered' | 'unseen' | 'seen';
 }
 
-/** `address` is an IP address without a zone. Throws errors with Node's codes. */
-export type OpenQuietSocket = (address: string, port: number) => QuietSocket;
+/** `address` and `source` are IP addresses without a zone. Throws errors with Node's codes. */
+export type OpenQuietSocket = (address: string, port: number, source?: string) => QuietSocket;
 
 const inet = 2;
 const inet6 = 10;
@@ -42,6 +42,7 @@ const inProgress = getSystemErrorName(-constants.errno.EINPROGRESS);
 export function quietSockets({ call, check }: CLibrary): OpenQuietSocket {
   const socket = call<(family: number, type: number, protocol: number) => number>('int socket(int, int, int)');
   const connect = call<(fd: number, name: Buffer, length: number) => number>('int connect(int, void *, unsigned int)');
+  const bind = call<(fd: number, name: Buffer, length: number) => number>('int bind(int, void *, unsigned int)');
   const close = call<(fd: number) => number>('int close(int)');
   const setOption = call<(fd: number, level: number, name: number, value: Buffer, length: number) => number>(
     'int setsockopt(int, int, int, void *, unsigned int)',
@@ -58,7 +59,7 @@ export function quietSockets({ call, check }: CLibrary): OpenQuietSocket {
     return value;
   };
 
-  return (address, port) => {
+  return (address, port, source) => {
     const name = socketName(address, port);
     const fd = check('socket', socket(name.readUInt16LE(), streamNonBlockingCloseOnExec, 0));
     // If the kernel ignores these, it sends the ACK, and `close` reports that.
@@ -68,6 +69,8 @@ export function quietSockets({ call, check }: CLibrary): OpenQuietSocket {
     /** The kernel's delay began after this moment. */
     let unansweredMs = performance.now();
     try {
+      const own = source === undefined ? undefined : socketName(source, 0);
+      if (own !== undefined) check('bind', bind(fd, own, own.length));
       check('connect', connect(fd, name, name.length));
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== inProgress) {

@@ -35,12 +35,17 @@ const resets = new Set(['ECONNRESET', 'EPIPE']);
 let opener: Promise<OpenQuietSocket | undefined> | undefined;
 let startsInTurn = 0;
 
-/** Resolves at most `reachTimeoutMs` after the probe has started. The first call loads the C library. */
-export async function probePort(host: string, port: number): Promise<ProbeResult> {
+/**
+ * Resolves at most `reachTimeoutMs` after the probe has started. The first call loads the C library.
+ * `source` is the IP address to send from; by default, the route decides.
+ */
+export async function probePort(host: string, port: number, source?: string): Promise<ProbeResult> {
   opener ??= loadCLibrary().then((library) => library && quietSockets(library));
   const open = await opener;
   // Only Node knows the index of the interface in `fe80::1%eth0`.
-  return open === undefined || host.includes('%') ? plainProbe(host, port) : quietProbe(open, host, port);
+  return open === undefined || host.includes('%')
+    ? plainProbe(host, port, source)
+    : quietProbe(open, host, port, source);
 }
 
 /** For a single probe, which needs no ration. */
@@ -53,7 +58,7 @@ export function reachOf(result: ProbeResult): Reach {
 }
 
 /** Works on every system, and a living server always sees it. */
-export function plainProbe(host: string, port: number): Promise<ProbeResult> {
+export function plainProbe(host: string, port: number, source?: string): Promise<ProbeResult> {
   return new Promise((resolve) => {
     const sockets: Socket[] = [];
     let isSettled = false;
@@ -66,7 +71,7 @@ export function plainProbe(host: string, port: number): Promise<ProbeResult> {
     };
     const attempt = (): void => {
       if (isSettled) return;
-      const socket = connect({ host, port });
+      const socket = connect({ host, port, localAddress: source });
       sockets.push(socket);
       socket.once('connect', () => settle('seen'));
       socket.on('error', (error) => settle(resultOf(error)));
@@ -78,7 +83,7 @@ export function plainProbe(host: string, port: number): Promise<ProbeResult> {
   });
 }
 
-async function quietProbe(open: OpenQuietSocket, host: string, port: number): Promise<ProbeResult> {
+async function quietProbe(open: OpenQuietSocket, host: string, port: number, source?: string): Promise<ProbeResult> {
   await turnToStart();
   const startMs = performance.now();
   const addresses = isIP(host) === 0 ? await addressesOf(host || 'localhost') : [host];
@@ -88,7 +93,7 @@ async function quietProbe(open: OpenQuietSocket, host: string, port: number): Pr
   let attempts = 0;
   const attempt = (): void => {
     try {
-      waiting.add(open(addresses[attempts++ % addresses.length]!, port));
+      waiting.add(open(addresses[attempts++ % addresses.length]!, port, source));
     } catch (error) {
       results.push(resultOf(error));
     }

@@ -4,6 +4,7 @@
 import type { TLSSocket } from 'node:tls';
 import { serverFacts } from '../../common/client/server-facts.ts';
 import { formatHostPort } from '../../common/config/host-port.ts';
+import { hostNetwork } from '../../common/host/host-network.ts';
 import { joinPaths } from '../../common/join/join-routes.ts';
 import { endpointUrl } from '../../common/join/machine-files.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
@@ -24,6 +25,7 @@ import type { LoginLanes } from '../auth/login-lanes.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { ServerConfig } from '../options/server-config.ts';
 import { openCoreDuties } from './core-duties.ts';
+import { asCoreNode } from './core-probe.ts';
 import type { EnteredCluster } from './enter-cluster.ts';
 import type { Entrance } from './entrance.ts';
 import { machinePaths } from './entrance.ts';
@@ -66,6 +68,7 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
   const failed = new Promise<Error>((resolve) => {
     onFailure = resolve;
   });
+  const advertisedUrl = config.advertisePeerUrls[0]!;
   const duties = openCoreDuties({
     ...options,
     foreignPrefixes: config.foreignLayouts.map(({ prefix }) => prefix),
@@ -74,12 +77,14 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
     onSettled() {
       if (keeper !== undefined) return;
       const files = identity.files.paths();
-      keeper = startKeeperThread({ name: `server on ${config.name}`, endpoint: ownUrl(config), files }, options);
+      const name = `server on ${config.name}`;
+      keeper = startKeeperThread({ name, endpoint: ownUrl(config), advertisedUrl, files }, options);
       void offerToken(options, duties.store).then(onReady);
     },
     onRecords: () => guests.changed(),
     onFailure,
   });
+  const reach = asCoreNode(leftPortReach, { advertisedUrl, clock, network: hostNetwork });
   let silences: Silences = new Map();
   const leftPlaces = new Task(options, {
     name: 'test the guarded ports of removed hosts',
@@ -87,7 +92,7 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
     async run() {
       const { store, view } = duties;
       const isRemoved = (name: string): boolean => view.records.removals.has(name) && !view.records.hosts.has(name);
-      const facts = { isRemoved, log: options.log, nowMs: clock.monotonicMs(), reach: leftPortReach };
+      const facts = { isRemoved, log: options.log, nowMs: clock.monotonicMs(), reach };
       silences = node.raft.role === 'leader' ? await dropLeftPlaces(store, silences, facts) : new Map();
       return leftPlacesEveryMs;
     },

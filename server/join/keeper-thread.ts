@@ -13,6 +13,8 @@ export interface KeeperSettings {
   readonly name: string;
   /** A URL of this member. */
   readonly endpoint: string;
+  /** One by which other machines know it. */
+  readonly advertisedUrl: string;
   readonly files: ClientFiles;
 }
 

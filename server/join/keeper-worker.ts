@@ -5,15 +5,19 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { createClient } from '../../common/client/cluster-client.ts';
 import { followKeys } from '../../common/client/follow-keys.ts';
 import { MemberNews } from '../../common/client/member-news.ts';
+import { hostNetwork } from '../../common/host/host-network.ts';
 import { type LogFields, type Logger, type LogLevel, silentLogger } from '../../common/log.ts';
 import { realClock as clock } from '../../common/runtime/real-clock.ts';
 import { systemRandom as random } from '../../common/runtime/system-random.ts';
 import { TaskList } from '../../common/runtime/task-list.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
 import { createKeeper } from '../../registry/create-keeper.ts';
+import { failsCheck } from '../../registry/keeper/repeat-check.ts';
+import { probePort } from '../../registry/keeper/tcp-reach.ts';
 import { MemberAnnouncements } from '../../registry/member-announcements.ts';
 import { withFormatGuard } from '../../registry/model/format-guard.ts';
 import { keeperKey, defaultPrefix as prefix } from '../../registry/model/key-kinds.ts';
+import { asCoreNode } from './core-probe.ts';
 import type { KeeperLine, KeeperSettings } from './keeper-thread.ts';
 
 function forwardingLog(shared: LogFields): Logger {
@@ -23,7 +27,7 @@ function forwardingLog(shared: LogFields): Logger {
   return { error: at('error'), warn: at('warn'), info: at('info'), debug: at('debug'), child };
 }
 
-const { endpoint, files, name } = workerData as KeeperSettings;
+const { advertisedUrl, endpoint, files, name } = workerData as KeeperSettings;
 const log = forwardingLog({ role: 'keeper' });
 const tls = readClientTls({ ...files, insecureSkipTlsVerify: false });
 // The member reports its own state, and that of its certificates.
@@ -32,7 +36,13 @@ const service = withFormatGuard(client, { clock, log });
 const tasks = new TaskList();
 tasks.onChange(() => parentPort!.postMessage(tasks.all().filter(({ failure }) => failure?.isLasting)));
 const parts = { service, clock, random, log, tasks, prefix };
-const keeper = createKeeper({ ...parts, name, onVacant: (names) => parentPort!.postMessage(names.length) });
+const keeper = createKeeper(
+  { ...parts, name, onVacant: (names) => parentPort!.postMessage(names.length) },
+  {
+    reach: asCoreNode(probePort, { advertisedUrl, clock, network: hostNetwork }),
+    failsCheck: (address, check) => failsCheck(address, check, clock),
+  },
+);
 const announcements = new MemberAnnouncements({ ...parts, news: new MemberNews(), isKeeper: () => keeper.isKeeper });
 const election = followKeys({
   ...parts,

@@ -5,13 +5,13 @@
 import { createSocket } from 'node:dgram';
 import { type EventEmitter, once } from 'node:events';
 import { connect, isIPv6 } from 'node:net';
-import { type Reach, reachTimeoutMs, tcpReach } from '../../registry/keeper/tcp-reach.ts';
+import { probePort, type Reach, reachOf, reachTimeoutMs } from '../../registry/keeper/tcp-reach.ts';
 
-/** Never rejects. */
-export async function leftPortReach(host: string, port: number): Promise<Reach> {
-  const reach = await tcpReach(host, port);
+/** Never rejects. `source` is as for `probePort`. */
+export async function leftPortReach(host: string, port: number, source?: string): Promise<Reach> {
+  const reach = reachOf(await probePort(host, port, source));
   if (reach !== 'dead') return reach;
-  const stream = connect({ host, port });
+  const stream = connect({ host, port, localAddress: source });
   if (!(await isRefused(stream).finally(() => stream.destroy()))) return 'dead';
   // Only a connected socket receives ICMP errors. Without a callback, the failure to connect is an event too.
   const socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4');

@@ -217,6 +217,21 @@ test('a core node whose connections are kept can probe the port, and gets no con
   t.true(await isAlive(open));
 });
 
+test('a core node whose route has another source probes from the address that guards know', async (t) => {
+  const { apply, machine, neighbor } = await arrange(t);
+  await echo(machine, [5432]);
+  await apply({ ...planOf({ ports: [5432, 5433] }), probers: ['10.1.0.130'] });
+  const from = (path) => `from '${new URL(`../../${path}.js`, import.meta.url)}';`;
+  const program = `import { probePort, reachOf } ${from('registry/keeper/tcp-reach')}
+    import { asCoreNode } ${from('server/join/core-probe')} import { leftPortReach } ${from('server/join/left-port-probe')}
+    import { hostNetwork as network } ${from('common/host/host-network')} import { realClock as clock } ${from('common/runtime/real-clock')}
+    const ask = (probe, own, port) => asCoreNode(probe, { clock, network, advertisedUrl: 'https://10.1.0.' + own })('${db.host}', port);
+    const all = [ask(probePort, 130, 5432), ask(probePort, 130, 5433), ask(probePort, 99, 5432), ask(leftPortReach, 130, 5433)];
+    console.log((await Promise.all(all)).map(reachOf).join())`;
+  const output = await neighbor.run([process.execPath, '--input-type=module', '-e', program]);
+  t.like(output, { stdout: 'alive,dead,dead,alive\n' });
+});
+
 test('an outgoing connection from the number of a guarded port works, also through a change of the plan', async (t) => {
   const { apply, ask, machine, neighbor } = await arrange(t);
   await echo(neighbor, [53, 5353]);
