@@ -15,6 +15,7 @@
 import type { Socket } from 'node:net';
 import type { LostTest } from '../../common/client/open-sockets.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { TokenBucket } from '../../common/runtime/token-bucket.ts';
 import type { BulkTurns } from '../routes/bulk-turns.ts';
 import type { Place } from '../routes/open-instance.ts';
 import { proxyHeaderFor } from '../routes/proxy-protocol.ts';
@@ -32,6 +33,8 @@ const idleMsMax = 30_000;
 const keptMsAtStart = 1_000;
 /** Each close costs a local port for a minute, so an instance gets one in this time. The others are used again meanwhile. */
 const leftCloseMs = 10;
+/** For the same reason, only so many new clients of an instance get a new connection while another is idle. */
+const freshRate = { burst: 2_000, perSecond: 250 } as const;
 
 export interface Need {
   readonly peer: Peer;
@@ -49,6 +52,7 @@ interface Shelf {
   /** How long the instance is known to keep an idle connection. */
   keptMs: number;
   usedAtMs: number;
+  fresh?: TokenBucket;
 }
 
 export class UpstreamPool {
@@ -86,7 +90,7 @@ export class UpstreamPool {
     if (own?.hasLogin === false && peer.connections!.delete(key)) own.destroy();
     const newest = shelf?.idle.at(-1);
     if (newest === undefined) return undefined;
-    const isFit = fits(newest) && idleMsOf(newest) < safeMs;
+    const isFit = fits(newest) && idleMsOf(newest) < safeMs && (mayRepeat || !this.#getsFresh(peer, shelf!, nowMs));
     if (!isFit && peer.destination === undefined) return undefined;
     this.#size--;
     shelf!.idle.pop();
@@ -144,6 +148,13 @@ export class UpstreamPool {
     this.#isClosed = true;
     this.#sweeper.cancel();
     this.#sweep(0);
+  }
+
+  /** A server that reloads closes its idle connections. By the plain name, that cannot hit a client's first request. */
+  #getsFresh({ destination, socket }: Peer, shelf: Shelf, nowMs: number): boolean {
+    if (destination === undefined || this.#followed.has(socket)) return false;
+    shelf.fresh ??= new TokenBucket(freshRate, nowMs);
+    return shelf.fresh.take(nowMs);
   }
 
   #follow(client: Socket): void {

@@ -127,6 +127,21 @@ test("the connection to an instance ends with the client's, so it does not occup
   t.is(server.output(), 'ready\nclosed\n');
 });
 
+test("a client's first POST does not get the connection of another client, which the server may be closing", async (t) => {
+  const { machine, world } = await sharedWorld();
+  const port = world.nextPort();
+  await startProgram(
+    machine,
+    `http.createServer(({ socket }, it) => (socket.isUsed ? socket.destroy() : (socket.isUsed = true, it.end())))
+       .listen(${port}, () => console.log('ready'))`,
+  );
+  await world.register('reloading/a', { port, protocol: 'http' });
+  const program = `const post = (left) => net.connect(80, '${await world.addressOf('reloading.virtual')}')
+    .once('data', (it) => (console.log(String(it).split(' ')[1]), left > 1 ? post(left - 1) : process.exit()))
+    .write('POST / HTTP/1.1\\r\\nHost: a\\r\\nContent-Length: 0\\r\\n\\r\\n'); post(5)`;
+  t.like(await machine.run([process.execPath, '-e', program]), { stdout: '200\n'.repeat(5) });
+});
+
 test('a client that pauses between two POSTs does not wait behind its own idle connection', async (t) => {
   const { machine, world } = await sharedWorld();
   const port = world.nextPort();
