@@ -24,6 +24,8 @@ const anyPriority = 0xffff;
 const askAgainMs = 3_600_000;
 /** How long the program of a container may be ahead of its engine's report. */
 const newcomerMs = 3_000;
+/** A client may connect again before its instance has closed the last connection. */
+const roomWait = { looks: 25, pauseMs: 20 } as const;
 
 export class Attempts implements LegOwner, TimedLoop {
   /** Those that are open: one, or two while the work is hedged. */
@@ -78,10 +80,17 @@ export class Attempts implements LegOwner, TimedLoop {
       if (this.#rules.tagHeader !== undefined && 'service' in this.target) {
         this.target = this.#context.balancer.forClient(this.target, this.#plan);
       }
-      const cause = this.#whyFull();
-      if (cause !== undefined) this.abort({ kind: 'full', cause });
-      else if (!this.#openNext()) this.#giveUp('');
+      this.#openFirst(this.#work.isRequest ? 0 : roomWait.looks);
     });
+  }
+
+  #openFirst(looksLeft: number): void {
+    if (this.#isOver) return;
+    const cause = this.#whyFull();
+    if (cause === undefined) {
+      if (!this.#openNext()) this.#giveUp('');
+    } else if (looksLeft === 0) this.abort({ kind: 'full', cause });
+    else this.#context.clock.after(roomWait.pauseMs, () => this.#openFirst(looksLeft - 1));
   }
 
   /** Instead of `start`: continues the work of an earlier process, on the leg that is returned. */

@@ -286,12 +286,27 @@ test('unmatched-timeout spares the clients that a drain waits for, unless the in
   t.deepEqual(cut(), [true, true, true, false]);
 });
 
-test("a route's own max-connections comes before the rule", (t) => {
-  const { registry, start } = world({ 'web/a': {} });
+test("a route's own max-connections comes before the rule", async (t) => {
+  const { clock, registry, start } = world({ 'web/a': {} });
   registry.setRules({ web: { maxConnections: 1 } });
+  const clients = [start(), start(), start('max-connections=5')];
+  await clock.runFor(600);
   t.deepEqual(
-    [start(), start(), start('max-connections=5')].map(({ failure }) => failure?.kind),
+    clients.map(({ failure }) => failure?.kind),
     [undefined, 'full', undefined],
+  );
+});
+
+test('at max-connections, one client gets the place of a connection that is just ending', async (t) => {
+  const { clock, join, registry, start } = world({ 'web/a': {} });
+  registry.setRules({ web: { maxConnections: 1 } });
+  const [ending, ...next] = [join(), start(), start()];
+  await clock.runFor(100);
+  ending.leg.lost('stale', 'closed');
+  await clock.runFor(500);
+  t.deepEqual(
+    next.map(({ failure, legs }) => failure?.kind ?? legs.length),
+    [1, 'full'],
   );
 });
 
