@@ -93,6 +93,8 @@ export interface Mirror extends WatchedView {
   readonly state: MirrorState;
   /** The revision reached by everything delivered so far; 0 before the first snapshot. */
   readonly revision: number;
+  /** The cluster of the last snapshot. */
+  readonly clusterId?: bigint | undefined;
   /** Stops at once; no callback runs afterwards. */
   close(): void;
 }
@@ -150,6 +152,10 @@ class PrefixMirror implements Mirror {
     ({ key: this.#key, rangeEnd: this.#rangeEnd } = options.range ?? prefixRange(options.prefix));
     this.#backoff = createBackoff({ minMs: reloadMinMs, maxMs: reloadMaxMs, random: options.random });
     this.#stream = options.stream ?? new WatchStream(service, { ...options, asksProgress: true });
+  }
+
+  get clusterId(): bigint | undefined {
+    return this.#mark?.clusterId;
   }
 
   get currentAtMs(): number {

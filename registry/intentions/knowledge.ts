@@ -101,7 +101,8 @@ export class Knowledge {
   isOutdated({ claims, isOut }: MachineFacts): boolean {
     const nowMs = this.#options.clock.wallMs();
     const hasLostCaller = this.saved.departed.some(({ goneMs }) => nowMs - goneMs >= departedKeptMs);
-    return hasLostCaller || isOut !== this.#options.isOut() || claims.some((claim) => hasExpired(claim, nowMs));
+    const expiring = [...claims, ...this.saved.services.flatMap(({ places }) => places)];
+    return hasLostCaller || isOut !== this.#options.isOut() || expiring.some((it) => hasExpired(it, nowMs));
   }
 
   /** The table must be in sync with the cluster, because a saved copy of it may be older than the plan. */

@@ -9,6 +9,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { noNode, parseCallerRecord, parsePlaceName } from '../model/guard-records.ts';
 import type { StoredIntention } from '../model/intention.ts';
 import { guardCallersPrefix, guardPlacesPrefix } from '../model/key-kinds.ts';
+import { lostPlaces } from './lost-places.ts';
 import { allowedIn, type KnownCaller, type KnownPlace, type KnownService, type MachineFacts } from './make-plan.ts';
 
 export interface KnownServicesOptions extends TaskEnvironment {
@@ -44,13 +45,16 @@ export class KnownServices {
       const asWhole = known?.calledBy ?? (allowed.length > 0 ? 'machine' : undefined);
       const calledBy = allowed.some(({ isWhole }) => !isWhole) ? 'programs' : asWhole;
       if (calledBy === undefined && !here.has(service)) return [];
-      const places = this.#read(`${guardPlacesPrefix}${service}/${calledBy ? '' : `${machine.node}~`}`, placeOf);
+      const placesPrefix = `${guardPlacesPrefix}${service}/${calledBy ? '' : `${machine.node}~`}`;
+      const places = this.#read(placesPrefix, placeOf);
       const names = here.has(service) ? intention.callers : undefined;
       const lists = names?.map((name) => this.#read(`${guardCallersPrefix}${name}/`, callerOf));
       if (places !== undefined && !lists?.includes(undefined)) {
         const denials = this.denialsOf(intention, known);
         const callers = lists?.flatMap((list, at) => list!.map((it) => afterDenial(it, denials.get(names![at]!))));
-        return { service, intention, callers, denials: [...denials], calledBy, places };
+        const clusterId = this.#followed.get(placesPrefix)!.clusterId?.toString(16);
+        places.push(...lostPlaces(known, { clusterId, places }, this.#options.clock.wallMs()));
+        return { service, intention, callers, denials: [...denials], calledBy, places, clusterId };
       }
       isComplete = false;
       // A caller that was the whole machine until this start needs its filter at once, or receivers would cut it.

@@ -17,7 +17,8 @@ const gapsMax = 10;
 const everybody = ['0.0.0.0/0', '::/0'];
 
 export type KnownCaller = CallerRecord & { readonly node: string; readonly revision: number };
-export type KnownPlace = Place & { readonly node: string; readonly revision: number };
+/** With `goneMs`, a restore has lost it (lost-places.ts). */
+export type KnownPlace = Place & Pick<Claim, 'goneMs'> & { readonly node: string; readonly revision: number };
 
 /** All that a plan needs of the cluster for one service. */
 export interface KnownService {
@@ -33,6 +34,8 @@ export interface KnownService {
   readonly calledBy?: 'machine' | 'programs' | undefined;
   /** Without `calledBy`, only those of this machine. */
   readonly places: readonly KnownPlace[];
+  /** The cluster from which they were read. */
+  readonly clusterId?: string | undefined;
 }
 
 export interface MachineFacts extends Pick<Plan, 'probers' | 'stamped' | 'trusted'> {

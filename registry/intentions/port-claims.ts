@@ -44,7 +44,7 @@ export function offerText({ host, port, service }: Pick<Offer, 'host' | 'port' |
   return `${service} ${host} ${port}`;
 }
 
-export function hasExpired({ goneMs }: Claim, nowMs: number): boolean {
+export function hasExpired({ goneMs }: Pick<Claim, 'goneMs'>, nowMs: number): boolean {
   return goneMs !== undefined && nowMs - goneMs >= lingerMs;
 }
 

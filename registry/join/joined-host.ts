@@ -94,10 +94,10 @@ export class JoinedHost implements JoinedAccess {
     );
   };
 
-  /** Whether the cluster has removed this host, or is about to. */
+  /** Whether the cluster has removed this host, is about to, or has lost it in a restore. */
   get isOut(): boolean {
     const { isEphemeral, isRemoved } = this.#identity.state;
-    return isRemoved === true || (this.isLeaving && isEphemeral === true);
+    return isRemoved === true || this.#identity.exclusion !== undefined || (this.isLeaving && isEphemeral === true);
   }
 
   /** Whether the join token allows this name. An operator may have granted more. */

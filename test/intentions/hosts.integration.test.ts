@@ -257,6 +257,34 @@ test('neither a host that is removed while it is down, nor a separate proxy of r
   t.is(await reachAt('10.0.1.9', 5432), 'dead', 'no machine has this address');
 });
 
+test('a restore opens no instance that is newer than its backup to a refused user', async (t) => {
+  const [directory, saved] = [temporaryDirectory(t), temporaryDirectory(t)];
+  const world = await GuardedWorld.create(t, { directory });
+  const app = await world.join('app', { flags: [`--callers=billing=${alice}`] });
+  await change(world, 'allow billing db --force');
+  await change(world, 'mode db enforce --force');
+  await world.run(`snapshot save ${saved}/backup.db`);
+  const late = await world.join('late');
+  const calls = (passes) => [{ host: late.address, port: 5432, passes }];
+  const becomes = (passes) =>
+    eventually(`passes: ${passes}`, async () => (await surprises(app.machine, calls(passes), alice)).length === 0);
+  await Promise.all([echo(late.machine, [5432]), late.register('db', 5432)]);
+  await app.sees('db', 1);
+  await becomes(true);
+
+  await Promise.all([late.host.stop(), world.core.end('SIGKILL')]);
+  await world.machine.shell(
+    `cp ${directory}/tls/ca.pem ${directory}/tls/ca-key.pem ${saved}; mkdir ${saved}/old; mv ${directory}/* ${saved}/old`,
+  );
+  await world.startCore(`--init-dir=${saved}`, `--from-backup=${saved}/backup.db`);
+  await change(world, 'allow 10.9.0.0/24 db');
+  t.deepEqual(await surprises(app.machine, calls(false), bob), []);
+  t.deepEqual(await surprises(app.machine, calls(true), alice), []);
+
+  await late.host.start();
+  await becomes(false);
+});
+
 test('the port of `rollcall run` is guarded before its process starts', async (t) => {
   const world = await GuardedWorld.create(t);
   const directory = temporaryDirectory(t);

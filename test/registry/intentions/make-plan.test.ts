@@ -1,4 +1,5 @@
 import test from 'ava';
+import { lostPlaces } from '../../../registry/intentions/lost-places.ts';
 import { type KnownService, type MachineFacts, makePlan } from '../../../registry/intentions/make-plan.ts';
 import { checkedPlan, type Sender } from '../../../registry/intentions/plan.ts';
 import { nextClaims, type Offer } from '../../../registry/intentions/port-claims.ts';
@@ -125,4 +126,15 @@ test('a machine keeps its open connections to a new place until it filters that'
     [true, false],
     [false, true],
   ]);
+});
+
+test('a place that a restore has lost is filtered until it returns, or for ten minutes', (t) => {
+  const place = { address: '10.0.0.5', port: 5432, node: 'late', revision: 9 };
+  const before = { calledBy: 'programs', clusterId: 'a', places: [place] };
+  const restored = { clusterId: 'b', places: [] };
+  t.deepEqual(lostPlaces(before, { ...restored, clusterId: 'a' }, 0), [], 'its host has deleted it');
+  const after = { ...before, ...restored, places: lostPlaces(before, restored, 0) };
+  t.like(lostPlaces(after, restored, 599_000), [{ address: '10.0.0.5', port: 5432, revision: 0 }]);
+  t.deepEqual(lostPlaces(after, restored, 600_000), []);
+  t.deepEqual(lostPlaces(after, { ...restored, places: [place] }, 1), []);
 });
