@@ -1,9 +1,11 @@
 // What keeps intentions from being enforced. What a host reports about its own guard and
 // ports is not repeated here. A cluster without intentions and open machines has no findings.
 
+import { shellWord } from '../../common/shell-word.ts';
 import { guardAdvice } from '../../dashboard/intention-refusals.ts';
 import { KnownRecords } from '../../registry/identity/known-records.ts';
 import type { GuardRecords } from '../../registry/intentions/review.ts';
+import { noNode } from '../../registry/model/guard-records.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { Intention } from '../../registry/model/intention.ts';
 import { type HostRights, tokenState } from '../../registry/model/join-records.ts';
@@ -37,6 +39,7 @@ export async function intentionFindings(session: Session, { instances, nodes }: 
       problem(subject, `${key} cannot be read: ${why}`, repairAdvice(key.slice(intentionsPrefix().length))),
     ),
     guardFindings(records, nodes),
+    takenAddressFindings(records, nodes),
     [...intentions].flatMap(([service, intention]) =>
       unguardedFindings(service, intention, services.get(service) ?? []),
     ),
@@ -57,6 +60,24 @@ function guardFindings({ reports }: GuardRecords, nodes: readonly Node[]): Findi
     if (guard !== 'open' && (guard !== 'away' || complaining.has(node))) return [];
     return problem(subject, `${node}: ${guardTroubles[guard].text}`, guardTroubles[guard].advice);
   });
+}
+
+/** Any host can claim an address, so only an operator can say that the former one is gone. */
+function takenAddressFindings({ callers, places }: GuardRecords, nodes: readonly Node[]): Finding[] {
+  const present = new Set([noNode, ...nodes.map(({ name }) => name)]);
+  const byAddress = new Map(nodes.map(({ address, name }) => [address, name]));
+  const used = [
+    ...places,
+    ...callers.flatMap(({ addresses, node }) => addresses.map((address) => ({ address, node }))),
+  ];
+  const taken = used.filter(({ address, node }) => !present.has(node) && byAddress.has(address));
+  return Array.from(new Map(taken.map(({ address, node }) => [node, address])), ([node, address]) =>
+    problem(
+      subject,
+      `${byAddress.get(address)} has the address ${address}, but intentions still treat it as that of ${node}`,
+      `if ${node} is gone for good, run "rollcall node forget ${shellWord(node)}"`,
+    ),
+  );
 }
 
 function unguardedFindings(service: string, { mode }: Intention, instances: readonly Instance[]): Finding[] {

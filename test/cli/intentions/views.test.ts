@@ -70,8 +70,10 @@ test('doctor reports each weakness once, and unlimited tokens only if there are 
   await report('app-1', { guard: 'away' });
   await report('app-2', { guard: 'away' });
   await put('nodes/app-2', { address: '127.0.3.1', problems: ['its guard does not answer'] });
+  for (const port of [5432, 5433]) await put(`guard/places/db/dead~127.0.3.1~${port}`, {});
   const text = await doctor();
   for (const part of [
+    'node forget dead',
     'db-1: it is open',
     'app-1: ',
     'app-2: ',
