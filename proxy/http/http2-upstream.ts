@@ -39,6 +39,16 @@ export interface Http2UpstreamEvents {
   gone(message: string): void;
 }
 
+/** The latest question for a sign of life. */
+interface Asked {
+  /** When the last bytes before it arrived. */
+  readonly afterMs: number;
+  /** The bytes that were written before it, how many the instance has accepted, and when that number last grew. */
+  readonly bytesBefore: number;
+  bytesAccepted: number;
+  movedAtMs: number;
+}
+
 export class Http2Upstream implements ConnectionEvents, Link {
   isReady = false;
   readonly #connection: Http2Connection;
@@ -47,8 +57,7 @@ export class Http2Upstream implements ConnectionEvents, Link {
   readonly #events: Http2UpstreamEvents;
   /** The fields that were sent for a head. A client that repeats a call repeats its head. */
   readonly #sent = new WeakMap<RequestHead, RepeatedFields>();
-  /** When the last bytes before the latest question arrived. */
-  #askedAfterMs: number | undefined;
+  #asked: Asked | undefined;
 
   constructor(
     place: Place,
@@ -91,15 +100,22 @@ export class Http2Upstream implements ConnectionEvents, Link {
   }
 
   get isAsked(): boolean {
-    return this.#askedAfterMs === this.#transport.receivedAtMs;
+    return this.#asked?.afterMs === this.#transport.receivedAtMs;
   }
 
   askServer(): boolean {
-    const { receivedAtMs } = this.#transport;
-    if (this.#connection.nowMs() - receivedAtMs < aliveMs) return true;
-    if (!this.isAsked) this.#connection.sender.writeFrame(question);
-    this.#askedAfterMs = receivedAtMs;
-    return false;
+    const [nowMs, afterMs] = [this.#connection.nowMs(), this.#transport.receivedAtMs];
+    if (nowMs - afterMs < aliveMs) return true;
+    const bytesAccepted = this.#socket.linkState()?.bytesAccepted ?? 0;
+    if (this.#asked?.afterMs !== afterMs) {
+      this.#asked = { afterMs, bytesBefore: this.#socket.bytesWritten, bytesAccepted, movedAtMs: afterMs };
+      this.#connection.sender.writeFrame(question);
+    }
+    const asked = this.#asked;
+    // The question may wait behind the uploads of all clients, so their progress counts as an answer.
+    if (asked.bytesAccepted < Math.min(bytesAccepted, asked.bytesBefore)) asked.movedAtMs = nowMs;
+    asked.bytesAccepted = bytesAccepted;
+    return nowMs - asked.movedAtMs < aliveMs;
   }
 
   /** `fieldsOf` is called once for each head. */

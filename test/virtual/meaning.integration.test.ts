@@ -187,6 +187,28 @@ test("a client's keepalive gets no answer while its server is paused, and the ca
   }
 });
 
+test('a keepalive is answered while the question of the proxy waits behind an upload', async (t) => {
+  const { machine, world } = await sharedWorld();
+  const [far, port] = [await machine.attach('narrow', '10.77.0'), world.nextPort()];
+  await machine.shell('tc qdisc add dev narrow root tbf rate 40kbit burst 4k limit 2m');
+  const server = await startProgram(
+    far,
+    `http2.createServer({ settings: { initialWindowSize: 2 ** 24 } }, (request, it) => (request.resume(), it.write('x')))
+       .on('session', (it) => it.setLocalWindowSize(2 ** 24)).listen(${port}, () => console.log('ready'))`,
+  );
+  await world.register('store/a', { address: '10.77.0.2', port, protocol: 'grpc' });
+  const client = await startProgram(
+    machine,
+    `const session = http2.connect('http://${await world.addressOf('store.virtual')}', () => console.log('ready'));
+     const call = session.request({ ':method': 'POST', 'content-type': 'application/grpc' });
+     const ping = (left) => session.ping(() => (left > 0 ? setTimeout(ping, 500, left - 1) : console.log('answered')));
+     call.once('data', () => (call.write(Buffer.alloc(6e6)), ping(10)))`,
+  );
+  await client.waitFor('answered');
+  t.is(client.output(), 'ready\nanswered\n');
+  await Promise.all([client, server].map((it) => it.end('SIGKILL')));
+});
+
 test('a gateway can call a service, a loop ends, and odd requests arrive as they were sent', async (t) => {
   const { machine, world } = await sharedWorld();
   const [gate, raw] = [world.nextPort(), world.nextPort()];
