@@ -25,7 +25,7 @@ const askAgainMs = 3_600_000;
 /** How long the program of a container may be ahead of its engine's report. */
 const newcomerMs = 3_000;
 /** A client may connect again before its instance has closed the last connection. */
-const roomWait = { looks: 25, pauseMs: 20 } as const;
+const roomPausesMs = [10, 20, 70, 150, 250] as const;
 
 export class Attempts implements LegOwner, TimedLoop {
   /** Those that are open: one, or two while the work is hedged. */
@@ -80,17 +80,17 @@ export class Attempts implements LegOwner, TimedLoop {
       if (this.#rules.tagHeader !== undefined && 'service' in this.target) {
         this.target = this.#context.balancer.forClient(this.target, this.#plan);
       }
-      this.#openFirst(this.#work.isRequest ? 0 : roomWait.looks);
+      this.#openFirst(this.#work.isRequest ? roomPausesMs.length : 0);
     });
   }
 
-  #openFirst(looksLeft: number): void {
+  #openFirst(pauses: number): void {
     if (this.#isOver) return;
     const cause = this.#whyFull();
     if (cause === undefined) {
       if (!this.#openNext()) this.#giveUp('');
-    } else if (looksLeft === 0) this.abort({ kind: 'full', cause });
-    else this.#context.clock.after(roomWait.pauseMs, () => this.#openFirst(looksLeft - 1));
+    } else if (pauses === roomPausesMs.length) this.abort({ kind: 'full', cause });
+    else this.#context.clock.after(roomPausesMs[pauses]!, () => this.#openFirst(pauses + 1));
   }
 
   /** Instead of `start`: continues the work of an earlier process, on the leg that is returned. */
@@ -127,7 +127,7 @@ export class Attempts implements LegOwner, TimedLoop {
     const { limits, target } = this.#plan;
     const max = this.#rules.maxConnections;
     if (max === undefined || limits.fixed?.maxConnections !== undefined) return undefined;
-    if (!('service' in target) || this.#context.balancer.openAt(target) < max) return undefined;
+    if (!('service' in target) || this.#context.balancer.openAt(target, max) < max) return undefined;
     return `the service has reached its rule max-connections=${max} at this proxy`;
   }
 

@@ -81,12 +81,20 @@ export class Balancer {
     return byTagHeader(this.#options.resolver, destination, client);
   }
 
-  /** The open connections and requests to the service, by any name and in all datacenters. */
-  openAt(destination: Destination): number {
+  /**
+   * The open connections and requests to the service, by any name and in all datacenters. From `max` on, those at
+   * failed instances are left out, so that they keep no client from a successor.
+   */
+  openAt(destination: Destination, max = 0): number {
     const { resolver } = this.#options;
     const label = labelOf(resolver, destination);
     const names = [label, ...Array.from(resolver.remotes.keys(), (datacenter) => `${label}.${datacenter}`)];
-    return names.reduce((sum, name) => sum + (this.#services.get(name)?.open ?? 0), 0);
+    const services = names.flatMap((name) => this.#services.get(name) ?? []);
+    const sumOf = (all: readonly { open: number }[]): number => all.reduce((sum, { open }) => sum + open, 0);
+    const counts = ({ instance, open }: InstanceLoad): boolean =>
+      open > 0 && (this.statusOf(instance) ?? 'critical') !== 'critical';
+    const total = sumOf(services);
+    return total < max ? total : sumOf(services.flatMap((service) => [...service.loads()].filter(counts)));
   }
 
   /** Resolves when the resolver has an answer. Undefined if it has one now. */

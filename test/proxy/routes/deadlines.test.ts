@@ -297,6 +297,19 @@ test("a route's own max-connections comes before the rule", async (t) => {
   );
 });
 
+test('connections that hang at a failed instance leave max-connections to its successor', (t) => {
+  for (const old of [{}, { 'web/a': { status: 'critical' } }]) {
+    const { join, registry, start } = world({ 'web/a': {} });
+    registry.setRules({ web: { maxConnections: 1 } });
+    join();
+    registry.set({ ...old, 'web/b': {} });
+    t.deepEqual(
+      [start(), start()].map(({ legs }) => legs.length),
+      [1, 0],
+    );
+  }
+});
+
 test('at max-connections, one client gets the place of a connection that is just ending', async (t) => {
   const { clock, join, registry, start } = world({ 'web/a': {} });
   registry.setRules({ web: { maxConnections: 1 } });
