@@ -57,14 +57,16 @@ function portNamesOf(selection: Selection): PortNames {
   return names;
 }
 
-/** A number that is the default of any of these instances has no name. */
+/** A number that is the default of any of these instances has no name, unless they disagree on which port is the default. */
 function namesOf(entries: readonly InstanceEntry[]): PortNames {
   const names = new Map<number, string | undefined>();
+  const defaults = new Set(entries.map(({ instance }) => instance.ports?.find((it) => it.isDefault)?.name));
   for (const { instance } of entries) {
     for (const { name, port, protocol = instance.protocol } of instance.ports ?? []) {
       if (protocol.toLowerCase() !== 'udp' && !names.has(port)) names.set(port, name);
     }
-    if (instance.protocol !== 'udp') names.set(instance.port, undefined);
+    const isDisputed = instance.ports?.some(({ isDefault, name }) => !isDefault && defaults.has(name));
+    if (instance.protocol !== 'udp' && !isDisputed) names.set(instance.port, undefined);
   }
   return names;
 }

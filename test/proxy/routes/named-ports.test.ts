@@ -106,6 +106,8 @@ test('an instance that has the dialed number is reached there, whatever the othe
     ['a:80', 'b:80'],
     ['a:80', 'b:9001'],
   ]);
+  registry.set({ 'web/a': { port: 80, ports: [old.ports[0]] }, 'web/b': swapped });
+  t.deepEqual(reached(9001), ['b:9001']);
   registry.set({ 'web/a': renamed });
   t.true(registry.balancer.matches(target, open), '--unmatched-timeout spares a port that was only renamed');
 });
