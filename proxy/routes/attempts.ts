@@ -354,7 +354,8 @@ export class Attempts implements LegOwner, TimedLoop {
     const isKnown = await waitUntil(clock, { isMet, changes: gate!.onChange, timeoutMs: newcomerMs });
     if (this.#isOver) return;
     [this.#tried, this.#denial, this.#journey.legCount] = [[], undefined, 0];
-    if (!isKnown || this.#work.repeat === 'never' || !this.#openNext()) this.abort(denial);
+    if (isKnown && this.#work.repeat !== 'never') this.#openFirst(0);
+    else this.abort(denial);
   }
 
   abort(failure: Failure): void {

@@ -91,8 +91,10 @@ export class Balancer {
     const names = [label, ...Array.from(resolver.remotes.keys(), (datacenter) => `${label}.${datacenter}`)];
     const services = names.flatMap((name) => this.#services.get(name) ?? []);
     const sumOf = (all: readonly { open: number }[]): number => all.reduce((sum, { open }) => sum + open, 0);
-    const counts = ({ instance, open }: InstanceLoad): boolean =>
-      open > 0 && (this.statusOf(instance) ?? 'critical') !== 'critical';
+    const counts = ({ instance, open }: InstanceLoad): boolean => {
+      const now = open > 0 ? this.#present(instance) : undefined;
+      return now !== undefined && (now.status !== 'critical' || isWindingDown(now) || instance.isAdmitted === true);
+    };
     const total = sumOf(services);
     return total < max ? total : sumOf(services.flatMap((service) => [...service.loads()].filter(counts)));
   }

@@ -66,7 +66,8 @@ test('the proxy waits for the report of a new container before it refuses that',
   const [allowed, other, unknown, user] = ['172.17.0.2', '172.17.0.3', '172.17.0.4', 2002];
   const events = [];
   report([], []);
-  for (const sender of [allowed, other, unknown, user]) {
+  registry.setRules({ db: { maxConnections: 1 } });
+  for (const sender of [other, allowed, allowed, unknown, user]) {
     const open = (leg) => {
       leg.connected();
       events.push([sender, 'connected']);
@@ -87,5 +88,8 @@ test('the proxy waits for the report of a new container before it refuses that',
     [other, 'denied'],
   ]);
   await clock.runFor(3_000);
-  t.deepEqual(events, [[unknown, 'denied']]);
+  t.deepEqual(events, [
+    [allowed, 'full'],
+    [unknown, 'denied'],
+  ]);
 });
