@@ -15,7 +15,7 @@ import {
 } from './callers.ts';
 import { KnownServices } from './known-services.ts';
 import type { Listener } from './listeners.ts';
-import type { KnownService, MachineFacts } from './make-plan.ts';
+import type { KnownPlace, KnownService, MachineFacts } from './make-plan.ts';
 import { sshPort } from './plan.ts';
 import { type Claim, hasExpired, nextClaims, type Offer } from './port-claims.ts';
 import { noSurvey, Survey, type SurveyFacts, type SurveyOptions } from './survey.ts';
@@ -193,7 +193,11 @@ export class Knowledge {
 
   /** Returns whether this process has read all that the machine needs. */
   #follow(machine: MachineFacts, isAway: boolean): boolean {
-    const { isComplete, services } = this.#services.update(machine, this.#intentions, this.saved.services, isAway);
+    const { isComplete, services: all } = this.#services.update(machine, this.#intentions, this.saved.services, isAway);
+    // The next process may not know that this host is out, and must not rely on its former places.
+    const isValid = (place: KnownPlace): boolean =>
+      !(machine.isOut && place.node === machine.node) && !hasExpired(place, this.#options.clock.wallMs());
+    const services = all.map((known) => ({ ...known, places: known.places.filter(isValid) }));
     const concerned = new Set(services.map(({ service }) => service));
     const others = [...this.#intentions].filter(([service]) => !concerned.has(service));
     const revision = isComplete ? this.#revision : undefined;

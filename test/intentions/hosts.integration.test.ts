@@ -283,6 +283,11 @@ test('a restore opens no instance that is newer than its backup to a refused use
 
   await late.host.start();
   await becomes(false);
+  await Promise.all([late.host.stop(), world.core.end('SIGKILL')]);
+  await late.host.start();
+  await late.register('db', 5439, { ID: 'second' });
+  await eventually('a new plan', async () => /\b5439\b/.test(await late.machine.shell('nft list ruleset')));
+  t.deepEqual(await surprises(app.machine, calls(false), alice), [], 'it stays closed after a restart');
 });
 
 test('the port of `rollcall run` is guarded before its process starts', async (t) => {
