@@ -82,7 +82,11 @@ function withStandIn(gate) {
     ended() {},
     record: () => ({}),
   };
-  const context = { balancer, clock, gate: { onChange() {}, addressFor() {}, isGuess: () => false, ...gate } };
+  const context = {
+    balancer,
+    clock,
+    gate: { onChange() {}, addressFor() {}, isGuess: () => false, isUnknown: () => false, ...gate },
+  };
   const begin = () => new Attempts(context, work, { target: { service: 'web' }, limits: defaults });
   return Object.assign(world, { begin });
 }
