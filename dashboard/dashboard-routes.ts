@@ -106,7 +106,9 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
         if (view !== dashboard || standing() !== first) res.end();
       };
       dashboard.open(res, { ...caller, check }, offersTo(caller, dashboard.hello));
-      if (caller.onRightsChange !== undefined) res.once('close', caller.onRightsChange(review));
+      // The route's guard hears of the same change, and must be first: it cuts off a page that may see nothing.
+      const unfollow = caller.onRightsChange?.(() => queueMicrotask(review));
+      if (unfollow !== undefined) res.once('close', unfollow);
       review();
     }),
   );

@@ -127,11 +127,12 @@ test('a repeated answer, a waiting client and the dashboard get no more than the
     return { answer: status(token, `${path}?index=${index}`) };
   };
   const waits = [await waitFor('web', '/v1/kv/web/a'), await waitFor('all', '/v1/health/service/db')];
-  const stream = await ask('all', '/ui/data/stream');
+  // The host reviews its readers in no particular order, so one stream would show only one order.
+  const streams = await Promise.all(Array.from({ length: 16 }, () => ask('all', '/ui/data/stream')));
   await put(policyRow('web'));
   await run('del', '/rollcall/acl/tokens/all');
   t.deepEqual(await Promise.all(waits.map(({ answer }) => answer)), [403, 403]);
-  await t.throwsAsync(stream.text());
+  await Promise.all(streams.map((stream) => t.throwsAsync(stream.text())));
 });
 
 test('in log-only nothing is denied but it is reported, and token files work in every mode', async (t) => {
