@@ -261,7 +261,12 @@ export class HostIntentions {
 
   async #apply({ isFresh, plan, result }: Planned): Promise<readonly Knock[]> {
     const before = this.#guard.status?.digest;
-    if (before === undefined || !((isFresh && before === result.digest) || this.mayReplace(before, isFresh))) return [];
+    if (before === undefined) return [];
+    if (!(isFresh && before === result.digest) && !this.mayReplace(before, isFresh)) {
+      // The guard's plan may lack a port that the saved one had. It has those whose places are in the cluster.
+      this.#setGuarded(isFresh ? result.guarded.filter((text) => this.#inKernel?.guarded.includes(text)) : []);
+      return [];
+    }
     // A confirmation must have all that the guard has seen until the intention arrived.
     const knocks =
       before === result.digest && result === this.#applied
@@ -301,10 +306,13 @@ export class HostIntentions {
   }
 
   #setApplied(applied: Applied | undefined): void {
-    const before = this.#inKernel?.guarded.join();
     this.#applied = applied;
-    if (this.#inKernel?.guarded.join() === before) return;
-    this.#guarded = new Set(this.#inKernel?.guarded);
+    this.#setGuarded(this.#inKernel?.guarded ?? []);
+  }
+
+  #setGuarded(guarded: readonly string[]): void {
+    if (guarded.join() === [...this.#guarded].join()) return;
+    this.#guarded = new Set(guarded);
     this.onGuarded();
   }
 

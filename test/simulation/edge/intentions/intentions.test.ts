@@ -20,6 +20,10 @@ test.serial('guards admit allowed callers and refuse denied ones under faults', 
   t.deepEqual(await simulateIntentions(1), outcomes[0], 'the same seed gives the same run');
 });
 
+test.serial('a host that starts with older knowledge reports no guard for a port that its kernel has opened', (t) =>
+  t.notThrowsAsync(simulateIntentions(870088)),
+);
+
 for (const mutation of intentionMutations) {
   test.serial(`found out: with intentions, ${mutation.title}`, async (t) => {
     t.teardown(plant(mutation));
