@@ -1,13 +1,13 @@
 // The one loop that takes a client's request or connection to an instance, for every protocol. It
 // chooses instances, and decides about retries. A protocol (work.ts) only opens legs and says what may
-// be repeated. deadlines.ts keeps the time limits, and journey.ts the record of the work.
+// be repeated. deadlines.ts keeps the time limits, and journey.ts the record of the work. admission.ts applies intentions.
 //
 // An instance that has certainly not processed the work costs nothing: the next one is tried.
 // Otherwise the work is delivered twice at most, and only within the retry budget of its service.
 
-import { waitUntil } from '../../common/runtime/wait.ts';
 import { noRules } from '../../registry/model/service-rules.ts';
 import type { UseMark } from '../../registry/usage/use-mark.ts';
+import { Admission } from './admission.ts';
 import { Deadlines, type TimedLoop } from './deadlines.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import { Journey, type SavedWork } from './journey.ts';
@@ -22,8 +22,6 @@ const legsMax = 32;
 const anyPriority = 0xffff;
 /** A host stops following a service that nobody asks for, and drains of it would not know of this proxy. */
 const askAgainMs = 3_600_000;
-/** How long the program of a container may be ahead of its engine's report. */
-const newcomerMs = 3_000;
 /** A client may connect again before its instance has closed the last connection. */
 const roomPausesMs = [10, 20, 70, 150, 250] as const;
 
@@ -41,6 +39,7 @@ export class Attempts implements LegOwner, TimedLoop {
   readonly #plan: Plan;
   readonly #journey: Journey;
   readonly #deadlines: Deadlines;
+  readonly #admission: Admission | undefined;
   #unaskedMs = 0;
   #tried: InstanceLoad[] = [];
   /** Those that were passed over while they might still have connected. Undefined after their second chance. */
@@ -50,11 +49,8 @@ export class Attempts implements LegOwner, TimedLoop {
   /** The budget has been charged for the second delivery. */
   #isPaid = false;
   #hasReturned = false;
-  /** One unanswered trial may be a dead machine. After two, the gate is believed. */
-  #trialsLeft = 2;
   /** How the latest delivery failed. */
   #failure: Failure | undefined;
-  #denial: Failure | undefined;
   #use: UseMark | undefined;
   #release: (() => void) | undefined;
   #leaveGate: (() => void) | undefined;
@@ -68,6 +64,7 @@ export class Attempts implements LegOwner, TimedLoop {
     this.limits = plan.limits;
     this.#journey = new Journey(context.clock, plan);
     this.#deadlines = new Deadlines(context, work, this);
+    this.#admission = context.gate && new Admission(context.gate, plan.sender);
   }
 
   get isAnswered(): boolean {
@@ -98,7 +95,7 @@ export class Attempts implements LegOwner, TimedLoop {
     const attempt = saved.instance && this.#context.balancer.adopt(saved.instance, saved.place.host);
     attempt?.countAsRequest(this.#work.isRequest);
     const leg = new Leg(this, saved.place, attempt);
-    leg.isOnTrial = this.#isGuess(leg);
+    this.#admission?.begin(leg);
     this.#journey.resume(saved, leg);
     this.legs = [leg];
     this.#takeSockets(true);
@@ -171,21 +168,9 @@ export class Attempts implements LegOwner, TimedLoop {
 
   /** Ends the work if an intention denies it now. */
   askGate(): void {
-    for (const leg of this.legs) if (this.legs.includes(leg) && this.#isDenied(leg)) this.abort(this.#denial!);
-  }
-
-  #isDenied(leg: Leg): boolean {
-    leg.isOnTrial &&= this.#isGuess(leg);
-    if (leg.isOnTrial) return false;
-    const [{ gate }, { sender }, instance] = [this.#context, this.#plan, leg.attempt?.instance];
-    const ofOurs = leg.isStandIn ? gate?.refusalOfStandIn(sender, instance!.service) : undefined;
-    const cause = ofOurs ?? gate?.refusalOf(sender, leg, instance);
-    if (cause !== undefined) this.#denial = { kind: 'denied', cause };
-    return cause !== undefined;
-  }
-
-  #isGuess(leg: Leg): boolean {
-    return this.#context.gate?.isGuess(leg, leg.attempt?.instance) === true;
+    for (const leg of this.legs) {
+      if (this.legs.includes(leg) && this.#admission?.denies(leg)) this.abort(this.#admission.denial!);
+    }
   }
 
   openAnother(): boolean {
@@ -209,15 +194,10 @@ export class Attempts implements LegOwner, TimedLoop {
 
   lost(leg: Leg, loss: Loss, cause: string): void {
     if (!this.legs.includes(leg)) return;
-    // A guard drops the SYN of a stranger, so any other loss is that of the instance.
-    if (leg.isOnTrial && !leg.isConnected && loss === 'timeout') {
-      leg.isOnTrial = false;
-      this.#trialsLeft--;
-      if (this.#isDenied(leg)) {
-        this.#end(leg);
-        if (this.legs.length === 0 && !this.#openNext()) this.#giveUp('');
-        return;
-      }
+    if (this.#admission?.explains(leg, loss)) {
+      this.#end(leg);
+      if (this.legs.length === 0 && !this.#openNext()) this.#giveUp('');
+      return;
     }
     if (!leg.isConnected) leg.attempt?.failed('unreachable', cause);
     else if (loss === 'broken' || loss === 'timeout') leg.attempt?.failed(loss, cause);
@@ -261,8 +241,7 @@ export class Attempts implements LegOwner, TimedLoop {
     if (deliveries >= deliveriesMax || this.#journey.legCount >= legsMax) return false;
     let leg: Leg;
     if ('service' in target) {
-      const staysHome = (label: string): boolean =>
-        this.#context.gate?.refusalOfStandIn(client.sender, label) !== undefined;
+      const staysHome = (label: string): boolean => this.#admission?.deniesStandIn(label) === true;
       const wish = { tried: this.#tried, preferred: client.preferred, priorityMax, client, staysHome };
       const attempt = this.#context.balancer.pick(target, wish, deliveries > 0 && !this.#isPaid);
       if (attempt === undefined) return priorityMax === undefined && this.#openPlain(replaced);
@@ -288,8 +267,8 @@ export class Attempts implements LegOwner, TimedLoop {
 
   /** A refusal is no evidence against the instance, and another one may be at a port that is open. */
   #openAdmitted(leg: Leg): boolean {
-    leg.isOnTrial = this.#trialsLeft > 0 && this.#isGuess(leg);
-    const isDenied = this.#isDenied(leg);
+    this.#admission?.begin(leg);
+    const isDenied = this.#admission?.denies(leg);
     if (isDenied) this.#end(leg);
     else this.#work.open(leg);
     return !isDenied;
@@ -340,20 +319,17 @@ export class Attempts implements LegOwner, TimedLoop {
   }
 
   #giveUp(cause: string): void {
-    const { sender, target } = this.#plan;
+    const { target } = this.#plan;
     const absence = 'service' in target ? this.#context.balancer.absence(target) : undefined;
-    const failure = this.#failure ?? this.#denial ?? { kind: 'no instance', cause, absence };
-    if (failure === this.#denial && this.#context.gate!.isUnknown(sender)) void this.#awaitSender(failure);
-    else this.abort(failure);
+    const failure = this.#failure ?? this.#admission?.denial ?? { kind: 'no instance', cause, absence };
+    const report = this.#admission?.reconsider(failure, this.#context.clock);
+    if (report === undefined) this.abort(failure);
+    else void report.then((isKnown) => this.#startOver(isKnown, failure));
   }
 
-  /** By the plain name, a new container only loses a SYN. */
-  async #awaitSender(denial: Failure): Promise<void> {
-    const { clock, gate } = this.#context;
-    const isMet = (): boolean => !gate!.isUnknown(this.#plan.sender);
-    const isKnown = await waitUntil(clock, { isMet, changes: gate!.onChange, timeoutMs: newcomerMs });
+  #startOver(isKnown: boolean, denial: Failure): void {
     if (this.#isOver) return;
-    [this.#tried, this.#denial, this.#journey.legCount] = [[], undefined, 0];
+    [this.#tried, this.#journey.legCount] = [[], 0];
     if (isKnown && this.#work.repeat !== 'never') this.#openFirst(0);
     else this.abort(denial);
   }
