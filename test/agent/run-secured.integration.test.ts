@@ -164,3 +164,12 @@ test('of two wrappers with one id, the newer one stays registered; other request
     t.is((await fetch(`http://127.0.0.1:${port}/run/abc`, { method: 'PUT', body })).status, 400, body);
   }
 });
+
+test('--address is that of the instance, whatever the agent advertises', async (t) => {
+  const port = await freePort();
+  await startAgent(t, port);
+  const flags = ['--service=web', '--id=elsewhere', '--address=127.0.0.9', '--port=80', '--check=none', '--drain=0s'];
+  await wrap(t, [...flags, ...idle], { CONSUL_HTTP_ADDR: `127.0.0.1:${port}` });
+  const stored = await eventually('the instance', async () => (await instances(t, 'web')).find((it) => it.port === 80));
+  t.like(stored, { address: '127.0.0.9' });
+});
