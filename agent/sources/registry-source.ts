@@ -116,6 +116,11 @@ export async function recoverRegistrations(options: RecoveryOptions): Promise<Re
       recover(held.filter(({ address, onHostAddress }) => onHostAddress && address === hostAddress.current)),
     );
   }
+  // From now on this agent publishes, so a hold may be its own, and older than the end of the service.
+  table.onEnded = (id) => seen.add(id);
+  followed = followed.finally(() => {
+    table.onEnded = undefined;
+  });
   store.onUnsaved = () => memory.changed();
   memory.begin(() => ({ unsaved: store.unsaved, leaseId: options.leaseId(), owners: files.contestedOwners }));
   return { replacesPredecessor: followed.then(() => isAnswered && (hasFound || !isNew)) };

@@ -49,6 +49,8 @@ interface Entry {
 }
 
 export class ServiceTable {
+  /** Hears the id of each service that its last source has withdrawn. */
+  onEnded: ((id: string) => void) | undefined;
   readonly #options: ServiceTableOptions;
   readonly #entries = new Map<string, Entry>();
   readonly #checks: RunningChecks;
@@ -91,6 +93,7 @@ export class ServiceTable {
       isUnsaved: (key) => store.isUnsaved(key),
     });
     const isMaintenanceNews = row.maintenance !== entry.row.maintenance;
+    if (entry.running !== undefined && chosenService(row) === undefined) this.onEnded?.(id);
     entry.row = row;
     this.#entries.set(id, entry);
     const saving = effects.flatMap((effect) => this.#perform(entry, effect) ?? []);

@@ -28,6 +28,10 @@ test.serial('a host fails over between two sites, and back, under faults', async
   t.true(failovers > 0, `no failover in ${failoverSeeds.max} seeds`);
 });
 
+test.serial('an agent with a lost directory does not recover a service from a hold of its own', (t) =>
+  t.notThrowsAsync(simulateEdge(880075, undefined, 2)),
+);
+
 test.serial('the same seed gives the same run', async (t) => {
   t.deepEqual(await simulateEdge(13), await simulateEdge(13));
 });
