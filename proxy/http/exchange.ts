@@ -13,7 +13,7 @@ import type { Leg } from '../routes/leg.ts';
 import { SocketWriter } from '../routes/socket-writer.ts';
 import type { Failure, Repeat, Target, Work } from '../routes/work.ts';
 import type { ClientRequest, DepartingExchange, RequestListener, SavedExchange } from './client-request.ts';
-import { fieldValue, type MessageError, type RawHeaders, traceIdOf } from './header-fields.ts';
+import { fieldValue, MessageError, type RawHeaders, traceIdOf } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { type Refusal, refusalOfFailure, refusalOfMessage, refuse } from './refusal.ts';
 import { headText } from './request-fields.ts';
@@ -207,6 +207,12 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
 
   head(head: ResponseHead, leg: Leg): void {
     const { status } = head;
+    if (status >= 500 && leg === this.#attempts.legs[1]) {
+      // Errors are fast, so a hedge would otherwise fail requests that the first instance serves.
+      leg.judged(`status ${status}`);
+      leg.lost('stale', `status ${status}`);
+      throw new MessageError('the hedge has failed');
+    }
     if (status === 100 && this.#isContinued) return;
     this.#isContinued ||= status === 100;
     this.#request.sendHead(head);
