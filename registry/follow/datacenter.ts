@@ -65,6 +65,8 @@ export class Datacenter implements Source {
   readonly #ages: ReadonlyMap<KeyLayout, LayoutAge>;
   readonly #age: CatalogAge;
   readonly #loads: SlicedLoads;
+  /** A snapshot can raise a doubt before its watch is open, which will bring the keeper's decision. */
+  #watchDueMs = 0;
   readonly #waits: Waits;
   readonly #copyUse: CopyUse;
   #feed: Feed | undefined;
@@ -162,6 +164,7 @@ export class Datacenter implements Source {
       isPrepared: this.#started,
       distanceMsMax: isRemote === true ? remoteDistanceMsMax : 0,
       onChange: () => this.#changed(),
+      onSnapshot: () => (this.#watchDueMs = this.#options.clock.monotonicMs() + waitMsMax),
       onJitter: (jitterMs) => (this.jitterMs = jitterMs),
       onConnection: (layout, state, error) => this.#onConnection(layout, state, error),
     });
@@ -206,7 +209,8 @@ export class Datacenter implements Source {
       this.catalog.service(label) !== undefined &&
       (silent.hasUnseenExpiries || this.#feed?.partial?.hasUnseenExpiries(label) === true);
     if (mayLackSome || (silent?.isWaiting === true && silent.names.has(label))) {
-      return this.#obstacle('undecided', this.#hearsKeeper ? need : undefined);
+      const mayHear = this.#hearsKeeper || this.#options.clock.monotonicMs() < this.#watchDueMs;
+      return this.#obstacle('undecided', mayHear ? need : undefined);
     }
     return isEmpty && !complete ? this.#obstacle('unread') : undefined;
   }
@@ -311,6 +315,7 @@ export class Datacenter implements Source {
     const age = this.#ages.get(layout)!;
     const fields = { prefix: layout.prefix, error: error?.message };
     const place = layout.holdsExpired === undefined ? ` (reading ${layout.prefix})` : '';
+    if (layout === this.catalog.layouts[0]) this.#watchDueMs = 0;
     if (state === 'lost') age.failed((error?.message ?? 'the connection to the cluster was lost') + place);
     const isUnread = age.freshness === 'loading' && state === 'lost';
     if (state === 'live') {

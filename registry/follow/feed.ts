@@ -37,6 +37,8 @@ export interface FeedOptions extends RoleEnvironment {
   readonly distanceMsMax?: number;
   /** Called after each change of the catalog or its coverage, and when a read has ended. */
   readonly onChange: () => void;
+  /** A snapshot of our own layout is about to be loaded. Its watch is not open yet. */
+  readonly onSnapshot: () => void;
   readonly onJitter: (jitterMs: number) => void;
   readonly onConnection: (layout: KeyLayout, state: MirrorState, error: Error | undefined) => void;
 }
@@ -70,6 +72,7 @@ export class Feed {
         onPage: (kvs) => catalog.prepare(layout, kvs),
         onSnapshot: (kvs, revision) => {
           if (jitter !== undefined) options.onJitter(parseJitterMs(kvs.find(isJitter)?.value));
+          if (layout === catalog.layouts[0]) loads.after(options.onSnapshot);
           loads.load(catalog.loadInSteps(layout, kvs, revision));
           loads.after(onChange);
         },

@@ -32,6 +32,10 @@ test.serial('an agent with a lost directory does not recover a service from a ho
   t.notThrowsAsync(simulateEdge(880075, undefined, 2)),
 );
 
+test.serial('a reader waits for the keeper between its snapshot and its watch', (t) =>
+  t.notThrowsAsync(simulateEdge(880440)),
+);
+
 test.serial('the same seed gives the same run', async (t) => {
   t.deepEqual(await simulateEdge(13), await simulateEdge(13));
 });
