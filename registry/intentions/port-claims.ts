@@ -59,7 +59,9 @@ export function nextClaims(before: readonly Claim[], facts: ClaimFacts): Claim[]
     const next = { ...claim, goneMs: isOffered ? undefined : Math.min(claim.goneMs ?? nowMs, nowMs) };
     // The next container gets the same address.
     const isOver = hasExpired(next, nowMs) || (claim.isInner && !innerAddresses.has(claim.address));
-    if (!isOver) claims.set(`${idOf(claim)} ${claim.address}`, next);
+    // A service without a right to the port returns as a new one, as after the rollback of its successor.
+    const arrivesAgain = isOffered && claim.goneMs !== undefined && claim.isLate === true;
+    if (!isOver && !arrivesAgain) claims.set(`${idOf(claim)} ${claim.address}`, next);
   }
   const standing = new Set(
     [...claims.values()].flatMap((it) => (it.goneMs === undefined ? idOf({ ...it, host: '' }) : [])),

@@ -72,3 +72,8 @@ test('many deregistrations do not push out the claim of a service with an intent
 test('a service that waits for a port has it while one without an intention is away', (t) => {
   t.is(holders([0, web], [1, web, db], [2, db], [3, db, web]), 'web web db web');
 });
+
+test('a service that is rolled back has its port at once, until its guarded successor returns', (t) => {
+  t.is(holders([0, cache], [1, db], [2, cache], [3, cache, db]), 'cache db cache db');
+  t.is(holders([0, cache], [1, db], [2, db, cache], [3, cache]), 'cache db db db');
+});
