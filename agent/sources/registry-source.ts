@@ -61,6 +61,9 @@ export interface Recovery {
 export async function recoverRegistrations(options: RecoveryOptions): Promise<Recovery> {
   const { files, hostAddress, last, leaseTtlMs, log, memory, service, store, table } = options;
   const { isRunning = () => false } = options;
+  const seen = new Set<string>();
+  // Whatever the registry has of such a service is older than its end, even a hold of this agent's own lease.
+  table.onEnded = (id) => seen.add(id);
   const remembered = await answered(options, () => memory.read());
   const facts = remembered ?? {};
   let isAnswered = remembered !== undefined;
@@ -78,7 +81,6 @@ export async function recoverRegistrations(options: RecoveryOptions): Promise<Re
   const isDamaged = store.mayLack(last.leaseIds !== undefined);
   // A new directory does not show whether there was an agent before.
   const isNew = !isDamaged && store.mayLack(true);
-  const seen = new Set<string>();
   const recover = (instances: readonly Instance[]): void => {
     const address = hostAddress.current;
     // Without a journal, these may be those of another host with the same name.
@@ -116,8 +118,6 @@ export async function recoverRegistrations(options: RecoveryOptions): Promise<Re
       recover(held.filter(({ address, onHostAddress }) => onHostAddress && address === hostAddress.current)),
     );
   }
-  // From now on this agent publishes, so a hold may be its own, and older than the end of the service.
-  table.onEnded = (id) => seen.add(id);
   followed = followed.finally(() => {
     table.onEnded = undefined;
   });
