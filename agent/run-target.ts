@@ -117,7 +117,9 @@ function agentTarget(
   const listeners = new Set<() => void>();
   let current = identity.address;
   let hasWarned = false;
+  let ownAddress = identity.address ?? '';
   const onFacts = ({ address, node }: AgentFacts): void => {
+    if (address !== '') ownAddress = address === identity.address ? '' : (identity.address ?? '');
     if (values.node !== '' && values.node !== node && !hasWarned) {
       hasWarned = true;
       log.warn(`--node has no effect: the agent registers the instance on its own node, ${node}`);
@@ -140,9 +142,9 @@ function agentTarget(
     },
     seeksAddress: false,
     usesAgent: true,
-    async announce({ address, id, port, service }, isWanted) {
+    async announce({ id, port, service }, isWanted) {
       if (port === 0 || (first === undefined && !hasGuardPlan())) return;
-      const report = { service: { service, id, address, port }, ttl: formatDuration(values.leaseTtl) };
+      const report = { service: { service, id, address: ownAddress, port }, ttl: formatDuration(values.leaseTtl) };
       const untilMs = clock.monotonicMs() + guardPatienceMs;
       // An older agent has no guard, and the registration reports every other refusal.
       const isSettled = (error: unknown): boolean => error instanceof AgentRefusal || !hasGuardPlan();
@@ -159,6 +161,7 @@ function agentTarget(
         ...parts,
         agent,
         ttlMs: values.leaseTtl,
+        ownAddress: () => ownAddress,
         hasAddress: () => current !== undefined,
         onFacts,
       }),

@@ -47,7 +47,7 @@ export async function run(request: RunRequest): Promise<number> {
   if (command.length === 0) throw new UsageError('nothing to run: expected -- CMD …');
   const identity = resolveIdentity({ node: values.node, address: values.address }, '--address');
   const { clock, log, random } = environment;
-  const flags = { ...values, address: identity.address ?? '', service: serviceOf(values.service, environment) };
+  const flags = { ...values, service: serviceOf(values.service, environment) };
   if (flags.port === undefined && flags.protocol.toLowerCase() === 'udp') {
     throw new UsageError('--protocol: udp needs --port, because only TCP ports are found automatically');
   }
@@ -76,7 +76,7 @@ export async function run(request: RunRequest): Promise<number> {
     if (target.seeksAddress) await addressDecided(hostAddress, clock, addressPatienceMs);
     if (flags.port !== undefined && target.announce !== undefined) {
       const stop = (): NodeJS.Signals | undefined => signals.pending.find(isEnding);
-      await target.announce(definitionFor(target, { ...flags, id, port: flags.port }, defaults), () => !stop());
+      await target.announce(runDefinition({ ...flags, id, port: flags.port }, defaults), () => stop() === undefined);
       if (stop() !== undefined) return 128 + constants.signals[stop()!];
     }
     const child = await startChild(command, {
@@ -97,15 +97,6 @@ export async function run(request: RunRequest): Promise<number> {
     forgetSignals();
     await target.close();
   }
-}
-
-/** An agent has its own address for the host, so it must get `--address` as that of the instance. */
-function definitionFor(
-  target: RunTarget,
-  flags: Supervised['flags'] & { readonly port: number },
-  defaults: Supervised['defaults'],
-): ReturnType<typeof runDefinition> {
-  return { ...runDefinition(flags, defaults), address: target.usesAgent ? flags.address : '' };
 }
 
 function serviceOf(given: string, { log }: RoleEnvironment): string {
@@ -151,7 +142,7 @@ async function superviseChild(supervised: Supervised, signals: SignalRelay): Pro
     node: defaults.node,
     service: flags.service,
     hasOwnAddress: flags.address !== '',
-    definitionAt: (port: number) => definitionFor(target, { ...flags, port }, defaults),
+    definitionAt: (port: number) => runDefinition({ ...flags, port }, defaults),
     port: flags.port,
     reachFlags,
     sockets,

@@ -29,6 +29,8 @@ export interface AgentPublicationOptions extends PublicationParts, RoleEnvironme
   readonly ttlMs: number;
   /** Until the address of the host is known, a process on loopback would seem reachable. */
   readonly hasAddress: () => boolean;
+  /** That of `--address`. Empty if it is the agent's, so that the instance stays behind the WAN address of its node. */
+  readonly ownAddress: () => string;
   /** Called with each answer. */
   readonly onFacts: (facts: AgentFacts) => void;
 }
@@ -94,7 +96,7 @@ export class AgentPublication implements Publication {
     if (service === undefined) return undefined;
     const ttl = formatDuration(this.#options.ttlMs);
     return {
-      service: fieldsOf(service.definition),
+      service: { ...fieldsOf(service.definition), address: service.definition.address || this.#options.ownAddress() },
       ttl,
       ...checkOf(service),
       isDraining: this.#onDrained !== undefined,

@@ -168,8 +168,11 @@ test('of two wrappers with one id, the newer one stays registered; other request
 test('--address is that of the instance, whatever the agent advertises', async (t) => {
   const port = await freePort();
   await startAgent(t, port);
-  const flags = ['--service=web', '--id=elsewhere', '--address=127.0.0.9', '--port=80', '--check=none', '--drain=0s'];
-  await wrap(t, [...flags, ...idle], { CONSUL_HTTP_ADDR: `127.0.0.1:${port}` });
-  const stored = await eventually('the instance', async () => (await instances(t, 'web')).find((it) => it.port === 80));
-  t.like(stored, { address: '127.0.0.9' });
+  const registered = async (address: string, number: number) => {
+    const flags = ['--service=web', `--address=${address}`, `--port=${number}`, '--check=none', '--drain=0s'];
+    await wrap(t, [...flags, ...idle], { CONSUL_HTTP_ADDR: `127.0.0.1:${port}` });
+    return eventually('the instance', async () => (await instances(t, 'web')).find((it) => it.port === number));
+  };
+  t.like(await registered('127.0.0.9', 80), { address: '127.0.0.9', onHostAddress: undefined });
+  t.like(await registered('127.0.0.1', 81), { address: '127.0.0.1', onHostAddress: true });
 });
