@@ -54,14 +54,17 @@ export function nextClaims(before: readonly Claim[], facts: ClaimFacts): Claim[]
   const idOf = (offer: Offer): string => `${offerText(offer)} ${offer.isTrusted} ${offer.isAside}`;
   const offered = new Set(offers.map(idOf));
   const claims = new Map<string, Claim>();
+  const rankOf = ({ port, service }: Offer): string => `${service} ${port}`;
+  const arriving = new Set(offers.map(rankOf));
+  for (const claim of before) if (claim.goneMs === undefined) arriving.delete(rankOf(claim));
+  // A service without a right to the port returns as a new one, as after the rollback of its successor.
+  const arrivesAgain = (claim: Claim): boolean => claim.isLate === true && arriving.has(rankOf(claim));
   for (const claim of before) {
     const isOffered = offered.has(idOf(claim)) || offered.has(idOf({ ...claim, host: '' }));
     const next = { ...claim, goneMs: isOffered ? undefined : Math.min(claim.goneMs ?? nowMs, nowMs) };
     // The next container gets the same address.
     const isOver = hasExpired(next, nowMs) || (claim.isInner && !innerAddresses.has(claim.address));
-    // A service without a right to the port returns as a new one, as after the rollback of its successor.
-    const arrivesAgain = isOffered && claim.goneMs !== undefined && claim.isLate === true;
-    if (!isOver && !arrivesAgain) claims.set(`${idOf(claim)} ${claim.address}`, next);
+    if (!isOver && !arrivesAgain(claim)) claims.set(`${idOf(claim)} ${claim.address}`, next);
   }
   const standing = new Set(
     [...claims.values()].flatMap((it) => (it.goneMs === undefined ? idOf({ ...it, host: '' }) : [])),
@@ -77,7 +80,7 @@ export function nextClaims(before: readonly Claim[], facts: ClaimFacts): Claim[]
   lingering.sort(([, a], [, b]) => Number(hasIntention(a.service)) - Number(hasIntention(b.service)));
   for (const [id] of lingering.slice(0, -lingeringMax)) claims.delete(id);
   // A service that changes its address keeps its rank.
-  const ranked = [...grouped(claims.values(), ({ port, service }) => `${service} ${port}`).values()].flat();
+  const ranked = [...grouped(claims.values(), rankOf).values()].flat();
   return rivalsIn(ranked).flatMap((rivals) => withLateness(rivals, hasIntention));
 }
 

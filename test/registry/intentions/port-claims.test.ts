@@ -76,4 +76,6 @@ test('a service that waits for a port has it while one without an intention is a
 test('a service that is rolled back has its port at once, until its guarded successor returns', (t) => {
   t.is(holders([0, cache], [1, db], [2, cache], [3, cache, db]), 'cache db cache db');
   t.is(holders([0, cache], [1, db], [2, db, cache], [3, cache]), 'cache db db db');
+  const moved = offer('cache', { host: '10.0.0.2' });
+  t.is(holders([0, cache], [1, moved], [2, db], [3, moved], [4, moved, db]), 'cache cache db cache db');
 });
