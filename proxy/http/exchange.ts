@@ -207,12 +207,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
 
   head(head: ResponseHead, leg: Leg): void {
     const { status } = head;
-    if (status >= 500 && leg === this.#attempts.legs[1]) {
-      // Errors are fast, so a hedge would otherwise fail requests that the first instance serves.
-      leg.judged(`status ${status}`);
-      leg.lost('stale', `status ${status}`);
-      throw new MessageError('the hedge has failed');
-    }
+    if (this.#attempts.discards(leg, status)) throw new MessageError('the hedge has failed');
     if (status === 100 && this.#isContinued) return;
     this.#isContinued ||= status === 100;
     this.#request.sendHead(head);

@@ -205,6 +205,7 @@ export class GrpcRelay implements Work, StreamReceiver {
     return {
       headers: ({ status, fields }, endStream) => {
         leg.received(0);
+        if (this.#attempts.discards(leg, status)) return;
         client.sendHeaders(encodeStateless(fields), endStream);
         if (status < 200) return;
         this.#httpStatus = status;

@@ -184,6 +184,15 @@ export class Attempts implements LegOwner, TimedLoop {
     this.lost(leg, 'timeout', cause);
   }
 
+  /** Ends a hedge that has a server error. Errors are fast, and would fail requests that the first instance serves. */
+  discards(leg: Leg, httpStatus: number): boolean {
+    if (httpStatus < 500 || leg !== this.legs[1]) return false;
+    this.legs[0]!.hasFailedHedge = true;
+    leg.judged(`status ${httpStatus}`);
+    this.lost(leg, 'stale', `status ${httpStatus}`);
+    return true;
+  }
+
   answered(leg: Leg): void {
     if (this.legs.length > 1) this.#abandon(this.legs.filter((other) => other !== leg));
     if (leg !== this.legs[0]) this.legs[0]?.attempt?.unserved();

@@ -143,7 +143,9 @@ export class Deadlines {
     if (repeat !== 'safe') return;
     const isLate = hedgeMs > 0 && this.#counted('hedgeMs', leg.silentMs) > hedgeMs;
     if (isRequest && frozenForMs > 0 && this.#standingOf(leg) === 'down') {
-      if (this.#loop.openAnother()) leg.lost('timeout', 'it is frozen and has failed its checks');
+      if (leg.hasFailedHedge || this.#loop.openAnother()) leg.lost('timeout', 'it is frozen and has failed its checks');
+    } else if (leg.hasFailedHedge && frozenForMs >= frozenHedgeMs) {
+      leg.lost('timeout', 'it is frozen, and another instance has failed');
     } else if ((isLate || frozenForMs >= frozenHedgeMs) && this.#loop.openAnother()) {
       leg.attempt?.doubted({ waitedMs: leg.silentMs, isFirst: true });
     }

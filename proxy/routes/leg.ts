@@ -40,6 +40,8 @@ export class Leg {
   isHeard = false;
   /** An intention probably refuses it, and the instance's machine decides. */
   isOnTrial = false;
+  /** Its hedge was answered with an error, so no further instance will get the work. */
+  hasFailedHedge = false;
   /** It leads to another datacenter although the name had not failed over, so the intention of ours applies. */
   isStandIn = false;
   /** Bytes of the client, and of the instance. */

@@ -38,11 +38,12 @@ function world(instances: Record<string, Registered>, isFrozen = false) {
       record: () => ({}),
     };
     const route = routeOf(`0=web?${settings}`);
-    new Attempts({ balancer, clock, accessLog: undefined }, work, {
+    const attempts = new Attempts({ balancer, clock, accessLog: undefined }, work, {
       target: route,
       limits: limits ?? limitsOf(route),
-    }).start();
-    return client;
+    });
+    attempts.start();
+    return Object.assign(client, { attempts });
   };
   /** A connection whose instance has greeted it. */
   const join = (settings = '') => {
@@ -329,4 +330,16 @@ test('frozen-timeout also ends a gRPC call whose instance never finishes the han
   const call = start('', 'unprocessed', limitsFor('call'));
   await clock.runFor(3_000);
   t.is(call.failure?.kind, 'no instance');
+});
+
+test('a request does not wait for a frozen instance after its hedge has failed', async (t) => {
+  const { clock, start } = world({ 'web/a': {}, 'web/b': {} }, true);
+  const client = start('', 'safe');
+  client.legs[0].connected();
+  client.legs[0].sent(1);
+  for (let tick = 0; tick < 900 && client.legs.length === 1; tick++) await clock.runFor(100);
+  client.legs[1].connected();
+  t.true(client.attempts.discards(client.legs[1], 503));
+  await clock.runFor(2_000);
+  t.is(client.failure?.kind, 'timeout');
 });
