@@ -180,6 +180,7 @@ export class SilentInstances {
     }
     return (key, { instance, modRevision }) => {
       const { hold, node, service, status } = instance;
+      this.names.missed(service);
       const listedAs = this.names.isBeingListed(labelOfService(service)) ? service : undefined;
       const seen = this.#undecided.get(key);
       // A reader of a part does not follow the progress.

@@ -20,6 +20,8 @@ export class UndecidedNames {
   /** The labels that the current batch of changes has listed. */
   readonly #listed = new Set<string>();
   #isKeeperCurrent = false;
+  /** The reader has denied the names that it did not know, and a further snapshot is no reason to take that back. */
+  #hasReadAll = false;
   /** A clock that runs only while the reader waits for the keeper. */
   #waitedMs = 0;
 
@@ -47,9 +49,13 @@ export class UndecidedNames {
     this.hasChanged = this.#empty.delete(label) || this.hasChanged;
   }
 
+  /** The snapshot lacks an instance of this service, which a keeper that is behind may not even have listed. */
+  missed(name: string): void {
+    if (this.#listed.has(everyLabel)) this.#awaitingKeeper.set(labelOfService(name), this.#waitedMs);
+  }
+
   /** A snapshot follows. */
   clear(): void {
-    this.#awaitingKeeper.clear();
     this.#empty.clear();
     this.#isKeeperCurrent = false;
   }
@@ -61,7 +67,9 @@ export class UndecidedNames {
   /** Call this after each batch of changes. Returns whether a doubt has ended. */
   settle(hasKey: (label: string) => boolean): boolean {
     if (this.#listed.size + this.size === 0 && !this.hasChanged) return false;
+    if (this.#hasReadAll && !this.#awaitingKeeper.has(everyLabel)) this.#listed.delete(everyLabel);
     const isForAll = this.#listed.has(everyLabel);
+    this.#hasReadAll ||= isForAll;
     for (const label of this.#listed) {
       if (!this.#isKeeperCurrent && (!isForAll || label === everyLabel))
         this.#awaitingKeeper.set(label, this.#waitedMs);
