@@ -232,7 +232,11 @@ export class HostIntentions {
     const { state, status } = this.#guard;
     const hasGuard = state !== 'none';
     const sshPorts = hasGuard ? (status?.sshPorts ?? []) : undefined;
-    const gathered = this.#knowledge.gather(this.#local!(), sshPorts, this.#outage.isOn);
+    const gathered = this.#knowledge.gather(this.#local!(), sshPorts, {
+      isAway: this.#outage.isOn,
+      isLagging: this.#version === undefined,
+      formerFilters: this.#isInCharge ? undefined : status?.filters,
+    });
     const reads = { isInSync: this.#version !== undefined, isReading: gathered.isReading };
     this.#outage.notePlan(reads, this.#options.clock.monotonicMs());
     const { intentions, saved } = this.#knowledge;

@@ -14,7 +14,9 @@ export function recordsOf(
   containers: readonly GuardedContainer[],
   applied: Applied | undefined,
 ): WantedRecord[] {
-  const ofCallers = callers.map(({ isWhole, name }) => {
+  const ofCallers = callers.map(({ name, ...declared }) => {
+    // Without a filter to take its place, the end of the whole machine's admission would cut the programs that stay.
+    const isWhole = declared.isWhole || applied?.wholeCallers?.includes(name) === true;
     const routed = containers.filter(
       (container) => container.isRouted && (isWhole || container.callers.includes(name)),
     );

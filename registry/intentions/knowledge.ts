@@ -13,7 +13,7 @@ import {
   distinct,
   type GuardedContainer,
 } from './callers.ts';
-import { KnownServices } from './known-services.ts';
+import { type Circumstances, KnownServices } from './known-services.ts';
 import type { Listener } from './listeners.ts';
 import type { KnownPlace, KnownService, MachineFacts } from './make-plan.ts';
 import { sshPort } from './plan.ts';
@@ -134,7 +134,7 @@ export class Knowledge {
   }
 
   /** `sshPorts` is undefined on a machine without a guard, which has only the callers of its settings. */
-  gather(local: LocalFacts, sshPorts: readonly number[] | undefined, isAway = false): Gathered {
+  gather(local: LocalFacts, sshPorts: readonly number[] | undefined, circumstances: Circumstances = {}): Gathered {
     const { allows, callers: settings, node, stamped, trusted } = this.#options;
     const hasGuard = sshPorts !== undefined;
     const containers = hasGuard ? (local.containers ?? this.saved.containers) : [];
@@ -181,7 +181,7 @@ export class Knowledge {
       reserved: [...ports.map((port) => ({ address: '', port })), ...survey.ownPlaces],
     };
     this.saved = { ...this.saved, claims, containers, departed, survey };
-    const isReading = hasGuard && !this.#follow(machine, isAway);
+    const isReading = hasGuard && !this.#follow(machine, circumstances);
     const isFresh = hasGuard && !isReading && (wanted.length === 0 || survey.cores !== undefined);
     return { machine, isFresh, isReading, refused: declared.flatMap(({ name }) => (refused.has(name) ? name : [])) };
   }
@@ -192,8 +192,13 @@ export class Knowledge {
   }
 
   /** Returns whether this process has read all that the machine needs. */
-  #follow(machine: MachineFacts, isAway: boolean): boolean {
-    const { isComplete, services: all } = this.#services.update(machine, this.#intentions, this.saved.services, isAway);
+  #follow(machine: MachineFacts, circumstances: Circumstances): boolean {
+    const { isComplete, services: all } = this.#services.update(
+      machine,
+      this.#intentions,
+      this.saved.services,
+      circumstances,
+    );
     // The next process may not know that this host is out, and must not rely on its former places.
     const isValid = (place: KnownPlace): boolean =>
       !(machine.isOut && place.node === machine.node) && !hasExpired(place, this.#options.clock.wallMs());

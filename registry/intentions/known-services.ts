@@ -9,12 +9,29 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { noNode, parseCallerRecord, parsePlaceName } from '../model/guard-records.ts';
 import type { StoredIntention } from '../model/intention.ts';
 import { guardCallersPrefix, guardPlacesPrefix } from '../model/key-kinds.ts';
-import { lostPlaces } from './lost-places.ts';
-import { allowedIn, type KnownCaller, type KnownPlace, type KnownService, type MachineFacts } from './make-plan.ts';
+import { lostPlaces, withdrawnPlaces } from './lost-places.ts';
+import {
+  allowedIn,
+  doorId,
+  type KnownCaller,
+  type KnownPlace,
+  type KnownService,
+  type MachineFacts,
+} from './make-plan.ts';
 
 export interface KnownServicesOptions extends TaskEnvironment {
   readonly service: Service;
   readonly onChange: () => void;
+}
+
+/** How far the host can rely on what it knows. */
+export interface Circumstances {
+  /** Reads fail or are overdue. */
+  readonly isAway?: boolean;
+  /** The intentions may be older than the places. */
+  readonly isLagging?: boolean;
+  /** The `filtersOf` a plan that an earlier process has left in the kernel. */
+  readonly formerFilters?: readonly number[] | undefined;
 }
 
 export class KnownServices {
@@ -28,12 +45,12 @@ export class KnownServices {
     this.#options = options;
   }
 
-  /** Without `isComplete`, some services are missing or are as in `last`. `isAway`: reads fail or are overdue. */
+  /** Without `isComplete`, some services are missing or are as in `last`. */
   update(
     machine: MachineFacts,
     intentions: ReadonlyMap<string, StoredIntention>,
     last: readonly KnownService[],
-    isAway = false,
+    { formerFilters = [], isAway = false, isLagging = false }: Circumstances = {},
   ): { readonly services: readonly KnownService[]; readonly isComplete: boolean } {
     const here = new Set([...machine.offers, ...machine.claims].map(({ service }) => service));
     const before = new Map(last.map((known) => [known.service, known]));
@@ -43,7 +60,8 @@ export class KnownServices {
       const [intention, known] = [intentions.get(service)!, before.get(service)];
       const allowed = allowedIn(machine, intention);
       const asWhole = known?.calledBy ?? (allowed.length > 0 ? 'machine' : undefined);
-      const calledBy = allowed.some(({ isWhole }) => !isWhole) ? 'programs' : asWhole;
+      const wasFiltered = formerFilters.length > 0 && formerFilters.includes(doorId(service, 'container', true));
+      const calledBy = wasFiltered || allowed.some(({ isWhole }) => !isWhole) ? 'programs' : asWhole;
       if (calledBy === undefined && !here.has(service)) return [];
       const placesPrefix = `${guardPlacesPrefix}${service}/${calledBy ? '' : `${machine.node}~`}`;
       const places = this.#read(placesPrefix, placeOf);
@@ -54,6 +72,7 @@ export class KnownServices {
         const callers = lists?.flatMap((list, at) => list!.map((it) => afterDenial(it, denials.get(names![at]!))));
         const clusterId = this.#followed.get(placesPrefix)!.clusterId?.toString(16);
         places.push(...lostPlaces(known, { clusterId, places }, this.#options.clock.wallMs()));
+        if (isLagging) places.push(...withdrawnPlaces(known, places));
         return { service, intention, callers, denials: [...denials], calledBy, places, clusterId };
       }
       isComplete = false;

@@ -64,6 +64,8 @@ export interface Effects {
     readonly caller: string;
     readonly intention: number;
   })[];
+  /** The callers that are the whole machine, and so have no filter. */
+  readonly wholeCallers?: readonly string[];
   readonly confirmed: readonly Confirmation[];
 }
 
@@ -95,6 +97,7 @@ export function makePlan(machine: MachineFacts, services: readonly KnownService[
         : { caller: name, service, revision: latestOf(places), intention: intention.revision },
     ),
   );
+  const wholeCallers = machine.callers.flatMap(({ isWhole, name }) => (isWhole ? name : []));
   const confirmed = services.map(({ callers = [], intention: { revision }, service }) => ({
     service,
     revision,
@@ -104,7 +107,7 @@ export function makePlan(machine: MachineFacts, services: readonly KnownService[
   const [placeKeys, guarded] = [received.flatMap((it) => it.placeKeys), received.flatMap((it) => it.guarded)];
   return {
     plan: { doors, spared, tcpOnly, probers, trusted, stamped },
-    effects: { placeKeys: distinct(placeKeys), guarded: distinct(guarded), filters, confirmed },
+    effects: { placeKeys: distinct(placeKeys), guarded: distinct(guarded), filters, wholeCallers, confirmed },
   };
 }
 

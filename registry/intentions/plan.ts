@@ -64,10 +64,17 @@ export interface GuardStatus {
   readonly digest: string;
   readonly isOpen: boolean;
   readonly sshPorts: readonly number[];
+  /** The `filtersOf` that plan. */
+  readonly filters?: readonly number[];
   /** Why the latest plan is not applied, not saved, or has left denied connections open. */
   readonly problem?: string | undefined;
   /** Those since the last status, and perhaps earlier ones. */
   readonly knocks: readonly Knock[];
+}
+
+/** The ids of the doors on which other machines rely, because they admit this one for only some of its programs. */
+export function filtersOf({ doors }: Plan = emptyPlan): number[] {
+  return doors.flatMap(({ id, isRemote, sources }) => (isRemote && !sources.includes('0.0.0.0/0') ? id : []));
 }
 
 export function digestOf(value: unknown): string {

@@ -3,7 +3,7 @@
 
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { Task, type TaskEnvironment } from '../../../common/runtime/task.ts';
-import { digestOf, emptyPlan, type GuardStatus, type Knock, type Plan, sshPort } from '../plan.ts';
+import { digestOf, emptyPlan, filtersOf, type GuardStatus, type Knock, type Plan, sshPort } from '../plan.ts';
 import { type GuardFiles, readSshPorts } from './guard-files.ts';
 import { ensureRuleset, readKnocks, watchTable } from './kernel-table.ts';
 import { closeDenied } from './open-connections.ts';
@@ -121,7 +121,7 @@ export class Guard {
     if (plan !== this.#saved && (await works('save the plan', this.#files.savePlan(plan!)))) this.#saved = plan;
     // One failure may be no more than a race with the firewall, and is no reason to withdraw the instances.
     const isLost = plan === undefined || (!isLoaded && (before.digest === '' || before.problem === problem));
-    this.#status = { ...facts, digest: isLost ? '' : digestOf(plan), problem };
+    this.#status = { ...facts, digest: isLost ? '' : digestOf(plan), filters: filtersOf(plan), problem };
     if (problem !== undefined) throw new Error(problem);
     return auditMs;
   }

@@ -6,6 +6,7 @@ import {
   checkedPlan,
   digestOf,
   emptyPlan,
+  filtersOf,
   type GuardStatus,
   type Plan,
   type Sender,
@@ -80,7 +81,7 @@ export class SimGuard {
     const knocks = Array.from(this.#knocks.values(), ({ atMs, ...knock }) => ({ ...knock, ageMs: nowMs - atMs }));
     this.#knocks.clear();
     const problem = this.isSaved ? undefined : 'cannot save its plan';
-    return { digest: this.#digest, isOpen: false, sshPorts: [], problem, knocks };
+    return { digest: this.#digest, isOpen: false, sshPorts: [], filters: filtersOf(this.plan), problem, knocks };
   }
 
   #load(plan: Plan | undefined): void {
