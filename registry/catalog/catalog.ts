@@ -324,6 +324,7 @@ export class Catalog implements Versioned {
     if (hasRestarted) this.#entries.restartIndexes(revision);
     this.#loaded.set(layout, revision);
     this.#ownChecks.retain((key) => this.hasInstance(key));
+    if (hasRestarted) this.silent?.names.restarted();
     this.silent?.names.settle((label) => this.#entries.hasKeyOf(label));
     this.changes.loaded(revision, hasRestarted);
   }

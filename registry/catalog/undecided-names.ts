@@ -54,6 +54,11 @@ export class UndecidedNames {
     if (this.#listed.has(everyLabel)) this.#awaitingKeeper.set(labelOfService(name), this.#waitedMs);
   }
 
+  /** The store was wiped or restored, so its directory may lack any name. */
+  restarted(): void {
+    this.#hasReadAll = false;
+  }
+
   /** A snapshot follows. */
   clear(): void {
     this.#empty.clear();

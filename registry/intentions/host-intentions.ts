@@ -89,6 +89,8 @@ export class HostIntentions {
   #isInCharge = false;
   /** When this process had first read all that it needs, on the monotonic clock. */
   #freshSinceMs: number | undefined;
+  /** Those of the guard's first answer, until the knowledge has taken them over. */
+  #formerFilters: GuardStatus['filters'];
   #guarded: ReadonlySet<string> = new Set();
   #confirmed: readonly Confirmation[] = [];
   /** The version of the table of intentions; undefined while the registry is not in sync. */
@@ -235,8 +237,9 @@ export class HostIntentions {
     const gathered = this.#knowledge.gather(this.#local!(), sshPorts, {
       isAway: this.#outage.isOn,
       isLagging: this.#version === undefined,
-      formerFilters: this.#isInCharge ? undefined : status?.filters,
+      formerFilters: this.#formerFilters,
     });
+    if (gathered.isFresh) this.#formerFilters &&= [];
     const reads = { isInSync: this.#version !== undefined, isReading: gathered.isReading };
     this.#outage.notePlan(reads, this.#options.clock.monotonicMs());
     const { intentions, saved } = this.#knowledge;
@@ -300,6 +303,7 @@ export class HostIntentions {
     const before = essence();
     try {
       const status = await this.#options.guard.ask(plan);
+      this.#formerFilters ??= status?.filters;
       const state = status === undefined ? this.#stateWithout(this.#inKernel) : status.isOpen ? 'open' : 'running';
       this.#guard = { state, status, problem: status?.problem && `its guard ${status.problem}` };
     } catch (error) {

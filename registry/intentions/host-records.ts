@@ -41,6 +41,12 @@ export function problemsOf(
   if (guard === 'none' && programs.length > 0) {
     problems.push(`no guard runs, so these callers are not admitted anywhere: ${programs.join(', ')}`);
   }
+  const unfiltered = programs.filter((name) => applied?.wholeCallers?.includes(name));
+  if (unfiltered.length > 0) {
+    problems.push(
+      `until its guard has the new plan, these callers are still the whole machine: ${unfiltered.join(', ')}`,
+    );
+  }
   if (refused.length > 0) problems.push(`its join token does not allow these callers: ${refused.join(', ')}`);
   for (const { gaps, service } of applied?.confirmed ?? []) {
     if (gaps.length > 0) problems.push(`cannot guard ${service}: ${gaps.join('; ')}`);

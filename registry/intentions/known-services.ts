@@ -60,7 +60,9 @@ export class KnownServices {
       const [intention, known] = [intentions.get(service)!, before.get(service)];
       const allowed = allowedIn(machine, intention);
       const asWhole = known?.calledBy ?? (allowed.length > 0 ? 'machine' : undefined);
-      const wasFiltered = formerFilters.length > 0 && formerFilters.includes(doorId(service, 'container', true));
+      const wasFiltered =
+        formerFilters.length > 0 &&
+        [true, false].some((isEnforced) => formerFilters.includes(doorId(service, 'container', isEnforced)));
       const calledBy = wasFiltered || allowed.some(({ isWhole }) => !isWhole) ? 'programs' : asWhole;
       if (calledBy === undefined && !here.has(service)) return [];
       const placesPrefix = `${guardPlacesPrefix}${service}/${calledBy ? '' : `${machine.node}~`}`;

@@ -24,4 +24,6 @@ test('a reader that loads again without a keeper doubts only the names that some
   t.deepEqual(load(names, { missed: ['unlisted'] }), ['web', 'unlisted']);
   t.deepEqual(load(names), ['web', 'unlisted']);
   t.deepEqual(load(names, { hasKeeper: true, missed: ['unlisted'] }), []);
+  names.restarted();
+  t.deepEqual(load(names), ['web', 'unlisted', 'unknown']);
 });

@@ -11,7 +11,6 @@ import { digestOf, emptyPlan, filtersOf } from '../../../registry/intentions/pla
 import { Verdicts } from '../../../registry/intentions/verdict.ts';
 import { callerKey, parseCallerRecord, placeKey } from '../../../registry/model/guard-records.ts';
 import { IntentionTable } from '../../../registry/model/intention-table.ts';
-import { ProblemList } from '../../../registry/model/problem-list.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -22,6 +21,7 @@ class Machine {
   clock = new SimulatedClock();
   etcd = new ModelEtcd(this.clock);
   home = { catalog: { routing: { intentions: new IntentionTable() } }, freshness: 'live', isLoading: false };
+  problems = new Map();
   files = new Map();
   plan = emptyPlan;
   hasGuard = true;
@@ -73,7 +73,7 @@ class Machine {
       disk: { read: async (path) => files.get(path), replace: async (path, text) => files.set(path, text) },
       service: { ...etcd.service, memberList: async () => ({ members: [] }) },
       askForRights: async () => ({ refused: [] }),
-      registry: { home, status: { problems: new ProblemList(undefined) }, onChange: () => () => {}, read() {} },
+      registry: { home, status: { problems: this.problems }, onChange: () => () => {}, read() {} },
       guard: { ask, isOpen: () => false, close() {} },
       machine: { kernelId: 'boot', interfaces: () => [['10.0.0.1']], ownPlaces: async () => [] },
     });
@@ -98,6 +98,7 @@ test('a caller stays the whole machine until the guard filters its programs', as
   machine.hasGuard = false;
   await machine.restart([billing]);
   t.like(await machine.record(), { isWhole: true });
+  t.regex(machine.problems.get('intentions').join(), /still the whole machine: billing/);
   machine.hasGuard = true;
   await machine.settle();
   t.like(await machine.record(), { isWhole: false, filters: [{ service: 'db' }] });
