@@ -4,6 +4,7 @@
 
 import type { InstanceEntry, Selection } from '../../registry/catalog/selection.ts';
 import type { Known, Unavailable } from '../../registry/resolve/resolution.ts';
+import { unhidden } from '../../registry/resolve/selector.ts';
 import type { Destination } from './destination.ts';
 
 type PortNames = ReadonlyMap<number, string | undefined>;
@@ -52,9 +53,15 @@ function portNamesOf(selection: Selection): PortNames {
   if (before?.version === selection.version) return before.names;
   const all = [...selection.members()];
   const hasNames = all.some(({ instance }) => instance.ports?.length);
-  const names = new Map(hasNames ? [...namesOf(all), ...namesOf(selection.serving)] : []);
+  const names = new Map(hasNames ? [...namesInReach(all), ...namesOf(selection.serving)] : []);
   known.set(selection, { version: selection.version, names });
   return names;
+}
+
+/** A port that only hidden instances have must not take a number away from the others. */
+function namesInReach(all: readonly InstanceEntry[]): Iterable<[number, string | undefined]> {
+  const offered = new Set(unhidden(all).flatMap(({ instance }) => instance.ports?.map(({ name }) => name) ?? []));
+  return [...namesOf(all)].filter(([, name]) => name === undefined || offered.has(name));
 }
 
 /** A number that is the default of any of these instances has no name, unless they disagree on which port is the default. */

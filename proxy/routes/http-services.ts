@@ -4,6 +4,7 @@
 import type { Selection } from '../../registry/catalog/selection.ts';
 import { namedProtocol } from '../../registry/model/named-protocol.ts';
 import type { Known, Unavailable } from '../../registry/resolve/resolution.ts';
+import { unhidden } from '../../registry/resolve/selector.ts';
 
 /** What the proxy can speak to an instance. With `https`, the bytes are encrypted; `http2` may lack HTTP/1.1. */
 const protocols: ReadonlySet<string> = new Set(['http', 'grpc']);
@@ -28,14 +29,14 @@ export function speaksGrpc(resolution: Known | Unavailable | undefined, rule?: s
   if (resolution === undefined || resolution.kind === 'unavailable' || resolution.tier.selection.size === 0)
     return undefined;
   return [resolution.tier, ...resolution.ranked].every(({ selection }) =>
-    [...selection.members()].every(({ instance }) => (namedProtocol(instance) ?? rule) === 'grpc'),
+    unhidden(selection.members()).every(({ instance }) => (namedProtocol(instance) ?? rule) === 'grpc'),
   );
 }
 
 function namingOf(selection: Selection): Naming {
   const before = known.get(selection);
   if (before?.version === selection.version) return before.naming;
-  const others = [...selection.members()].filter(({ instance }) => !protocols.has(instance.protocol));
+  const others = unhidden(selection.members()).filter(({ instance }) => !protocols.has(instance.protocol));
   const isUnnamed = others.every(({ instance }) => namedProtocol(instance) === undefined);
   const naming = others.length === 0 ? 'http' : isUnnamed ? 'none' : 'other';
   known.set(selection, { version: selection.version, naming });

@@ -136,3 +136,10 @@ export function asAnswered(entry: ServiceEntry, policy: ServicePolicy | undefine
   const whole = entry.whole();
   return admitsWarnings(policy, whole.serving.length > 0) ? withWarnings(whole) : whole;
 }
+
+/** The members that a split does not hide, or all if it hides each. They decide how clients of the name are served. */
+export function unhidden(members: Iterable<InstanceEntry>): readonly InstanceEntry[] {
+  const all = [...members];
+  const shown = all.filter(({ instance }) => !instance.isHidden);
+  return shown.length > 0 ? shown : all;
+}

@@ -149,3 +149,22 @@ test('the protocol of a rule applies only to instances that name none', (t) => {
   t.deepEqual([isHttp('http'), isHttp('grpc'), isHttp('tcp', 'http')], [true, true, true]);
   t.deepEqual([isHttp('tcp'), isHttp('http', 'https')], [false, false]);
 });
+
+test('a hidden instance changes neither the protocol nor the ports of the others', (t) => {
+  const portsWith = (name, port) => [
+    { name: 'web', port: 8080, isDefault: true },
+    { name, port },
+  ];
+  const instances = {
+    'web/stable': { port: 8080, protocol: 'grpc', ports: portsWith('metrics', 9001) },
+    'web/other': { port: 8080, tags: ['canary'], ports: portsWith('redirect', 80) },
+    'web/moved': { port: 8080, tags: ['canary'], ports: portsWith('metrics', 9002) },
+  };
+  const registry = ruled(instances, splitOf({ canary: 0 }));
+  const { balancer } = registry;
+  t.deepEqual([balancer.isHttp(web), balancer.isGrpc(web)], [true, true]);
+  t.deepEqual(
+    [80, 9002].map((port) => registry.pick(balancer.atPort(web, port)()).instance.port),
+    [8080, 9001],
+  );
+});
