@@ -184,11 +184,15 @@ export class Attempts implements LegOwner, TimedLoop {
     this.lost(leg, 'timeout', cause);
   }
 
-  /** Ends a hedge that has a server error. Errors are fast, and would fail requests that the first instance serves. */
+  /** Ends a hedge that has an error. Errors are fast, and would fail requests that the first instance serves. */
   discards(leg: Leg, httpStatus: number): boolean {
-    if (httpStatus < 500 || leg !== this.legs[1]) return false;
-    this.legs[0]!.hasFailedHedge = true;
-    leg.judged(`status ${httpStatus}`);
+    if (httpStatus < 400 || leg !== this.legs[1]) return false;
+    const first = this.legs[0]!;
+    // A 4xx may be the right answer, and a frozen instance will give no better one.
+    const isOnlySlow = this.limits.hedgeMs > 0 && !first.attempt?.load.frozenForMs(this.#context.clock.monotonicMs());
+    if (httpStatus < 500 && !isOnlySlow) return false;
+    first.hasFailedHedge = true;
+    if (httpStatus >= 500) leg.judged(`status ${httpStatus}`);
     this.lost(leg, 'stale', `status ${httpStatus}`);
     return true;
   }

@@ -228,20 +228,22 @@ test('a slow instance still answers, although another one has the request, too',
   t.is([...balancer.services()][0]!.open, 0);
 });
 
-test('the error of a hedge does not overtake the first instance', async (t) => {
-  const { port, serve, balancer } = await startPort(t, { httpHedgeAfter: 250 });
-  let answer = (): void => {};
-  const slow = await httpInstance(t, (_request, response) => {
-    answer = () => response.end('slow');
+for (const status of [404, 500]) {
+  test(`status ${status} of a hedge does not overtake the first instance`, async (t) => {
+    const { port, serve, balancer } = await startPort(t, { httpHedgeAfter: 250 });
+    let answer = (): void => {};
+    const slow = await httpInstance(t, (_request, response) => {
+      answer = () => response.end('slow');
+    });
+    const failing = await httpInstance(t, (request, response) => {
+      request.socket.once('close', () => answer());
+      response.writeHead(status).end('failed');
+    });
+    serve({ port: slow, priority: 1 }, { port: failing, priority: 2 });
+    t.like(await ask(port), { status: 200, body: 'slow' });
+    t.is([...balancer.services()][0]!.open, 0);
   });
-  const failing = await httpInstance(t, (request, response) => {
-    request.socket.once('close', () => answer());
-    response.writeHead(500).end('failed');
-  });
-  serve({ port: slow, priority: 1 }, { port: failing, priority: 2 });
-  t.like(await ask(port), { status: 200, body: 'slow' });
-  t.is([...balancer.services()][0]!.open, 0);
-});
+}
 
 test('both sides learn that the other has gone', async (t) => {
   const { port, serve } = await startPort(t);

@@ -339,6 +339,7 @@ test('a request does not wait for a frozen instance after its hedge has failed',
   client.legs[0].sent(1);
   for (let tick = 0; tick < 900 && client.legs.length === 1; tick++) await clock.runFor(100);
   client.legs[1].connected();
+  t.false(client.attempts.discards(client.legs[1], 404));
   t.true(client.attempts.discards(client.legs[1], 503));
   await clock.runFor(2_000);
   t.is(client.failure?.kind, 'timeout');
