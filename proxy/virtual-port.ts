@@ -23,7 +23,7 @@ import type { HttpSides } from './http/http-sides.ts';
 import type { Destination } from './routes/balancer.ts';
 import { causeOf } from './routes/destination.ts';
 import { cutSocket, resetSocket } from './routes/joined-sockets.ts';
-import { limitsFor } from './routes/limits.ts';
+import { keepAliveMs, limitsFor } from './routes/limits.ts';
 import { setVirtualRange } from './routes/own-ports.ts';
 import { httpPortLimits } from './routes/socket-shares.ts';
 import type { RouteContext } from './routes/tcp-route.ts';
@@ -158,6 +158,7 @@ export class VirtualPort {
         http,
         http2,
         option: '--virtual-range',
+        firstBytesMs: keepAliveMs,
         ...httpPortLimits,
       });
       this.#sniffer.admit(client.resume());

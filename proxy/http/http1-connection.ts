@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Activity, Occupant } from '../../common/wire/occupant.ts';
 import { cutSocket, resetSocket } from '../routes/joined-sockets.ts';
+import { keepAliveMs } from '../routes/limits.ts';
 import { SocketWriter } from '../routes/socket-writer.ts';
 import type { Departure, Peer, SavedExchange } from './client-request.ts';
 import { MessageError } from './header-fields.ts';
@@ -16,8 +17,6 @@ import { RequestParser } from './request-parser.ts';
 import type { TurnWrites } from './turn-writes.ts';
 
 export const sweepMs = 10_000;
-/** Between requests. Not an interval at which programs usually ask, because one would then fail. */
-const keepAliveMs = 330_000;
 const headMs = 60_000;
 /** How long bytes are read and dropped after the response. A close would reset it unread. */
 const lingerMs = 30_000;

@@ -35,6 +35,8 @@ export interface Limits {
 
 /** Longer than Linux tries to connect by default, which is 127 s. */
 const directConnectMs = 130_000;
+/** Between HTTP requests. Not an interval at which programs usually ask, because one would then fail. */
+export const keepAliveMs = 330_000;
 const unlimited = { hedgeMs: 0, responseMs: 0, idleMs: 0, frozenMs: 0, unmatchedMs: 0 } as const;
 
 type GivenSettings = { readonly [Field in keyof TrafficSettings]?: TrafficSettings[Field] | undefined };

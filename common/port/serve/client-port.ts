@@ -69,6 +69,8 @@ export interface ClientPortOptions extends ListenAddress, BindOptions, Sides, Pi
   readonly connectionsMax?: number;
   /** The name of its account in the pool of descriptors. Default: one for each `option`. */
   readonly account?: string;
+  /** How long a new connection may stay silent. Default: a minute. */
+  readonly firstBytesMs?: number;
   /** Sets the keepalive of an accepted socket, in place of Node's. */
   readonly keepAlive?: (socket: Socket) => void;
   /** Is told for how long connections wait to be accepted, or for their TLS handshake. */
@@ -210,7 +212,7 @@ export class Sniffer {
   /** `accepted` is the connection in the table; TLS may have wrapped it. */
   #sniff(socket: Socket, accepted: Socket): void {
     this.#silent.add(socket);
-    const timer = this.#options.clock.after(firstBytesMs, () => socket.destroy());
+    const timer = this.#options.clock.after(this.#options.firstBytesMs ?? firstBytesMs, () => socket.destroy());
     const told = (): void => {
       timer.cancel();
       this.#silent.delete(socket);

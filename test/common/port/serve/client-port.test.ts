@@ -96,6 +96,16 @@ test('a connection whose protocol is not known within a minute is closed', async
   await eventually('the count', () => port.connections === 0);
 });
 
+test('a port can wait longer for the first bytes', async (t) => {
+  const { accepted, port, clock } = await openPort(t, { firstBytesMs: 330_000 });
+  const early = await rawConnection(t, port.address.port);
+  await eventually('the connection', () => port.connections === 1);
+  clock.advance(329_000);
+  early.send('POST');
+  await eventually('its side', () => accepted.length === 1);
+  t.is(accepted[0].side, 'http');
+});
+
 test('a connection that ends without sending anything is closed', async (t) => {
   const { port, clock } = await openPort(t);
   const connection = await rawConnection(t, port.address.port);
