@@ -1,7 +1,7 @@
 // Which keys belong to service discovery, and to whom. When the store is full, only these keys are
 // still written, and their owners share the room (server/cluster/reserve.ts). Pure.
 
-import { defaultPrefix, joinPrefix, kindOf, lastUsesPrefix } from './key-kinds.ts';
+import { defaultPrefix, joinPrefix, kindOf, lastUsesPrefix, notesPrefix } from './key-kinds.ts';
 
 /** Every key of discovery is below one of these. */
 export const discoveryAreas: readonly string[] = [defaultPrefix, joinPrefix];
@@ -24,7 +24,8 @@ export function ownerOfKey(key: string): KeyOwner | 'cluster' | undefined {
   const { prefix, rest } = kind;
   const own = key.slice(prefix.length);
   const service = rest.startsWith('SERVICE/') ? own.slice(0, Math.max(0, own.indexOf('/'))) : undefined;
-  const node = nodeIn(own, rest);
+  // An operator may write the note of any command, and must not get a share for each name.
+  const node = key.startsWith(`${notesPrefix()}cli-`) ? undefined : nodeIn(own, rest);
   const writer = node === undefined ? `writers of ${prefix}` : `host ${node}`;
   return { writer, service, isRegistration: kind.restore === 'registration' };
 }

@@ -220,6 +220,11 @@ test('a prefix is named without the heavy prefixes below it', (t) => {
   ]);
 });
 
+test('the notes of all commands have one share', (t) => {
+  for (const name of ['cli-a', 'cli-b'])
+    t.like(ownerOfKey(`/rollcall/registry/notes/${name}`), { writer: 'writers of /rollcall/registry/notes/' });
+});
+
 test('every kind of key that has a node in its name is charged to that host', (t) => {
   for (const { prefix, rest, writers } of keyKinds.filter(({ rest }) => rest.includes('NODE'))) {
     const owner = ownerOfKey(prefix + rest.replace(/[A-Z]+/g, (word) => (word === 'NODE' ? 'n-on-1' : 'x')));
