@@ -41,8 +41,8 @@ test('values and flags come back and wake a blocking query; locks neither end no
   for (const key of orphans) await change(`${key}?acquire=${destroyed}`, 'saved');
   await cluster.save();
   await change('?recurse', '', 'DELETE');
-  for (const key of ['held', 'new-lock', 'relocked']) await change(`${key}?acquire=${holder}`, 'live');
-  await change(`relocked?release=${holder}`, 'live');
+  for (const key of ['held', 'new-free', 'new-lock', 'relocked']) await change(`${key}?acquire=${holder}`, 'live');
+  for (const key of ['new-free', 'relocked']) await change(`${key}?release=${holder}`, 'live');
   await change(`semaphore?flags=${semaphoreFlags}`, 'live');
   await change('new', 'live');
   await change(`orphan-changed?acquire=${destroyed}`, 'live');
@@ -61,6 +61,7 @@ test('values and flags come back and wake a blocking query; locks neither end no
     [
       ['config', 'saved', 42, 0, undefined],
       ['held', 'live', 0, 1, holder],
+      ['new-free', 'live', 0, 1, undefined],
       ['new-lock', 'live', 0, 1, holder],
       ...orphans.map((key) => [key, 'saved', 0, 1, undefined]),
       ['released', 'saved', 0, 1, undefined],
