@@ -61,7 +61,7 @@ function portNamesOf(selection: Selection): PortNames {
 /** A port that only hidden instances have must not take a number away from the others. */
 function namesInReach(all: readonly InstanceEntry[]): Iterable<[number, string | undefined]> {
   const offered = new Set(unhidden(all).flatMap(({ instance }) => instance.ports?.map(({ name }) => name) ?? []));
-  return [...namesOf(all)].filter(([, name]) => name === undefined || offered.has(name));
+  return [...namesOf(all)].map(([port, name]) => [port, offered.has(name ?? '') ? name : undefined]);
 }
 
 /** A number that is the default of any of these instances has no name, unless they disagree on which port is the default. */

@@ -163,6 +163,7 @@ test('a hidden instance changes neither the protocol nor the ports of the others
   const registry = ruled(instances, splitOf({ canary: 0 }));
   const { balancer } = registry;
   t.deepEqual([balancer.isHttp(web), balancer.isGrpc(web)], [true, true]);
+  t.is(registry.pick({ ...balancer.atPort(web, 80)(), id: 'other' }).instance.port, 80);
   t.deepEqual(
     [80, 9002].map((port) => registry.pick(balancer.atPort(web, port)()).instance.port),
     [8080, 9001],
