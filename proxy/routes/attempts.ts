@@ -6,6 +6,7 @@
 // Otherwise the work is delivered twice at most, and only within the retry budget of its service.
 
 import { noRules } from '../../registry/model/service-rules.ts';
+import { balanceHeader } from '../../registry/model/traffic-settings.ts';
 import type { UseMark } from '../../registry/usage/use-mark.ts';
 import { Admission } from './admission.ts';
 import { Deadlines, type TimedLoop } from './deadlines.ts';
@@ -188,13 +189,18 @@ export class Attempts implements LegOwner, TimedLoop {
   discards(leg: Leg, httpStatus: number): boolean {
     if (httpStatus < 400 || leg !== this.legs[1]) return false;
     const first = this.legs[0]!;
-    // A 4xx may be the right answer, and a frozen instance will give no better one.
-    const isOnlySlow = this.limits.hedgeMs > 0 && !first.attempt?.load.frozenForMs(this.#context.clock.monotonicMs());
-    if (httpStatus < 500 && !isOnlySlow) return false;
+    if (httpStatus < 500 && !this.#mayAnswerBetter(first)) return false;
     first.hasFailedHedge = true;
     if (httpStatus >= 500) leg.judged(`status ${httpStatus}`);
     this.lost(leg, 'stale', `status ${httpStatus}`);
     return true;
+  }
+
+  /** A 4xx is the answer of every instance, unless they run different versions or keep the state of their clients. */
+  #mayAnswerBetter({ attempt }: Leg): boolean {
+    const { balance, split = [] } = this.#rules;
+    const mayDiffer = split.length > 0 || balance === 'source' || balanceHeader(balance) !== undefined;
+    return mayDiffer && this.limits.hedgeMs > 0 && !attempt?.load.frozenForMs(this.#context.clock.monotonicMs());
   }
 
   answered(leg: Leg): void {

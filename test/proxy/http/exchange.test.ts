@@ -228,9 +228,13 @@ test('a slow instance still answers, although another one has the request, too',
   t.is([...balancer.services()][0]!.open, 0);
 });
 
-for (const status of [404, 500]) {
-  test(`status ${status} of a hedge does not overtake the first instance`, async (t) => {
-    const { port, serve, balancer } = await startPort(t, { httpHedgeAfter: 250 });
+for (const [status, rules, body] of [
+  [500, {}, 'slow'],
+  [404, { balance: 'source' }, 'slow'],
+  [404, {}, 'failed'],
+]) {
+  test(`status ${status} of a hedge ${body === 'slow' ? 'loses' : 'wins'} with the rules ${JSON.stringify(rules)}`, async (t) => {
+    const { port, registry, serve, balancer } = await startPort(t, { httpHedgeAfter: 250 });
     let answer = (): void => {};
     const slow = await httpInstance(t, (_request, response) => {
       answer = () => response.end('slow');
@@ -240,7 +244,8 @@ for (const status of [404, 500]) {
       response.writeHead(status).end('failed');
     });
     serve({ port: slow, priority: 1 }, { port: failing, priority: 2 });
-    t.like(await ask(port), { status: 200, body: 'slow' });
+    registry.setRules({ web: rules });
+    t.like(await ask(port), { body });
     t.is([...balancer.services()][0]!.open, 0);
   });
 }
