@@ -88,9 +88,9 @@ export function decide(key: string, { saved, current, isRegistration, isNoted }:
   const isLocked = entry?.holder !== undefined || (isNoted === true && entry?.lockIndex === 0);
   const isInUse = current.lease !== 0n || isLocked || entry?.flags === semaphoreFlags;
   const basis = { key, modRevision: current.modRevision, lockIndex: entry?.lockIndex ?? 0 };
+  if (saved === undefined && (isInUse || isRegistration)) return { action: 'ignore' };
   // A deletion would start the count of a free lock again, and fencing would refuse its next holders.
-  const stays = isInUse || isRegistration || basis.lockIndex > 0;
-  if (saved === undefined) return stays ? { action: 'ignore' } : { action: 'delete', ...basis };
+  if (saved === undefined) return basis.lockIndex > 0 ? { action: 'inUse' } : { action: 'delete', ...basis };
   if (saved.digest === digestOf(key, current.value)) return { action: 'equal' };
   const mayHideLock = isNoted === undefined && entry?.lockIndex === 0;
   return isInUse ? { action: 'inUse' } : { action: 'replace', ...basis, mayHideLock };

@@ -51,9 +51,10 @@ test('values and flags come back and wake a blocking query; locks neither end no
   const index = (await fetch(url('kv/config'))).headers.get('x-consul-index');
   const waiting = fetch(url(`kv/config?raw&index=${index}&wait=5m`));
 
-  const { exitCode, stderr } = await cluster.restore();
+  const { exitCode, stderr, stdout } = await cluster.restore();
 
   t.is(exitCode, 0, stderr);
+  t.regex(stdout, /^keep .*new-free/m);
   t.is(await (await waiting).text(), 'saved');
   const entries = (await (await fetch(url('kv/?recurse'))).json()) as Entry[];
   t.deepEqual(
