@@ -56,7 +56,9 @@ export class SourceWorkload {
     const node = process.isPod || random.below(6) > 0 ? undefined : { name: process.name.split('/')[0]! };
     site.journal.note(`CHANGE drain ${node?.name ?? process}`);
     process.wasOrdered = true;
+    process.drainsUnderWay++;
     const revision = await operator.drain([instance], node);
+    process.drainsUnderWay--;
     const inConsul = revision === undefined ? undefined : await operator.askBridges([instance]);
     // The command fails if the process has got another key before its mark was set.
     const isKnown = ({ node, service, slot }: typeof instance): boolean =>

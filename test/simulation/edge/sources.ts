@@ -43,6 +43,7 @@ export class SourcedProcess {
   hasLeftSource = false;
   /** Somebody has tried to drain it. */
   wasOrdered = false;
+  drainsUnderWay = 0;
   /** A mark up to this revision may be deleted. */
   endedRevision = 0;
   changedMs = 0;

@@ -1,5 +1,6 @@
 // The registry as the core has it at this instant, for the invariants. It watches every member from
-// inside, so no fault delays it, and it knows each revision before any reader or keeper does.
+// inside, so no fault delays it, and it knows each revision before any reader or keeper does. Only after a
+// revision with many events must its watch catch up like any other, and a reader may be faster.
 
 import { copyOfEvent } from '../../../common/client/event-copy.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';

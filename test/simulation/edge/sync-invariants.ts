@@ -111,10 +111,15 @@ export class SyncInvariants {
       for (const process of this.sources.processes) {
         const broken = (rule: string) => () =>
           `${rule}: ${process} in ${reader.name}, for ${service}: ${textOf(answer)}`;
+        const isMarkAhead =
+          reader.catalog.revision > this.#site.core.store.revision &&
+          process.drainsUnderWay > 0 &&
+          answer.listed.some(({ address, status }) => address === process.address && status === 'draining');
         if (addresses.includes(process.address)) {
           demand(process.drained.dueMs > reader.syncedMs, broken(rules.drainFollows));
           demand(process.out.dueMs > reader.syncedMs, broken(process.isInMaintenance ? rules.twin : rules.converges));
-        } else if (service === process.service) demand(process.live.dueMs > reader.syncedMs, broken(rules.live));
+        } else if (service === process.service && !isMarkAhead)
+          demand(process.live.dueMs > reader.syncedMs, broken(rules.live));
       }
     }
   }
