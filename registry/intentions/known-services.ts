@@ -67,7 +67,7 @@ export class KnownServices {
       if (calledBy === undefined && !here.has(service)) return [];
       const placesPrefix = `${guardPlacesPrefix}${service}/${calledBy ? '' : `${machine.node}~`}`;
       const places = this.#read(placesPrefix, placeOf);
-      const names = here.has(service) ? intention.callers : undefined;
+      const names = here.has(service) ? [...new Set(intention.callers)] : undefined;
       const lists = names?.map((name) => this.#read(`${guardCallersPrefix}${name}/`, callerOf));
       if (places !== undefined && !lists?.includes(undefined)) {
         const denials = this.denialsOf(intention, known);

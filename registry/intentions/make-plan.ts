@@ -102,6 +102,7 @@ export function makePlan(machine: MachineFacts, services: readonly KnownService[
     service,
     revision,
     callersRevision: latestOf(callers),
+    callersCount: callers.length,
     gaps: gapsOf(machine, service, holders),
   }));
   const [placeKeys, guarded] = [received.flatMap((it) => it.placeKeys), received.flatMap((it) => it.guarded)];

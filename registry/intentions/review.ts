@@ -2,7 +2,14 @@
 // Commands, the dashboard and the simulator share these answers. Pure.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import type { CallerRecord, DeclaredCaller, GuardReport, Place, Sighting } from '../model/guard-records.ts';
+import type {
+  CallerRecord,
+  Confirmation,
+  DeclaredCaller,
+  GuardReport,
+  Place,
+  Sighting,
+} from '../model/guard-records.ts';
 import {
   isAdmittedAt,
   noNode,
@@ -69,7 +76,9 @@ export function unconfirmedNodes(records: GuardRecords, service: string, intenti
   const places = records.places.filter((place) => place.service === service);
   const allowed = records.callers.filter(({ name }) => intention.callers.includes(name));
   const [placesRevision, callersRevision] = [latestOf(places), latestOf(allowed)];
-  const receivers = places.filter(({ node }) => lags(node) || confirmationOf(node)!.callersRevision < callersRevision);
+  const hasOldCallers = (it: Confirmation): boolean =>
+    it.callersRevision < callersRevision || (it.callersCount ?? 0) > allowed.length;
+  const receivers = places.filter(({ node }) => lags(node) || hasOldCallers(confirmationOf(node)!));
   // Receivers do not admit a machine that has no allowed caller, whatever that machine believes.
   const filters = allowed.filter((caller) => {
     const hasGuard = (records.reports.get(caller.node)?.guard ?? 'none') !== 'none';

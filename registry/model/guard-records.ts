@@ -70,6 +70,8 @@ export interface Confirmation {
   readonly revision: number;
   /** On a machine with an instance, the latest revision among the records of the allowed callers. */
   readonly callersRevision: number;
+  /** The number of those records. A deleted one leaves no revision to compare. */
+  readonly callersCount?: number;
   /** Why ports of its instances are not guarded, one sentence each. */
   readonly gaps: readonly string[];
 }
@@ -136,10 +138,11 @@ export function parseGuardReport(value: Buffer | string | undefined): GuardRepor
       users: listOf(users, listMax).map(countOf),
       containers: textsOf(containers),
     })),
-    confirmed: rowsOf(confirmed).map(({ callersRevision, gaps, revision, service }) => ({
+    confirmed: rowsOf(confirmed).map(({ callersCount, callersRevision, gaps, revision, service }) => ({
       service: textOf(service),
       revision: countOf(revision),
       callersRevision: countOf(callersRevision),
+      callersCount: countOf(callersCount),
       gaps: textsOf(gaps),
     })),
     seen: rowsOf(seen).map(sightingOf),
