@@ -61,6 +61,10 @@ export class Jobs {
       const isDestroyed = this.#random.below(3) > 0;
       // As in Consul, a deletion begins no lock delay.
       job.hasDelay &&= isDestroyed;
+      // A job that is cut off may have lost its key already, so the deletion hits its successor.
+      for (const other of isDestroyed ? [] : this.#invariants.running.keys()) {
+        if (other.key === job.key) [other.isEndedOnPurpose, other.hasDelay] = [true, false];
+      }
       await (isDestroyed
         ? through.ask('PUT', `session/destroy/${job.session}`)
         : through.ask('DELETE', `kv/${job.key}`));
