@@ -55,6 +55,7 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
       const { restoreSnapshot } = await import('../server/snapshot-file/restore-snapshot.ts');
       return restoreSnapshot(request, { clock: context.clock, log: silentLogger });
     },
+    ownResponder: async (flags) => (await import('./own-responder.ts')).ownResponder(flags, context.shell.env),
     otherCommands,
   };
 }

@@ -92,10 +92,11 @@ function exitCodeOf(error: unknown): number | undefined {
  * longer names.
  */
 function matching(words: readonly string[]): readonly Verb[] {
-  // `v` meant `version` before there was `virtual`, and `service s` meant `show` before there was `split`.
+  // These abbreviations are older than `virtual`, `resolver` and `service split`, and keep their meaning.
   const wanted = words
     .join(' ')
     .replace(/^v$/, 'version')
+    .replace(/^r$/, 'role')
     .replace(/^service s$/, 'service show');
   const inGroup = verbs.filter(({ name }) => name === wanted || name.startsWith(`${wanted} `));
   return inGroup.length > 0 ? inGroup : verbs.filter(({ name }) => name.startsWith(wanted));

@@ -7,6 +7,7 @@ import type { EndpointDiscovery } from '../common/client/cluster-tracker.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import { discoverEndpoints, discoveredServerName, type LookupSrv } from '../common/client/srv-endpoints.ts';
 import type { Credentials } from '../common/client/token-keeper.ts';
+import type { Responder } from '../common/config/forwarding-rules.ts';
 import { type Logger, silentLogger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
@@ -56,8 +57,16 @@ export interface SessionEnvironment {
   readonly fetchText: (url: string, timeoutMs: number) => Promise<string>;
   /** Creates a data directory from a snapshot. This is server code, which bin/ loads on demand. */
   readonly restoreSnapshot: RestoreSnapshot;
+  /** The DNS responder of this machine. Its settings are the code of a role, which bin/ loads on demand. */
+  readonly ownResponder: (flags: ResponderFlags) => Promise<Responder>;
   /** Commands of the executable that are not verbs, for shell completion. */
   readonly otherCommands: readonly string[];
+}
+
+/** Each takes the place of the responder's own setting, unless it is empty. */
+export interface ResponderFlags {
+  readonly dnsListen: readonly string[];
+  readonly domain: readonly string[];
 }
 
 export interface OtherCluster {

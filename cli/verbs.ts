@@ -18,6 +18,7 @@ import { authPasswords } from './join/auth-passwords.ts';
 import { certRotate } from './join/cert-rotate.ts';
 import { joinTokenCreate, joinTokenList, joinTokenRevoke } from './join/join-token.ts';
 import { joinTokenPrepare } from './join/prepare-tokens.ts';
+import { resolverSetup } from './resolver/setup.ts';
 import { serviceRules } from './rules/rules.ts';
 import { serviceSplit } from './rules/split.ts';
 import { serviceCallers } from './service/callers.ts';
@@ -200,6 +201,7 @@ export const verbs: readonly Verb[] = [
   dashboardLink,
   dashboardSessions,
   dashboardRevoke,
+  resolverSetup,
   virtualSetup,
   virtualList,
   corednsAdd,
@@ -239,6 +241,7 @@ export const groupSummaries: Readonly<Record<string, string>> = {
   token: "tokens for the agent's HTTP API",
   access: 'gives people a role; lists and ends all access of a person or a machine',
   dashboard: 'links that sign people in to the dashboard, and their sessions',
+  resolver: "lets the programs of this machine resolve Rollcall's names",
   virtual: 'addresses at which any program reaches a service through the local proxy',
   coredns: 'makes the CoreDNS of a Kubernetes cluster forward the domain',
   check: 'measures whether the cluster is fit for a load',

@@ -1,6 +1,7 @@
 // Configuration files with which other resolvers forward our domains to us, for the actual
 // settings: `rollcall dns --print-forwarding unbound`.
 
+import { dnsmasqRules, type Responder, resolvedUnit, resolvedUnitPath } from '../common/config/forwarding-rules.ts';
 import { formatHostPort, type HostPort, isLoopback } from '../common/config/host-port.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import type { DnsSettings } from './options.ts';
@@ -20,9 +21,6 @@ export type ForwarderName = (typeof forwarders)[number];
 const dnsPort = 53;
 /** resolv.conf(5): further ones are ignored. */
 const nameServersMax = 3;
-const link = 'rollcall';
-/** Link-local, and in a part that no host chooses by itself (RFC 3927 section 2.1). */
-const linkAddress = '169.254.255.86/32';
 
 export function forwardingText(name: ForwarderName, settings: DnsSettings): string {
   if (settings.listen.some(({ port }) => port === 0)) {
@@ -32,32 +30,17 @@ export function forwardingText(name: ForwarderName, settings: DnsSettings): stri
   return `${lines.join('\n')}\n`;
 }
 
+export function responderOf({ listen, zone }: DnsSettings): Responder {
+  return { domains: domainsOf(zone, ''), addresses: addressesFor('local', listen) };
+}
+
 type Writer = (settings: DnsSettings, addresses: readonly HostPort[]) => readonly string[];
 
 const writers: Readonly<Record<ForwarderName, Writer>> = {
-  // systemd-resolved sends every lookup to its global servers. Only those of a link can be limited.
-  'systemd-resolved-link': ({ zone }, addresses) => [
-    `# /etc/systemd/system/rollcall-resolved.service (systemd 246 or newer)`,
+  'systemd-resolved-link': (settings) => [
+    `# ${resolvedUnitPath} (systemd 246 or newer)`,
     '# Then: systemctl enable --now rollcall-resolved',
-    '[Unit]',
-    'Description=Forwards the domains of Rollcall, and no others, from systemd-resolved',
-    'Wants=systemd-resolved.service',
-    'After=systemd-resolved.service',
-    '[Service]',
-    'Type=oneshot',
-    'RemainAfterExit=yes',
-    '# The link carries nothing. systemd-resolved ignores one that has no address.',
-    `ExecStart=ip link add ${link} up type bridge`,
-    `ExecStart=ip address add ${linkAddress} dev ${link}`,
-    `ExecStart=resolvectl default-route ${link} no`,
-    `ExecStart=resolvectl llmnr ${link} no`,
-    `ExecStart=resolvectl dnssec ${link} no`,
-    `ExecStart=resolvectl dnsovertls ${link} no`,
-    `ExecStart=resolvectl domain ${link} ${domainsOf(zone, '~').join(' ')}`,
-    `ExecStart=resolvectl dns ${link} ${addresses.map(formatHostPort).join(' ')}`,
-    `ExecStopPost=-ip link delete ${link}`,
-    '[Install]',
-    'WantedBy=multi-user.target',
+    ...resolvedUnit(responderOf(settings)),
   ],
   'systemd-resolved': ({ zone }, addresses) => [
     '# /etc/systemd/resolved.conf.d/rollcall.conf (systemd 246 or newer)',
@@ -70,12 +53,7 @@ const writers: Readonly<Record<ForwarderName, Writer>> = {
       ? []
       : ['# Some systems validate by default. The domain is not signed, so its names would not resolve.', 'DNSSEC=no']),
   ],
-  dnsmasq: ({ zone }, addresses) => [
-    '# /etc/dnsmasq.d/rollcall.conf',
-    ...addresses.map(({ host, port }) => `server=${domainsOf(zone, '/').join('')}/${host}#${port}`),
-    '# Only matters with stop-dns-rebind, which would remove private addresses.',
-    `rebind-domain-ok=${domainsOf(zone, '/').join('')}/`,
-  ],
+  dnsmasq: (settings) => ['# /etc/dnsmasq.d/rollcall.conf', ...dnsmasqRules(responderOf(settings))],
   unbound: ({ zone }, addresses) => [
     '# /etc/unbound/unbound.conf.d/rollcall.conf',
     'server:',

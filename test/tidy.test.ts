@@ -69,7 +69,7 @@ const order: Readonly<Record<string, string>> = {
   dns: 'recursion threads',
   proxy: 'routes http|front handover',
   sync: 'consul|kubernetes',
-  cli: 'format printers reads sites coredns concurrency completion check virtual join service rules intentions consul acl access restore doctor certificates verbs',
+  cli: 'format printers reads sites coredns concurrency completion check virtual resolver join service rules intentions consul acl access restore doctor certificates verbs',
   ui: 'model browser views',
   server:
     'storage raft commands peer mvcc lease watch cluster bootstrap snapshot-file auth apply replica concurrency service audit node options dashboard proxy-mode metrics join',
@@ -209,6 +209,8 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['registry/intentions/guard/guard-files.ts', 'files'],
   ['registry/intentions/guard/kernel-table.ts', 'nft'],
   ['registry/intentions/guard/forwarded-connections.ts', 'the tracked connections'],
+  ['cli/resolver/machine-facts.ts', 'the settings of the resolver'],
+  ['cli/resolver/real-system.ts', 'name lookups'],
   ['cli/virtual/way-test.ts', 'a connection to the proxy'],
   ['proxy/closed-addresses.ts', 'listening sockets'],
   ['proxy/handover/connection-parcel.ts', 'sockets of other processes'],

@@ -55,6 +55,7 @@ import {
   keeperFinding,
   portFindings,
   resolverFindings,
+  resolverUnitFindings,
   unreadableFindings,
 } from '../doctor/registry-findings.ts';
 import { rotationFinding } from '../doctor/rotation-finding.ts';
@@ -80,6 +81,7 @@ import { type ListedInstance, readRegistry, readRowsIfAllowed } from '../reads/r
 import { readSpaceReport } from '../reads/space-read.ts';
 import { readSyncs } from '../reads/sync-read.ts';
 import { hostReleases, type RunningRelease } from '../releases.ts';
+import { readFiles } from '../resolver/machine-facts.ts';
 import { journalEnd, readJournalIfPossible } from '../service/journal-read.ts';
 import { probePorts } from '../service/port-probes.ts';
 import { judgedServices } from '../service/service-rows.ts';
@@ -110,7 +112,12 @@ export const doctor = defineVerb({
       refusesKeeper: cluster.refusesKeeper,
       advice,
     });
-    const findings = [...cluster.findings, ...registry, ...(await virtualCheck(session, values.domain))];
+    const findings = [
+      ...cluster.findings,
+      ...registry,
+      ...resolverUnitFindings((await readFiles()).resolved),
+      ...(await virtualCheck(session, values.domain)),
+    ];
     if (session.printer.format === 'json') session.out.write(`${JSON.stringify(findings)}\n`);
     else session.out.write(findings.map(lineOf).join(''));
     return findings.some(({ state }) => state === 'problem') ? exitCodes.error : 0;

@@ -80,6 +80,7 @@ fi`;
 export function beforeRemoval(isRemoval: string): string {
   return `if ${isRemoval} && [ -d /run/systemd/system ]; then
   systemctl --no-reload disable --now ${units} rollcall-backup.timer rollcall-virtual.service rollcall-guard.service || true
+  /usr/lib/rollcall/bin/rollcall resolver setup --undo >/dev/null || true
 fi`;
 }
 

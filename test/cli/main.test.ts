@@ -116,3 +116,7 @@ test('bad values of flags are named before anything is sent', async (t) => {
   const unknown = await runToEnd(['get', 'k', '--prefx']);
   t.is(unknown.stderr, 'Error: unknown flag --prefx; did you mean --prefix?\n');
 });
+
+test('"r" still means "role", although there is "resolver"', async (t) => {
+  t.regex((await runToEnd(['r', '--help'])).stdout, /role add/);
+});

@@ -6,11 +6,7 @@ import { read } from './project-files.ts';
 /** With the reason. */
 export const notRun = new Map([
   ['rollcall doctor', "it asks the system's resolver, which does not forward to this test"],
-  [
-    'rollcall host --dns-print-forwarding systemd-resolved-link > /etc/systemd/system/rollcall-resolved.service',
-    'it needs systemd-resolved',
-  ],
-  ['systemctl enable --now rollcall-resolved', 'it needs systemd-resolved'],
+  ['rollcall resolver setup', "it changes the machine's resolver; test/machines runs it"],
 ]);
 
 /** The page on etcd is a guide only from this heading on. */

@@ -1,0 +1,117 @@
+// Connects a machine's resolver to the DNS responder and proves that, or leaves the machine as it was.
+// choice.ts decides what to change.
+
+import type { Responder } from '../../common/config/forwarding-rules.ts';
+import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { sleep } from '../../common/runtime/wait.ts';
+import type { Command } from '../../registry/virtual/network-tools.ts';
+import type { SessionEnvironment } from '../session.ts';
+import { scriptOf } from '../virtual/setup-plan.ts';
+import { choose, type Machine } from './choice.ts';
+import { type Change, commandsOf, type Files, isDone, isMarked, partNames, parts, reversed } from './parts.ts';
+
+type LookUp = (name: string) => Promise<readonly string[]>;
+
+export interface System {
+  readonly isRoot: boolean;
+  read(): Promise<Machine>;
+  run(command: Command): Promise<unknown>;
+  /** As every program does. */
+  readonly lookUp: LookUp;
+  /** Bypasses the machine's resolver. */
+  ask(servers: readonly HostPort[], name: string): Promise<readonly string[]>;
+}
+
+export interface Context extends Pick<SessionEnvironment, 'clock' | 'out' | 'random'> {
+  readonly system: System;
+  readonly isPrinted: boolean;
+}
+
+/** For a host that is still joining, and for a resolver that is still starting. */
+const patienceMs = 15_000;
+const pauseMs = 250;
+
+/** Rejects with a message for the operator, which says in which state the machine is. */
+export async function connectResolver(context: Context, responder: Responder): Promise<void> {
+  const { isPrinted, out, system } = context;
+  const { addresses, domains } = responder;
+  const [names, servers] = [domains.join(', '), addresses.map(formatHostPort).join(', ')];
+  const machine = await system.read();
+  const choice = choose(machine, responder);
+  if ('refusal' in choice) throw new Error(`nothing was changed: ${choice.refusal}`);
+  if (choice.warning !== undefined) out.complain(`Warning: ${choice.warning}`);
+  const change = { from: machine.files, to: choice.files };
+  if (isPrinted) return out.write(scriptOf(commandsOf(change)));
+  requireRoot(system);
+
+  const silence = await lastingFault(context, domains, (name) => system.ask(addresses, name));
+  if (silence !== undefined) {
+    const advice = 'start it and let it reach its cluster, or give this command its --dns-listen and --domain';
+    throw new Error(`nothing was changed: the host does not answer at ${servers} (${silence}); ${advice}`);
+  }
+  const wanted = partNames.filter((name) => name in change.to).map((name) => parts[name]);
+  const isInstalled = isDone(change) && wanted.every(({ unit }) => !unit || machine.enabled.includes(unit));
+  if (isInstalled && (await faultOf(context, domains, system.lookUp)) === undefined)
+    return out.write(`nothing to change: ${choice.resolver} forwards ${names} to ${servers}, and a lookup works\n`);
+
+  const fault = await apply(system, change).then(() => lastingFault(context, domains, system.lookUp), messageOf);
+  if (fault !== undefined)
+    throw new Error(`${choice.resolver} does not forward ${names}: ${fault}; ${await restore(system, change)}`);
+  for (const { path } of wanted) {
+    const isSaved = operatorsPaths(machine.files).includes(path);
+    out.write(`wrote ${path}${isSaved ? `, and kept the earlier file as ${path}~` : ''}\n`);
+  }
+  out.write(`${choice.resolver} forwards ${names} to ${servers}, and a lookup works\n`);
+}
+
+export async function disconnectResolver({ isPrinted, out, system }: Context, files: Files): Promise<void> {
+  const change = { from: files, to: {} };
+  if (isPrinted) return out.write(scriptOf(commandsOf(change)));
+  requireRoot(system);
+  await apply(system, change);
+  for (const path of operatorsPaths(files)) out.complain(`Warning: ${path} stays, because the set-up did not write it`);
+  out.write("this machine's resolver has no set-up for Rollcall now\n");
+}
+
+function requireRoot({ isRoot }: System): void {
+  if (!isRoot) throw new Error('nothing was changed: run it as root, or see the commands with --print');
+}
+
+function operatorsPaths(files: Files): string[] {
+  return partNames.filter((name) => name in files && !isMarked(files[name])).map((name) => parts[name].path);
+}
+
+async function apply(system: System, change: Change): Promise<void> {
+  for (const command of commandsOf(change)) await system.run(command);
+}
+
+/** Goes on after an error, because the change may have stopped anywhere. Resolves with the result, for people. */
+async function restore(system: System, change: Change): Promise<string> {
+  const errors: string[] = [];
+  for (const command of commandsOf(reversed(change)))
+    await system.run(command).catch((error: unknown) => errors.push(messageOf(error)));
+  return errors.length === 0 ? 'the earlier settings are back' : `while restoring the earlier settings, ${errors[0]}`;
+}
+
+async function lastingFault(context: Context, domains: readonly string[], lookUp: LookUp): Promise<string | undefined> {
+  const { clock } = context;
+  const endMs = clock.monotonicMs() + patienceMs;
+  for (;;) {
+    const fault = await faultOf(context, domains, lookUp);
+    if (fault === undefined || clock.monotonicMs() >= endMs) return fault;
+    await sleep(clock, pauseMs);
+  }
+}
+
+/** Looks up the name of a random loopback address in each domain. Undefined if all answers are right. */
+async function faultOf({ random }: Context, domains: readonly string[], lookUp: LookUp): Promise<string | undefined> {
+  for (const domain of domains) {
+    const digits = (0x7f00_0000n + BigInt.asUintN(24, random.bits64())).toString(16);
+    const name = `${digits}.addr.${domain}`;
+    const found = await lookUp(name).catch(messageOf);
+    if (typeof found === 'string') return found;
+    if (!found.includes(Buffer.from(digits, 'hex').join('.'))) return `${name} has ${found.join(', ') || 'no address'}`;
+  }
+  return undefined;
+}

@@ -1,0 +1,96 @@
+// Adapter: reads how this machine resolves names. It changes nothing, and needs no privilege.
+
+import { constants, existsSync } from 'node:fs';
+import { access, readdir, readFile, readlink } from 'node:fs/promises';
+import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
+import { runTool } from '../../registry/virtual/network-tools.ts';
+import type { Machine } from './choice.ts';
+import { type Files, partNames, parts } from './parts.ts';
+
+const resolvConf = '/etc/resolv.conf';
+const units = [
+  ...['systemd-resolved', 'dnsmasq', 'NetworkManager'].map((name) => `${name}.service`),
+  ...partNames.flatMap((name) => parts[name].unit ?? []),
+];
+/** They leave no comment in /etc/resolv.conf. */
+const otherWriters = ['udhcpc', 'rdnssd'];
+const programDirectories = ['/usr/sbin', '/usr/bin', '/usr/local/sbin'];
+
+export async function readMachine(): Promise<Machine> {
+  const hasSystemd = existsSync('/run/systemd/system');
+  const { active, enabled } = hasSystemd ? await readUnits() : { active: [], enabled: [] };
+  const dnsmasq = programDirectories.map((directory) => `${directory}/dnsmasq`).find(existsSync);
+  return {
+    hasSystemd,
+    isDebian: existsSync('/etc/debian_version'),
+    active,
+    enabled,
+    resolvConf: (await textOf(resolvConf)) ?? '',
+    linkTarget: await readlink(resolvConf).catch(absent),
+    isLocked: await isLocked(),
+    nsswitch: (await textOf('/etc/nsswitch.conf')) ?? '',
+    networkManager: active.includes('NetworkManager.service') ? await readNetworkManager() : undefined,
+    otherWriter: await runningWriter(),
+    port53: hasSystemd ? await readPort53() : [],
+    dnsmasq,
+    dnsmasqFault: dnsmasq !== undefined && active.includes('dnsmasq.service') ? await faultOf(dnsmasq) : undefined,
+    files: await readFiles(),
+  };
+}
+
+export async function readFiles(): Promise<Files> {
+  const entries = await Promise.all(partNames.map(async (name) => [name, await textOf(parts[name].path)]));
+  return Object.fromEntries(entries.filter(([, text]) => text !== undefined));
+}
+
+async function readUnits(): Promise<Pick<Machine, 'active' | 'enabled'>> {
+  const shown = await runTool({ argv: ['systemctl', 'show', '--property=ActiveState,UnitFileState', ...units] });
+  const blocks = shown.split('\n\n');
+  const having = (line: string): string[] => units.filter((_, index) => blocks[index]?.split('\n').includes(line));
+  return { active: having('ActiveState=active'), enabled: having('UnitFileState=enabled') };
+}
+
+async function readNetworkManager(): Promise<Machine['networkManager']> {
+  const name = 'org.freedesktop.NetworkManager';
+  const object = [name, '/org/freedesktop/NetworkManager/DnsManager', `${name}.DnsManager`];
+  const shown = await runTool({ argv: ['busctl', 'get-property', ...object, 'Mode', 'RcManager'] });
+  const [mode = '', writer = ''] = shown.split('\n').map((line) => line.split('"')[1]);
+  if (mode !== 'dnsmasq' && writer !== 'symlink' && writer !== 'file') return undefined;
+  return { mode, resolvConf: (await textOf('/run/NetworkManager/resolv.conf')) ?? '' };
+}
+
+async function readPort53(): Promise<string[]> {
+  const listed = await runTool({ argv: ['ss', '--no-header', '--udp', '--listening', '--numeric', 'sport = :53'] });
+  const sockets = listed.split(/\s+/).filter((word) => word.endsWith(':53'));
+  const hosts = sockets.map((word) => word.slice(0, -':53'.length).replace(/[[\]]|%lo$/g, ''));
+  return hosts.map((host) => (host === '0.0.0.0' ? '*' : host));
+}
+
+/** The units of Debian and RHEL both read this directory, without the leftovers of their package managers. */
+function faultOf(dnsmasq: string): Promise<string | undefined> {
+  const directory = '--conf-dir=/etc/dnsmasq.d,.dpkg-dist,.dpkg-old,.dpkg-new,.rpmnew,.rpmsave,.rpmorig';
+  return runTool({ argv: [dnsmasq, '--test', directory] }).then(() => undefined, messageOf);
+}
+
+async function isLocked(): Promise<boolean> {
+  const isMounted = (await textOf('/proc/self/mounts'))?.includes(` ${resolvConf} `) === true;
+  return isMounted || (await access(resolvConf, constants.W_OK).catch(codeOf)) === 'EPERM';
+}
+
+async function runningWriter(): Promise<string | undefined> {
+  for (const id of (await readdir('/proc').catch(absent)) ?? []) {
+    const name = /^\d+$/.test(id) ? (await textOf(`/proc/${id}/comm`))?.trim() : undefined;
+    if (name !== undefined && otherWriters.includes(name)) return name;
+  }
+  return undefined;
+}
+
+function textOf(path: string): Promise<string | undefined> {
+  return readFile(path, 'utf8').catch(absent);
+}
+
+/** The file is missing, is no link, was that of an ended process, or is hidden from a user who may not change it either. */
+function absent(error: unknown): undefined {
+  if (['ENOENT', 'ENOTDIR', 'EINVAL', 'ESRCH', 'EACCES', 'EPERM'].includes(codeOf(error))) return undefined;
+  throw error;
+}

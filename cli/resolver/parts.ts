@@ -1,0 +1,129 @@
+// The files that a set-up can have, and the commands that lead from one set of them to another.
+// choice.ts decides which of them a machine needs. Pure.
+
+import { posix } from 'node:path';
+import { resolvedUnitPath } from '../../common/config/forwarding-rules.ts';
+import type { Command } from '../../registry/virtual/network-tools.ts';
+
+export const mark = '# Written by "rollcall resolver setup". Its flag --undo removes this file.';
+/** Where dnsmasq listens. */
+export const localServer = '127.0.0.1';
+export const profileId = 'rollcall-dns';
+
+/** Its commands are lines of a POSIX shell, and each can be repeated. */
+interface Part {
+  readonly path: string;
+  readonly mode?: string;
+  /** The unit that the file defines. */
+  readonly unit?: string;
+  readonly afterWrite?: readonly string[];
+  readonly beforeDelete?: readonly string[];
+  readonly afterDelete?: readonly string[];
+}
+
+function unitPart(path: string): Part {
+  const unit = posix.basename(path);
+  return {
+    path,
+    unit,
+    // `enable` also makes systemd read the file.
+    afterWrite: [`systemctl enable --quiet ${unit}`, `systemctl restart ${unit}`],
+    beforeDelete: [`systemctl disable --quiet --now ${unit}`, `systemctl reset-failed ${unit} 2> /dev/null || true`],
+    afterDelete: ['systemctl daemon-reload'],
+  };
+}
+
+/** A file that another program reads when it is told to. A program that was turned off since stays off. */
+function settingsPart(path: string, { of, reload }: { readonly of: string; readonly reload: string }): Part {
+  const isInUse = `systemctl is-active --quiet ${of} || systemctl is-failed --quiet ${of}`;
+  return { path, afterWrite: [reload], afterDelete: [`if ${isInUse}; then ${reload}; fi`] };
+}
+
+const line = `nameserver ${localServer}`;
+const listIn = (file: string): string =>
+  `if [ -s ${file} ]; then sed -i -e "1i ${line}" -e "/^${line}$/d" ${file}; else umask 022; echo ${line} > ${file}; fi`;
+/** A link belongs to a resolver that was installed later. */
+const unlistIn = (file: string): string => `[ -L ${file} ] || [ ! -f ${file} ] || sed -i "/^${line}$/d" ${file}`;
+/** dhcpcd puts this file before the servers of a lease. */
+const head = '/etc/resolv.conf.head';
+const profilePath = `/etc/NetworkManager/system-connections/${profileId}.nmconnection`;
+
+/** Name servers come before the parts that list them. */
+const table = {
+  resolved: unitPart(resolvedUnitPath),
+  forwarder: unitPart('/etc/systemd/system/rollcall-dnsmasq.service'),
+  dnsmasq: settingsPart('/etc/dnsmasq.d/rollcall.conf', { of: 'dnsmasq', reload: 'systemctl restart dnsmasq' }),
+  plugin: settingsPart('/etc/NetworkManager/dnsmasq.d/rollcall.conf', {
+    of: 'NetworkManager',
+    reload: 'nmcli general reload dns-full',
+  }),
+  profile: {
+    path: profilePath,
+    mode: '600',
+    afterWrite: [`nmcli connection load ${profilePath}`, `nmcli connection up ${profileId}`],
+    beforeDelete: [`if nmcli connection show ${profileId} > /dev/null; then nmcli connection delete ${profileId}; fi`],
+  },
+  dhclient: { path: '/etc/dhcp/dhclient-enter-hooks.d/rollcall' },
+  listing: {
+    path: '/etc/rollcall/added-nameserver',
+    afterWrite: [listIn(head), listIn('/etc/resolv.conf')],
+    beforeDelete: [unlistIn(head), `[ -s ${head} ] || rm -f ${head}`, unlistIn('/etc/resolv.conf')],
+  },
+} satisfies Record<string, Part>;
+
+export type PartName = keyof typeof table;
+export const parts: Readonly<Record<PartName, Part>> = table;
+export const partNames = Object.keys(table) as PartName[];
+
+/** The text of each file that exists. */
+export type Files = { readonly [name in PartName]?: string };
+
+export function isMarked(text: string | undefined): boolean {
+  return text?.startsWith(mark) === true;
+}
+
+export interface Change {
+  readonly from: Files;
+  readonly to: Files;
+}
+
+/** Whether the change would leave every file as it is. */
+export function isDone({ from, to }: Change): boolean {
+  return partNames.every((name) => to[name] === (isMarked(from[name]) ? from[name] : undefined));
+}
+
+/** The change that puts back what this one replaces or deletes. */
+export function reversed({ from, to }: Change): Change {
+  const touched = Object.entries(from).filter(([name, text]) => name in to || isMarked(text));
+  return { from: to, to: Object.fromEntries(touched) };
+}
+
+export function commandsOf({ from, to }: Change): Command[] {
+  const obsolete = partNames.filter((name) => isMarked(from[name]) && to[name] === undefined);
+  const deletions = obsolete.reverse().flatMap((name) => {
+    const { afterDelete = [], beforeDelete = [], path } = parts[name];
+    return [...beforeDelete, `rm -f ${path}`, ...afterDelete].map(shell);
+  });
+  const writes = partNames.flatMap((name) => {
+    const [old, text] = [from[name], to[name]];
+    if (text === undefined) return [];
+    const { afterWrite = [], mode = '644', path } = parts[name];
+    // Every program that reads one of these directories skips the names that end with a tilde.
+    const next = `${path}.new~`;
+    const write = `install -D -m ${mode} /dev/null ${next} && cat > ${next} && sync ${next} && mv ${next} ${path}`;
+    return [
+      ...(old === undefined || isMarked(old) ? [] : [shell(`cp -p ${path} ${path}~`)]),
+      { ...shell(write), input: text },
+      ...afterWrite.map(shell),
+    ];
+  });
+  const commands = [...deletions, ...writes];
+  return commands.length === 0 ? [] : [...commands, shell('sync --file-system /etc')];
+}
+
+/** systemd gives a unit 90 s to start. */
+const timeoutMs = 100_000;
+
+function shell(text: string): Command {
+  return { argv: /^[\w ./~-]+$/.test(text) ? text.split(' ') : ['sh', '-c', text], timeoutMs };
+}
