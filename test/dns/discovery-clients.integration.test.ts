@@ -16,7 +16,7 @@ function write(t: ExecutionContext, name: string, text: (directory: string) => s
   return directory;
 }
 
-/** The addresses of the servers that HAProxy has found. */
+/** The addresses and weights of the servers that HAProxy has found. */
 function serversOf(socketPath: string): Promise<string[]> {
   return new Promise((resolve, reject) => {
     let text = '';
@@ -31,14 +31,14 @@ function serversOf(socketPath: string): Promise<string[]> {
         .slice(2)
         .map((line) => line.split(' '));
       const places = rows.flatMap(([, , , , address, ...rest]) =>
-        address?.includes('.') ? [`${address}:${rest[13]}`] : [],
+        address?.includes('.') ? [`${address}:${rest[13]} ${rest[2]}`] : [],
       );
       resolve(places.sort());
     });
   });
 }
 
-withTools('haproxy')('HAProxy follows the instances of a service', async (t) => {
+withTools('haproxy')('HAProxy follows the instances of a service, and their weights in steps of 256', async (t) => {
   const { port, etcd } = await startDns(t, []);
   etcd.put('/rollcall/services/web/a', '127.0.0.2:8001');
   etcd.put('/rollcall/services/web/b', '127.0.0.3:8002');
@@ -69,10 +69,11 @@ backend web
       const servers = await serversOf(join(directory, 'socket')).catch(() => []);
       return servers.join() === places.join();
     });
-  await follows('127.0.0.2:8001', '127.0.0.3:8002');
+  await follows('127.0.0.2:8001 1', '127.0.0.3:8002 1');
   etcd.delete('/rollcall/services/web/a');
-  etcd.put('/rollcall/services/web/c', '127.0.0.4:8003');
-  await follows('127.0.0.3:8002', '127.0.0.4:8003');
+  etcd.put('/rollcall/services/web/c', JSON.stringify({ address: '127.0.0.4', port: 8003, weight: 256 }));
+  etcd.put('/rollcall/services/web/d', JSON.stringify({ address: '127.0.0.5', port: 8004, weight: 768 }));
+  await follows('127.0.0.3:8002 1', '127.0.0.4:8003 1', '127.0.0.5:8004 3');
   t.pass();
 });
 
