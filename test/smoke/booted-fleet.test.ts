@@ -12,7 +12,7 @@ import { buildPackages, missingBuilder } from './build-packages.ts';
 
 const test = testUnless(missingBuilder ?? (await missingMachine()) ?? missingIsolation('ansible-playbook', 'ssh'));
 const playbook = join(import.meta.dirname, '../../../deploy/ansible/rollcall.yml');
-const packages = ['iproute2', 'nftables', 'openssh-server', 'python3-apt', 'systemd-resolved'];
+const packages = ['conntrack', 'iproute2', 'nftables', 'openssh-server', 'python3-apt', 'systemd-resolved'];
 const names = ['core-1', 'core-2', 'core-3', 'web-4', 'web-5'];
 const addressOf = (name: string): string => `10.0.9.1${name.at(-1)}`;
 const listOf = (some: readonly string[]) => ({

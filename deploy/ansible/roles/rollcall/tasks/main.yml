@@ -12,12 +12,6 @@
       Set rollcall_package, list the core nodes in the group rollcall_core, run them with "serial: 1",
       and keep line breaks and data directories out of rollcall_settings.
 
-- name: Check that systemd-resolved runs, or else set rollcall_resolved to false
-  ansible.builtin.command: systemctl is-active systemd-resolved
-  changed_when: false
-  check_mode: false
-  when: rollcall_resolved | bool
-
 - name: Check that the role would not take over an installation of another kind
   ansible.builtin.shell: |
     refuse() { echo "$1. See docs/ansible.md." >&2; exit 1; }
@@ -59,10 +53,6 @@
   ansible.builtin.systemd: { name: rollcall-backup.timer, enabled: true, state: started }
   when: rollcall_is_core
 
-- name: Forward Rollcall's domain
-  ansible.builtin.import_tasks: resolved.yml
-  when: rollcall_resolved | bool
-
 - name: Wait until the machine reaches the cluster
   ansible.builtin.command: rollcall get /rollcall/none
   register: rollcall_health
@@ -71,3 +61,14 @@
   delay: 2
   changed_when: false
   check_mode: false
+
+- name: Forward Rollcall's domain
+  ansible.builtin.command: rollcall resolver setup
+  register: rollcall_setup
+  changed_when: rollcall_setup.stdout is match('wrote ')
+  failed_when: rollcall_setup.rc != 0 and 'unknown command' not in rollcall_setup.stderr
+  when: rollcall_resolved | bool and not ansible_check_mode
+
+- name: Forward it with a package of 0.5.0 or older, which lacks that command
+  ansible.builtin.import_tasks: resolved.yml
+  when: rollcall_setup.rc | default(0) != 0

@@ -1,6 +1,22 @@
-- name: Install the programs that virtual addresses and the guard need
-  ansible.builtin.package:
-    name: [nftables, "{{ 'iproute2' if rollcall_is_debian else 'iproute' }}"]
+- name: Find the missing packages that the resolver, virtual addresses and the guard need
+  ansible.builtin.shell: |
+    need() { command -v "$1" > /dev/null || echo "${{ 2 if rollcall_is_debian else 3 }}"; } # PROGRAM DEB RPM
+    need nft nftables nftables
+    need ip iproute2 iproute
+    {% if rollcall_guard | bool %}
+    need conntrack conntrack conntrack-tools
+    {% endif %}
+    {% if rollcall_resolved | bool %}
+    systemctl is-active --quiet systemd-resolved || need dnsmasq dnsmasq-base dnsmasq
+    {% endif %}
+  register: rollcall_missing
+  changed_when: rollcall_missing.stdout != ''
+  check_mode: false
+
+# A new machine has no package lists, and old lists name versions that are gone.
+- name: Install them
+  ansible.builtin.package: { name: "{{ rollcall_missing.stdout_lines }}", update_cache: true }
+  when: rollcall_missing.changed and not ansible_check_mode
 
 - name: Copy the package
   ansible.builtin.copy: { src: "{{ rollcall_package }}", dest: "{{ rollcall_copy }}", mode: "0644" }
