@@ -3,10 +3,14 @@
 
 import type { commonOptions } from '../common/config/common-options.ts';
 import type { Environment } from '../common/config/environment.ts';
+import { formatHostPort, type HostPort } from '../common/config/host-port.ts';
 import { environmentNames, loadOptions } from '../common/config/load-options.ts';
 import type { OptionTable, OptionValues } from '../common/config/option.ts';
 import { type Logger, silentLogger } from '../common/log.ts';
 import { LogFeed } from '../common/log-feed.ts';
+import { AwaitedAddresses } from '../common/port/listener/awaited-addresses.ts';
+import { bindEarly } from '../common/port/listener/bind.ts';
+import { hasAddress } from '../common/port/listener/free-bind.ts';
 import { keepSockets, keepSocketsOnRequest, keepsSockets } from '../common/port/listener/kept-sockets.ts';
 import { ProxyInstead } from '../common/port/serve/proxy-mode.ts';
 import type { Clock } from '../common/runtime/clock.ts';
@@ -78,6 +82,9 @@ async function run(name: ServingName, argv: readonly string[], context: RunConte
   leaving.signal.addEventListener('abort', () => sockets?.leave('SIGINT'));
   if (earlySignal !== undefined) sockets?.leave(earlySignal);
   const { leaveExitCode = 0, leaveOnTerminate } = loaded.values as Partial<LeaveValues>;
+  const flagOf = (place: string): string | undefined => flagWith(place, loaded.values);
+  const awaited = name === 'server' ? undefined : new AwaitedAddresses({ ...environment, hasAddress, flagOf });
+  bindEarly(awaited);
   const start = (): Promise<RunningRole> =>
     module
       .start(loaded.values as never, environment)
@@ -93,6 +100,7 @@ async function run(name: ServingName, argv: readonly string[], context: RunConte
         }),
     announce: (role) => {
       sockets?.dropUnused();
+      void awaited?.start();
       allocateYoung();
       shell.print(`ready: ${role.addresses.join(', ')}\n`);
     },
@@ -102,8 +110,20 @@ async function run(name: ServingName, argv: readonly string[], context: RunConte
     shell,
     log,
     clock: context.clock,
-  }).finally(() => sockets?.exit());
+  }).finally(() => {
+    void awaited?.close();
+    sockets?.exit();
+  });
   return leaving.signal.aborted && exitCode === 0 ? leaveExitCode : exitCode;
+}
+
+/** The flag whose value has `host:port`: alone, in a URL, or in a route. */
+function flagWith(place: string, values: object): string | undefined {
+  const textOf = (value: unknown): string =>
+    value instanceof Object && 'port' in value ? formatHostPort(value as HostPort) : String(value);
+  const [key] =
+    Object.entries(values).find(([, value]) => [value].flat().map(textOf).join().split(/[,/=]/).includes(place)) ?? [];
+  return key && `--${key.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
 }
 
 /**

@@ -7,7 +7,7 @@ import { closeSync } from 'node:fs';
 import { SocketAddress } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { addressOctets } from '../common/host/address-octets.ts';
-import { assert } from '../common/runtime/assert.ts';
+import { freeBindOption, socketName } from '../common/port/listener/free-bind.ts';
 import { loadCLibrary } from '../common/runtime/c-library.ts';
 
 /**
@@ -122,6 +122,8 @@ export class DatagramBatches {
       if (isShared) this.#share(fd);
       // `::` includes IPv4, also where the system's default is different (net.ipv6.bindv6only).
       if (!isV4) check('setsockopt', setOption(fd, ipv6Level, onlyIpv6, Buffer.alloc(4), 4));
+      // The TCP listener has decided whether the address may be missing. If this fails, `bind` reports it.
+      setOption(fd, ...freeBindOption, Buffer.of(1, 0, 0, 0), 4);
       check('bind', bind(fd, name, name.length));
       return fd;
     } catch (error) {
@@ -267,18 +269,6 @@ class Messages {
   from(slot: number): Buffer {
     return this.#starts[slot]!;
   }
-}
-
-/** An address and port as the structure `sockaddr_in` or `sockaddr_in6`. */
-function socketName(host: string, port: number): Buffer {
-  const octets = addressOctets(host);
-  assert(octets !== undefined, 'the host is an IP address');
-  const isV4 = octets.length === 4;
-  const name = Buffer.alloc(isV4 ? 16 : nameOctets);
-  name.writeUInt16LE(isV4 ? inet : inet6, 0);
-  name.writeUInt16BE(port, 2);
-  octets.copy(name, isV4 ? 4 : 8);
-  return name;
 }
 
 /** `10.0.0.1` as a number. */

@@ -56,6 +56,8 @@ export interface HostAddressOptions extends TaskEnvironment {
 
 /** How often to read the addresses of the interfaces; this is one system call. */
 const lookMs = 2_000;
+/** For so many looks after the start or a change, routes may follow, and IPv6 addresses become usable. */
+const settlingLooks = 3;
 /** How often to read the member list, because a cluster may grow beyond this host. */
 const askMs = 60_000;
 const timeoutMs = 5_000;
@@ -79,6 +81,7 @@ class FollowedAddress implements HostAddress {
   #answering: readonly string[] = [];
   #found: AddressFinding | undefined;
   #addresses: string;
+  #settlingLooks = settlingLooks;
 
   constructor(options: HostAddressOptions) {
     this.#options = options;
@@ -106,7 +109,10 @@ class FollowedAddress implements HostAddress {
 
   #look(): void {
     const addresses = this.#options.network.addresses();
+    // A route may come without a new address.
+    if (this.#settlingLooks-- > 0 || this.problem !== undefined) this.#deciding.want();
     if (addresses.length === 0 || addresses.join() === this.#addresses) return;
+    this.#settlingLooks = settlingLooks;
     this.#addresses = addresses.join();
     this.#options.sockets?.closeUnlessFrom(new Set(addresses));
     void this.#deciding.runNow();
@@ -159,6 +165,7 @@ class FollowedAddress implements HostAddress {
 function withPatience(network: HostNetwork, clock: Clock): HostNetwork {
   return {
     addresses: () => network.addresses(),
+    guestAddresses: () => network.guestAddresses?.() ?? [],
     sourceTo: (destination) => network.sourceTo(destination),
     lookup: (name) => withDeadline(clock, lookupMs, network.lookup(name), () => []),
   };

@@ -21,6 +21,8 @@ export interface ClusterPlace {
    * not they answer.
    */
   readonly current?: { readonly address: string; readonly endpoints: readonly string[] } | undefined;
+  /** The endpoints have not answered yet. Without a route to one, the network may still be coming. */
+  readonly needsRoute?: boolean;
 }
 
 /** `reason` completes "… is the address of this host: " and "no address: ". */
@@ -41,6 +43,9 @@ export async function findAddress(place: ClusterPlace, network: HostNetwork): Pr
   const known = await waysTo(current?.endpoints ?? []);
   const remote = known.find((way) => isRemote(way) && way.source === current?.address) ?? endpoints.find(isRemote);
   if (remote !== undefined) return startOf(remote);
+  if (place.needsRoute && endpoints.every(({ source }) => source === undefined)) {
+    return found(undefined, `this host cannot resolve, or has no route to, ${place.endpoints.join(', ')}`);
+  }
 
   const members: Way[] = [];
   for (const kind of ['clientUrls', 'peerUrls'] as const) {
@@ -55,19 +60,23 @@ export async function findAddress(place: ClusterPlace, network: HostNetwork): Pr
   const loopback = endpoints.some(({ source }) => source === '::1') ? '::1' : '127.0.0.1';
   if (isCluster && members.every(({ url }) => saysLoopback(url))) return found(loopback, 'the cluster is on loopback');
 
+  // During a boot, bridges and self-assigned addresses may be there before the network is.
+  const guests = new Set(network.guestAddresses?.());
+  const isLasting = (address: string | undefined): boolean => isPublic(address) && !address.startsWith('169.254.');
   for (const destination of farAway) {
     const source = await network.sourceTo(destination);
-    if (isPublic(source)) return found(source, 'the default route starts there');
+    if (isLasting(source)) return found(source, 'the default route starts there');
   }
-  const rest = [...own].filter((address) => isPublic(address) && !address.startsWith('169.254.'));
+  const rest = [...own].filter((address) => isLasting(address) && !guests.has(address));
   const [only, ...others] = rest.some(isIPv4) ? rest.filter(isIPv4) : rest;
   if (only !== undefined && others.length === 0) return found(only, 'it is the only one');
   if (only !== undefined) {
     return { address: undefined, reason: `there are several candidates: ${[only, ...others].join(', ')}` };
   }
   // Some names lead to loopback here but elsewhere on other hosts. However, this host has no route
-  // to others.
-  if (isCluster && members.every(({ isLoopback }) => isLoopback)) return found(loopback, 'the cluster is on loopback');
+  // to others, and has never had one.
+  if (isCluster && !isPublic(current?.address) && members.every(({ isLoopback }) => isLoopback))
+    return found(loopback, 'the cluster is on loopback');
   return { address: undefined, reason: 'this host has none that other hosts can connect to' };
 }
 

@@ -12,6 +12,8 @@ export interface HostNetwork {
    * Empty if the system refuses to list them.
    */
   addresses(): readonly string[];
+  /** Those of them that face this machine's containers and virtual machines. */
+  guestAddresses?(): readonly string[];
   /** Addresses in the order in which a connection would try them; empty if the name is unknown. */
   lookup(name: string): Promise<readonly string[]>;
   /** The local address that packets to `destination` would have; undefined without a route. */
@@ -21,21 +23,16 @@ export interface HostNetwork {
 /** The bridge of `rollcall virtual setup`. Its address is of no use to other machines. */
 export const virtualBridge = 'rollcall-v';
 
+/** The names that Docker, Podman, CNI, libvirt, LXC, LXD and Incus give their bridges. */
+const guestBridge =
+  /^(?:(?:docker|podman|cni-podman|cni|virbr|lxcbr|lxdbr|incusbr)\d+|docker_gwbridge|br-[\da-f]{12})$/;
+
 /** Connecting a UDP socket sends nothing but requires a port; this is the discard port. */
 const routePort = 9;
 
 export const hostNetwork: HostNetwork = {
-  addresses() {
-    try {
-      const interfaces = Object.entries(networkInterfaces()).flatMap(([name, list = []]) =>
-        name === virtualBridge ? [] : list,
-      );
-      return interfaces.map(({ address }) => withoutZone(address));
-    } catch {
-      // This process lacks the permission, or has too many open files.
-      return [];
-    }
-  },
+  addresses: () => addressesOn((name) => name !== virtualBridge),
+  guestAddresses: () => addressesOn((name) => guestBridge.test(name)),
   async lookup(name) {
     try {
       return (await systemAddresses(name)).map(({ address }) => address);
@@ -58,6 +55,16 @@ export const hostNetwork: HostNetwork = {
       socket.connect(routePort, destination);
     }),
 };
+
+function addressesOn(isWanted: (name: string) => boolean): string[] {
+  try {
+    const interfaces = Object.entries(networkInterfaces()).flatMap(([name, list = []]) => (isWanted(name) ? list : []));
+    return interfaces.map(({ address }) => withoutZone(address));
+  } catch {
+    // This process lacks the permission, or has too many open files.
+    return [];
+  }
+}
 
 function withoutZone(address: string): string {
   return address.split('%')[0] ?? address;

@@ -77,5 +77,6 @@ export function isOutage({ code }: Pick<TaskFailure, 'code'>): boolean {
 /** What an operator can do about this kind of error, if that is the same for all tasks. */
 export function adviceFor({ code }: Pick<TaskFailure, 'code'>): string | undefined {
   if (code === 'PERMISSION_DENIED') return 'its user lacks a right: run "rollcall auth setup" for it again';
+  if (code === 'ADDRESS_MISSING') return 'correct the address if it is mistyped, or wait for its interface';
   return code === 'ENOSPC' || code === 'EDQUOT' ? 'free some space on its disk' : undefined;
 }

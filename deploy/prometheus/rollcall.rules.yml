@@ -122,7 +122,8 @@ groups:
           description: "Run: rollcall doctor"
       # The label `error` changes with the error, so the value measures the time, and not `for`.
       - alert: RollcallTaskFailing
-        expr: max without (error) (rollcall_task_failing_seconds) > 300
+        # The bridge of a container engine may be missing for as long as no container runs.
+        expr: max without (error) (rollcall_task_failing_seconds{error!="ADDRESS_MISSING"}) > 300
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has been unable to {{ $labels.task }} for {{ $value | humanizeDuration }}"

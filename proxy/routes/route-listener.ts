@@ -4,7 +4,7 @@
 import type { Server, Socket } from 'node:net';
 import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
 import type { Logger } from '../../common/log.ts';
-import { bind, unbind } from '../../common/port/listener/bind.ts';
+import { bind, stopAwaiting, unbind } from '../../common/port/listener/bind.ts';
 import { createBurstServer } from '../../common/port/listener/burst-server.ts';
 import { reservePort } from '../../common/port/listener/kernel-tcp.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
@@ -55,6 +55,7 @@ export class RouteListener {
     // Another route may want the port in this turn.
     this.#stopListening();
     this.#release();
+    stopAwaiting(this.address);
     return closed;
   }
 

@@ -24,6 +24,8 @@ export class ProblemList {
   readonly onChange: Changes = toldTo(this.#listeners);
 
   constructor(tasks: TaskList | undefined) {
+    // In a slow start, a task may have been failing for long.
+    this.set('tasks', taskProblems(tasks));
     tasks?.onChange(() => this.set('tasks', taskProblems(tasks)));
   }
 

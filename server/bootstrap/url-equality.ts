@@ -16,7 +16,9 @@ export const resolveMsMax = 30_000;
 const retryMs = 1_000;
 
 /** `reason` has etcd's message. */
-export type UrlComparison = { readonly equal: true } | { readonly equal: false; readonly reason: string };
+export type UrlComparison =
+  | { readonly equal: true }
+  | { readonly equal: false; readonly reason: string; readonly isUnresolved?: true };
 
 const equal: UrlComparison = { equal: true };
 
@@ -35,7 +37,7 @@ export async function compareUrls(
     const placesB = await resolveAll(b, environment, deadlineMs);
     return match(placesA, placesB);
   } catch (error) {
-    return { equal: false, reason: messageOf(error) };
+    return { equal: false, reason: messageOf(error), isUnresolved: true };
   }
 }
 

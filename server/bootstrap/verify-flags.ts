@@ -1,7 +1,7 @@
 // Checks the flags of a member without data against each other (etcd server/config:
 // VerifyBootstrap, VerifyJoinExisting). A member with data ignores these flags, as in etcd.
 
-import { UsageError } from '../../common/runtime/role.ts';
+import { StartError, UsageError } from '../../common/runtime/role.ts';
 import type { BootstrapEnvironment } from './environment.ts';
 import { compareUrls } from './url-equality.ts';
 import { formatUrlsMap, hasDuplicateUrl, type UrlsMap } from './urls-map.ts';
@@ -12,7 +12,7 @@ export interface LocalMember {
   readonly advertisePeerUrls: readonly string[];
 }
 
-/** Rejects with a UsageError that has etcd's message. */
+/** Rejects with etcd's message: in a StartError if a name does not resolve, else in a UsageError. */
 export async function verifyFounder(
   local: LocalMember,
   map: UrlsMap,
@@ -53,17 +53,19 @@ async function refuseOtherUrls(
   const comparison = await compareUrls(advertised, listed, environment);
   if (comparison.equal) return;
   const { reason } = comparison;
+  // The network may still be coming, and the unit does not start again after a UsageError.
+  const Refusal = comparison.isUnresolved ? StartError : UsageError;
   const notAdvertised = listed.filter((url) => !advertised.includes(url)).map((url) => `${name}=${url}`);
   const flag = `--initial-advertise-peer-urls=${advertised.join(',')}`;
   if (notAdvertised.length > 0) {
-    throw new UsageError(`--initial-cluster has ${notAdvertised.join(',')} but missing from ${flag} (${reason})`);
+    throw new Refusal(`--initial-cluster has ${notAdvertised.join(',')} but missing from ${flag} (${reason})`);
   }
   const cluster = advertised.map((url) => `${name}=${url}`).join(',');
   const notListed = advertised.filter((url) => !listed.includes(url));
   if (notListed.length > 0) {
-    throw new UsageError(
+    throw new Refusal(
       `--initial-advertise-peer-urls has ${notListed.join(',')} but missing from --initial-cluster=${cluster}`,
     );
   }
-  throw new UsageError(`failed to resolve ${advertised.join(',')} to match --initial-cluster=${cluster} (${reason})`);
+  throw new Refusal(`failed to resolve ${advertised.join(',')} to match --initial-cluster=${cluster} (${reason})`);
 }

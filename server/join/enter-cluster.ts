@@ -144,8 +144,9 @@ function refuseJoiningOptions(given: ServerValues): undefined {
 async function ownAddress(token: JoinToken | undefined, { log }: RoleEnvironment): Promise<string> {
   const endpoints = token?.endpoints.map(endpointUrl) ?? [];
   const members = endpoints.map((url) => ({ clientUrls: [url], peerUrls: [url] }));
-  const { address, reason } = await findAddress({ endpoints, members }, hostNetwork);
-  if (address === undefined) throw new UsageError(`--address: is required, because ${reason}`);
+  const { address, reason } = await findAddress({ endpoints, members, needsRoute: endpoints.length > 0 }, hostNetwork);
+  // The network may still be coming, and the unit does not start again after a UsageError.
+  if (address === undefined) throw new StartError(`--address: is required, because ${reason}`);
   log.info(`${address} is the address of this node: ${reason}; --address chooses another`);
   return address;
 }

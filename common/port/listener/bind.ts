@@ -1,12 +1,15 @@
 // Makes a server listen on a TCP address or a Unix socket. Node removes the file of a Unix socket
 // when the server closes, but a killed server leaves it, and then no server can listen there. So an
 // abandoned file is replaced. A TCP socket may outlive the process: kept-sockets.ts. It
-// is marked, so that no proxy on this machine leads clients to it: port-marks.ts.
+// is marked, so that no proxy on this machine leads clients to it: port-marks.ts. Its address may come
+// later: DESIGN.md.
 
 import { lstat, unlink } from 'node:fs/promises';
 import { type AddressInfo, connect, type ListenOptions, type Server } from 'node:net';
 import type { HostPort } from '../../config/host-port.ts';
 import { systemAddresses } from '../../host/system-lookup.ts';
+import type { AwaitedAddresses } from './awaited-addresses.ts';
+import { listenFreely } from './free-bind.ts';
 import { dropKept, openKept, type SocketPlace } from './kept-sockets.ts';
 import { markPort } from './port-marks.ts';
 import { descriptorOf } from './socket-facts.ts';
@@ -19,6 +22,19 @@ export interface BindOptions extends HostPort {
   readonly mayBeInstance?: boolean | undefined;
 }
 
+/** Like the kept sockets, it belongs to the whole process. */
+let awaited: AwaitedAddresses | undefined;
+
+/** From now on, an address that this machine lacks is no error; `addresses` reports it. */
+export function bindEarly(addresses: AwaitedAddresses | undefined): void {
+  awaited = addresses;
+}
+
+/** Call this when the settings no longer have the place, while the role continues. */
+export function stopAwaiting(place: HostPort): void {
+  awaited?.delete(place);
+}
+
 /**
  * Resolves with the address, which has the chosen port if `port` was 0. Rejects with Node's error.
  */
@@ -29,7 +45,9 @@ export async function bind(server: Server, wanted: BindOptions): Promise<HostPor
   const place = path === undefined ? { ...(address === '' ? {} : { host: address }), port } : { path };
   await listenKept(server, place, { transport: 'tcp', ...wanted });
   if (path !== undefined) return { host, port, path };
-  const bound = { host, port: (server.address() as AddressInfo).port };
+  const actual = server.address() as AddressInfo;
+  const bound = { host, port: actual.port };
+  awaited?.add(bound, actual.address);
   if (wanted.mayBeInstance === true) return bound;
   try {
     // Clients can connect to a kept port between two processes, so its mark is kept as well.
@@ -55,7 +73,16 @@ export function unbind(server: Server, place: HostPort, closed: () => void): voi
 
 function listenKept(server: Server, place: ListenOptions, kept: SocketPlace): Promise<void> {
   return openKept(kept, async (inherited) => {
-    await listening(server, inherited === undefined ? place : { fd: inherited });
+    await listening(server, inherited === undefined ? place : { fd: inherited }).catch(
+      async (error: NodeJS.ErrnoException & { readonly address?: string }) => {
+        const mayComeLater = awaited !== undefined && error.code === 'EADDRNOTAVAIL';
+        const fd = mayComeLater
+          ? await listenFreely({ host: error.address ?? '', port: kept.port }, backlog)
+          : undefined;
+        if (fd === undefined) throw error;
+        await listening(server, { fd });
+      },
+    );
     return descriptorOf(server);
   });
 }

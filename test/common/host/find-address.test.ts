@@ -13,6 +13,7 @@ function networkOf({ addresses, routes, names = {} }: Host): HostNetwork {
   const own = ['127.0.0.1', '::1', ...addresses];
   return {
     addresses: () => own,
+    guestAddresses: () => own.filter((address) => address === '172.17.0.1'),
     lookup: async (name) => names[name] ?? [],
     async sourceTo(destination) {
       if (own.includes(destination)) return destination;
@@ -142,6 +143,34 @@ const cases: readonly (readonly [title: string, host: Host, place: ClusterPlace,
     { addresses: [], routes: {}, names: host.names! },
     { endpoints: ['http://me:2379'], members: [member('http://me:2379')] },
     '127.0.0.1',
+  ],
+  [
+    'the bridge of containers is there before the network',
+    { addresses: ['172.17.0.1'], routes: {} },
+    { endpoints: ['unix:///x'], members: [] },
+    undefined,
+  ],
+  [
+    'a self-assigned address has the default route',
+    { addresses: ['169.254.3.4'], routes: { default: '169.254.3.4' } },
+    { endpoints: ['unix:///x'], members: [] },
+    undefined,
+  ],
+  [
+    'a node that joins has no route to the cluster yet',
+    { addresses: ['10.0.2.15'], routes: {} },
+    { endpoints: ['https://10.1.2.9:2379'], members: [], needsRoute: true },
+    undefined,
+  ],
+  [
+    'a host that has lost its network does not change to loopback',
+    { addresses: [], routes: {}, names: host.names! },
+    {
+      endpoints: ['http://me:2379'],
+      members: [member('http://me:2379')],
+      current: { address: '10.1.2.3', endpoints: [] },
+    },
+    undefined,
   ],
 ];
 

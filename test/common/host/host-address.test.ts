@@ -13,6 +13,7 @@ function world(failure?: Error) {
   const sockets = new OpenSockets();
   const lines: string[] = [];
   let own: readonly string[] = ['127.0.0.1', '10.0.0.5'];
+  const route = { from: '10.' };
   const log = { ...silentLogger, error: (line: string) => void lines.push(line) };
   const host = followHostAddress({
     ...{ clock, sockets, log, random: seededRandom(1), flag: '--advertise' },
@@ -26,13 +27,13 @@ function world(failure?: Error) {
     network: {
       addresses: () => own,
       lookup: async () => [],
-      sourceTo: async () => own.find((address) => address.startsWith('10.')),
+      sourceTo: async () => own.find((address) => address.startsWith(route.from)),
     },
   });
   let changes = 0;
   host.onChange(() => changes++);
   return {
-    ...{ clock, host, sockets, lines },
+    ...{ clock, host, sockets, lines, route },
     changes: () => changes,
     moveTo: (...addresses: readonly string[]) => (own = ['127.0.0.1', ...addresses]),
     fail: (error: Error) => (failure = error),
@@ -83,4 +84,14 @@ test('a host without an address reports that once, with the flag that helps, and
   await clock.runFor(2_000);
   t.is(host.current, '10.0.0.7');
   t.is(host.problem, undefined);
+});
+
+test('a route that comes after its address is noticed', async (t) => {
+  const { clock, host, moveTo, route } = world();
+  moveTo('192.168.1.5', '192.168.2.5');
+  await clock.runFor(20_000);
+  t.regex(host.problem ?? '', /several candidates/);
+  route.from = '192.168.2.';
+  await clock.runFor(2_100);
+  t.is(host.current, '192.168.2.5');
 });

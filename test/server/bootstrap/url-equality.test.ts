@@ -54,7 +54,11 @@ test('a name that never resolves ends the comparison after half a minute', async
   world.hosts.set('broken', new Error('queryA ETIMEOUT broken'));
   const startMs = world.clock.monotonicMs();
   const comparison = await world.clock.outcome(compareUrls(['http://broken:1'], ['http://10.0.0.1:1'], world));
-  t.deepEqual(comparison, { equal: false, reason: 'failed to resolve "http://broken:1" (queryA ETIMEOUT broken)' });
+  t.deepEqual(comparison, {
+    equal: false,
+    reason: 'failed to resolve "http://broken:1" (queryA ETIMEOUT broken)',
+    isUnresolved: true,
+  });
   const tookMs = world.clock.monotonicMs() - startMs;
   t.true(tookMs >= 29_000 && tookMs <= 30_000, `${tookMs} ms`);
 });

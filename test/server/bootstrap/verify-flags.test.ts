@@ -64,3 +64,7 @@ test('a joining member is identified by the URLs with which it was added, not by
   t.is(await refusal(() => verifyJoiner(local, map)), 'not refused');
   t.regex(await refusal(() => verifyJoiner({ ...local, name: 'x' }, map)), /couldn't find local name "x"/);
 });
+
+test('a name that does not resolve yet is no usage error', async (t) => {
+  t.regex(await founder({ cluster: 'infra1=http://late:2380' }), /^StartError: .*failed to resolve/);
+});
