@@ -18,6 +18,7 @@ import { closeDenied } from '../registry/intentions/guard/open-connections.ts';
 import { portsOf, rulesetOf } from '../registry/intentions/guard/ruleset.ts';
 import { defaultGuardSocket, emptyPlan, type Plan } from '../registry/intentions/plan.ts';
 import { runTool } from '../registry/virtual/network-tools.ts';
+import { checkPrivilege } from '../registry/virtual/nft-table.ts';
 import { guardSummary } from './help.ts';
 import type { RunContext } from './run-role.ts';
 import { supervise } from './supervise.ts';
@@ -70,7 +71,7 @@ export async function runGuard(argv: readonly string[], { clock, random, shell }
   for (const warning of loaded.warnings) log.warn(warning);
   // The host must be able to enter the directory of the socket, and nobody else to connect.
   process.umask(0o022);
-  await checkPrivilege().catch(fail);
+  await checkPrivilege('the guard').catch(fail);
   if (word !== '') return shell.print(`${await commands[word as keyof typeof commands](values).catch(fail)}\n`);
   return supervise({
     start: () => start(values, shell.env.SUDO_UID, { clock, log, random }).catch(fail),
@@ -83,15 +84,6 @@ export async function runGuard(argv: readonly string[], { clock, random, shell }
 
 function fail(error: unknown): never {
   throw error instanceof UsageError ? error : new StartError(messageOf(error), { cause: error });
-}
-
-async function checkPrivilege(): Promise<void> {
-  if (process.platform !== 'linux') throw new Error('the guard needs Linux');
-  await runTool({ argv: ['nft', 'list', 'tables'] }).catch((error: Error) => {
-    throw error.message.includes('not permitted')
-      ? new Error('the guard needs CAP_NET_ADMIN; run it with sudo')
-      : error;
-  });
 }
 
 async function start(values: Values, sudoUser: string | undefined, environment: TaskEnvironment): Promise<RunningRole> {

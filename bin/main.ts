@@ -36,6 +36,7 @@ async function dispatch(argv: readonly string[]): Promise<number> {
   }
   if (word === 'sync') return dispatchSync(rest);
   if (word === 'guard') return (await import('./guard.ts')).runGuard(rest, context);
+  if (isMaintain(argv)) return (await import('./virtual-maintain.ts')).runMaintain(rest.slice(1), context);
   if (word === 'dev') return (await import('./dev.ts')).runDev(rest, context);
   if (word === 'run') return (await import('./run-wrapped.ts')).runWrapped(rest, context);
   if (word === 'validate') return (await import('./validate.ts')).runValidate(rest, context);
@@ -73,13 +74,19 @@ function isConsulMode([word, source, ...flags]: readonly string[]): boolean {
   return word === 'sync' && source === 'consul' && consulModesIn(flags).length > 0;
 }
 
+function isMaintain([word, second]: readonly string[]): boolean {
+  return word === 'virtual' && second === 'maintain';
+}
+
 /** Whether the command runs until it is stopped, and prints only its log. */
 function serves(argv: readonly string[]): boolean {
+  if (isMaintain(argv)) return true;
   return !isConsulMode(argv) && ([...roleNames, 'guard', 'sync', 'dev', 'run'] as readonly unknown[]).includes(argv[0]);
 }
 
 /** The beginning of error messages: `rollcall server`. */
 function commandOf(argv: readonly string[]): string {
+  if (isMaintain(argv)) return 'rollcall virtual maintain';
   return serves(argv) ? `rollcall ${argv[0]}` : 'rollcall';
 }
 

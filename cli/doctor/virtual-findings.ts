@@ -1,6 +1,7 @@
 // What `doctor` says about the way from a virtual name to the proxy, and about the firewall on it. Pure.
 
 import type { Setup } from '../../registry/virtual/machine-setup.ts';
+import { rangeRisk } from '../../registry/virtual/range.ts';
 import { listed } from '../format/columns.ts';
 import type { ClosedChain } from '../virtual/closed-chains.ts';
 import { closedChains } from '../virtual/closed-chains.ts';
@@ -72,12 +73,13 @@ function connectionFindings({ outcome, rules, setup }: TestedWay): Finding[] {
     const advice = `the host may be frozen, or another program has the port: ss -ltnp 'sport = ${port}'`;
     return [problem(subject, `${way} is accepted, but the proxy does not answer`, advice)];
   }
+  const risk = rangeRisk(range);
   const asRoot = rules === undefined ? '; as root, doctor names the chain' : '';
   return [
     problem(
       subject,
       `${way} fails with ${outcome}`,
-      `let the firewall accept TCP to ${range.gateway}:${port}${asRoot}`,
+      `let the firewall accept TCP to ${range.gateway}:${port}${asRoot}${risk === undefined ? '' : `; ${risk}`}`,
     ),
   ];
 }

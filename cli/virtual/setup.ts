@@ -7,12 +7,13 @@ import { aliasOf, isNamedBy, overlapsOf, overlapText, setupIn } from '../../regi
 import type { Command } from '../../registry/virtual/network-tools.ts';
 import { hasBridge, ledgerDirectories, readLinks, readRoutes, runTool } from '../../registry/virtual/network-tools.ts';
 import type { VirtualRange } from '../../registry/virtual/range.ts';
-import { parseRange } from '../../registry/virtual/range.ts';
+import { parseRange, rangeRisk } from '../../registry/virtual/range.ts';
+import { rulesetOf } from '../../registry/virtual/ruleset.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, textFlag, type Verb } from '../verb.ts';
-import { guardedPort, privilegedPort, rulesOf, scriptOf, setupCommands, undoCommands } from './setup-plan.ts';
+import { guardedPort, privilegedPort, scriptOf, setupCommands, undoCommands } from './setup-plan.ts';
 
 /** The user of the package's unit. */
 const packageUser = 'rollcall';
@@ -37,6 +38,7 @@ export const virtualSetup: Verb = {
     details:
       'Adds the bridge rollcall-v with a route, and the nftables table rollcall. They last until a reboot; the unit\n' +
       'rollcall-virtual makes them again. It can be repeated, and then replaces the earlier settings.\n' +
+      'Without the unit, "rollcall virtual maintain" restores the table after each reload of the firewall.\n' +
       'The variables ROLLCALL_VIRTUAL_RANGE and ROLLCALL_VIRTUAL_INTERFACES count where a flag is missing.',
     options: {
       range: textFlag('', 'RANGE', 'IPv4 addresses that nothing else on your network uses, such as 198.18.0.0/16'),
@@ -74,7 +76,7 @@ async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<voi
   const listed =
     wishes.interface.length > 0 ? wishes.interface : (env.ROLLCALL_VIRTUAL_INTERFACES?.split(/[, ]/) ?? []);
   const interfaces = [...new Set(listed.filter((name) => name !== ''))];
-  if (!wishes.print) await runTool({ argv: ['nft', '--version'] });
+  const nftVersion = wishes.print ? '' : await runTool({ argv: ['nft', '--version'] });
   const [links, routes] = [await readLinks(), await readRoutes()];
   const overlaps = overlapsOf(range, links, routes);
   if (overlaps.length > 0) throw usageError(overlapText(range, overlaps));
@@ -94,7 +96,15 @@ async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<voi
   if (aliasOf(setup).length > aliasCharsMax)
     throw usageError('--interface: too many names; use a pattern such as br-*');
   const isBasic = !wishes.print && (await needsBasicRules(setup));
-  const commands = setupCommands(setup, { before, owners, isBasic, hasBridge: !wishes.print && hasBridge() });
+  const commands = setupCommands(setup, {
+    before,
+    owners,
+    isBasic,
+    nftVersion,
+    hasBridge: !wishes.print && hasBridge(),
+  });
+  const risk = rangeRisk(range);
+  if (risk !== undefined) out.complain(`Warning: ${risk}`);
   if (wishes.print) return out.write(scriptOf(commands));
   await runAll(commands).catch(async (error: unknown) => {
     if (before === undefined) await runAll(await undoing(setup)).catch(() => {}); // the first error says more
@@ -119,7 +129,7 @@ async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<voi
 /** Rejects if the machine takes not even those. */
 async function needsBasicRules(setup: Setup): Promise<boolean> {
   const check = async (isBasic: boolean): Promise<boolean> => {
-    await runTool({ argv: ['nft', '--check', '-f', '-'], input: rulesOf(setup, isBasic) });
+    await runTool({ argv: ['nft', '--check', '-f', '-'], input: rulesetOf(setup, { isBasic }).script });
     return isBasic;
   };
   return check(false).catch(() => check(true));

@@ -14,7 +14,7 @@ export const nodeFlag = '--max-semi-space-size=16';
 export const serverFlags: readonly string[] = ['--heap-growing-percent=30', '--initial-old-space-size=128'];
 
 /**
- * For the guard; they come after `nodeFlag`. The first two save 45 MB after changes of a large plan. The
+ * For the guard and `virtual maintain`; they come after `nodeFlag`. The first two save 45 MB after changes of a large plan. The
  * last saves 8 MB, and lets the unit forbid memory that is both writable and executable.
  */
 export const guardFlags: readonly string[] = ['--max-semi-space-size=1', '--optimize-for-size', '--jitless'];

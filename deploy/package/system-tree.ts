@@ -22,7 +22,7 @@ const launcher = `#!/bin/sh
 self=$(readlink -f "$0") && home=\${self%/bin/*} || exit
 [ ! -d "$home/lib" ] || export LD_LIBRARY_PATH="$home/lib\${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
 [ "$1" = server ] && flag='${serverFlags.join(' ')}' || flag=
-[ "$1" != guard ] || flag='${guardFlags.join(' ')}'
+case "$1 $2" in 'guard '* | 'virtual maintain') flag='${guardFlags.join(' ')}' ;; esac
 exec "$home/bin/node" ${nodeFlag} $flag "$home/program/main.js" "$@"
 `;
 

@@ -76,6 +76,12 @@ export function parseRange(text: string): VirtualRange | string {
   return new VirtualRange(block.first, block.bits);
 }
 
+/** Why a valid range may not work. Tailscale can start later, and has no route for its whole block. */
+export function rangeRisk(range: Block): string | undefined {
+  if (!range.overlaps(Block.parse('100.64.0.0/10')!)) return undefined;
+  return `${range} overlaps 100.64.0.0/10, whose packets Tailscale drops; beside Tailscale, use a range such as 198.18.0.0/16`;
+}
+
 export function numberOf(address: string): number | undefined {
   return isIPv4(address) ? addressOctets(address)!.readUInt32BE() : undefined;
 }

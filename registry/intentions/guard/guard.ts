@@ -3,11 +3,12 @@
 
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { Task, type TaskEnvironment } from '../../../common/runtime/task.ts';
+import { tableWatch } from '../../virtual/nft-table.ts';
 import { digestOf, emptyPlan, filtersOf, type GuardStatus, type Knock, type Plan, sshPort } from '../plan.ts';
 import { type GuardFiles, readSshPorts } from './guard-files.ts';
-import { ensureRuleset, readKnocks, watchTable } from './kernel-table.ts';
+import { ensureRuleset, readKnocks } from './kernel-table.ts';
 import { closeDenied } from './open-connections.ts';
-import { rulesetOf } from './ruleset.ts';
+import { rulesetOf, table } from './ruleset.ts';
 
 /** For a change that `nft monitor` does not report, and for idle connections in the mode log. */
 const auditMs = 30_000;
@@ -59,7 +60,7 @@ export class Guard {
     this.#environment = environment;
     this.#files = files;
     this.#keeping = new Task(environment, { name: 'keep the plan in the kernel', retry, run: () => this.#keep() });
-    this.#watching = new Task(environment, { name: 'watch the firewall', retry, run: () => this.#watch() });
+    this.#watching = tableWatch(environment, table, () => this.#keeping.hurry());
   }
 
   /** Applies the plan, if there is one. The first answer to a host has all that the kernel has noted. One call at a time. */
@@ -79,12 +80,6 @@ export class Guard {
   /** The kernel keeps the plan. */
   async stop(): Promise<void> {
     await Promise.all([this.#keeping.stop(), this.#watching.stop()]);
-  }
-
-  #watch(): Promise<never> {
-    // For a change just before the monitor listens.
-    this.#environment.clock.after(500, () => this.#keeping.want());
-    return watchTable(() => this.#keeping.hurry(), this.#watching.signal);
   }
 
   /** A step that fails does not stop the others. */

@@ -1,0 +1,48 @@
+// `rollcall virtual maintain`: the process of rollcall-virtual.service. It is no client verb, because it
+// runs for as long as the machine does, and the code of all verbs would stay in its memory.
+
+import { loadOptions } from '../common/config/load-options.ts';
+import { messageOf } from '../common/runtime/error-text.ts';
+import { type RunningRole, StartError } from '../common/runtime/role.ts';
+import type { TaskEnvironment } from '../common/runtime/task.ts';
+import { createLogger } from '../common/winston-log.ts';
+import { hasBridge, readSetup, runTool } from '../registry/virtual/network-tools.ts';
+import { checkPrivilege, hasChain, listTable, loadScript, tableWatch } from '../registry/virtual/nft-table.ts';
+import { table } from '../registry/virtual/ruleset.ts';
+import { TableRepair } from '../registry/virtual/table-repair.ts';
+import type { RunContext } from './run-role.ts';
+import { supervise } from './supervise.ts';
+
+const help = `rollcall virtual maintain - restores the rules for virtual addresses after a reload of the firewall; needs root
+
+Usage: rollcall virtual maintain
+
+It runs until it is stopped, and follows the last "rollcall virtual setup". The unit rollcall-virtual runs both.
+`;
+
+export async function runMaintain(argv: readonly string[], { clock, random, shell }: RunContext): Promise<number> {
+  if (loadOptions({}, { argv, env: {}, prefixes: [] }).wantsHelp) return shell.print(help);
+  const log = createLogger({ level: 'info', format: 'text', outputs: [], clock });
+  return supervise({
+    start: () =>
+      start({ clock, log, random }).catch((cause) => Promise.reject(new StartError(messageOf(cause), { cause }))),
+    announce: () => shell.print(`ready: table ${table}\n`),
+    shell,
+    log,
+    clock,
+  });
+}
+
+async function start(environment: TaskEnvironment): Promise<RunningRole> {
+  await checkPrivilege('this command');
+  const nftVersion = await runTool({ argv: ['nft', '--version'] });
+  if (!hasBridge()) environment.log.info('waiting for "rollcall virtual setup"');
+  const repair = new TableRepair(environment, { nftVersion, hasBridge, readSetup, hasChain, listTable, loadScript });
+  const watch = tableWatch(environment, table, (isSeen) => repair.changed(isSeen));
+  void watch.runNow();
+  await repair.task.runNow();
+  const stop = async (): Promise<void> => {
+    await Promise.all([watch.stop(), repair.task.stop()]);
+  };
+  return { addresses: [], failed: new Promise(() => {}), stop };
+}

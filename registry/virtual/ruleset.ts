@@ -1,0 +1,128 @@
+// The nftables table of a set-up; DESIGN.md explains its rules. Operators save their firewall with
+// `nft list ruleset`, so use only what every nft from 0.9.8 on can print and read again. Pure.
+
+import { createHash } from 'node:crypto';
+import type { Setup } from './machine-setup.ts';
+
+export const table = 'ip rollcall';
+/** Adding it first makes the deletion work also if there is none. `nft -f` applies a file at once. */
+export const withoutTable = `add table ${table}\ndelete table ${table}\n`;
+
+/** The keepalive of the proxy renews the entry of an open connection twice a minute. */
+const remembered = 'flags dynamic, timeout; timeout 2m;';
+const connectionsMax = 65_536;
+/** These versions read the elements of all tables for any listing, so large maps would stall the guard. */
+const slowNft = { versions: /\bv(0\.|1\.0\.[01]\b)/, connectionsMax: 4_096 } as const;
+
+export interface Ruleset {
+  /** The input of `nft -f`, which replaces the table. */
+  readonly script: string;
+  /** An empty chain that is named after a digest of the rest. */
+  readonly marker: string;
+  readonly ruleCount: number;
+}
+
+export interface Abilities {
+  /** Without the rules that a kernel may not know. */
+  readonly isBasic?: boolean;
+  /** The output of `nft --version`. */
+  readonly nftVersion?: string;
+}
+
+/** A chain or a map. Give a new one a name with an underscore: nft's keywords change, but have none. */
+interface Part {
+  readonly text: string;
+  readonly rules: readonly string[];
+}
+
+function chain(name: string, hook: string | undefined, rules: readonly string[]): Part {
+  const lines = hook === undefined ? rules : [`type ${hook}`, ...rules];
+  return { rules, text: `  chain ${name} {\n${lines.map((line) => `    ${line}\n`).join('')}  }\n` };
+}
+
+/** Refuses a connection to an address that has a sign (`signAddressOf`). `socket` looks only at the packet. */
+function signRules({ port, range: { gateway } }: Setup): Part[] {
+  return [
+    chain('sign', undefined, [
+      'ip daddr set ct original ip daddr & 0.255.255.255 | 127.0.0.0',
+      // With br_netfilter, the reset goes straight to the bridge, so it must not need a translation.
+      'meta l4proto tcp socket wildcard 0 ip daddr set ct original ip daddr tcp dport set ct original proto-dst reject with tcp reset',
+      `ip daddr set ${gateway}`,
+    ]),
+    chain('closed', 'filter hook input priority -20', [
+      `ip daddr ${gateway} tcp dport ${port} tcp flags & (syn | ack) == syn ct status dnat jump sign`,
+    ]),
+  ];
+}
+
+/**
+ * Remembers both ends of each connection, so that a packet of the proxy can restore a translation that was flushed.
+ * Addresses and ports have separate maps, because nft before 1.0.6 prints only half of a joined value.
+ */
+function memoryRules({ port, range: { gateway } }: Setup, size: number): Part[] {
+  const ofProxy = `ip saddr ${gateway} tcp sport ${port}`;
+  const peer = 'ip daddr . tcp dport';
+  const maps = [
+    { name: 'client_addresses', type: 'ipv4_addr', field: 'ip saddr' },
+    { name: 'client_ports', type: 'inet_service', field: 'proto-src' },
+    { name: 'dialed_addresses', type: 'ipv4_addr', field: 'ip daddr' },
+    { name: 'dialed_ports', type: 'inet_service', field: 'proto-dst' },
+  ];
+  const note = (direction: string, ofClient: string): string =>
+    `${ofProxy} ct direction ${direction} ct status snat,dnat ` +
+    maps.map(({ field, name }) => `update @${name} { ${peer} : ct ${ofClient} ${field} }`).join(' ');
+  const place = (end: string, key: string): string => `${key} map @${end}_addresses : ${key} map @${end}_ports`;
+  return [
+    ...maps.map(({ name, type }) => ({
+      text: `  map ${name} { type ipv4_addr . inet_service : ${type}; ${remembered} size ${size}; }\n`,
+      rules: [],
+    })),
+    chain('note_ends', 'filter hook output priority -150', [note('reply', 'original'), note('original', 'reply')]),
+    chain('to_clients', 'nat hook output priority -120', [`${ofProxy} dnat to ${place('client', peer)}`]),
+    chain('from_dialed', 'nat hook postrouting priority 80', [
+      `${ofProxy} snat to ${place('dialed', 'ct original ip daddr . ct original proto-dst')}`,
+    ]),
+  ];
+}
+
+export function rulesetOf(setup: Setup, { isBasic = false, nftVersion = '' }: Abilities = {}): Ruleset {
+  const { interfaces, port, range, users } = setup;
+  const { gateway } = range;
+  const redirect = `ip daddr ${range} meta l4proto tcp dnat to ${gateway}:${port}`;
+  const answers = `ip saddr ${gateway} tcp sport ${port} tcp flags & (syn | ack) == syn | ack`;
+  const guard = users.length === 0 ? [] : [`${answers} meta skuid { ${users.join(', ')} } accept`, `${answers} drop`];
+  const size = slowNft.versions.test(nftVersion) ? slowNft.connectionsMax : connectionsMax;
+  const parts = [
+    chain('programs', 'nat hook output priority -110', [redirect]),
+    chain(
+      'containers',
+      'nat hook prerouting priority -110',
+      interfaces.map((name) => `iifname "${name}" ${redirect}`),
+    ),
+    chain('sources', 'nat hook postrouting priority 90', [
+      `oifname "lo" ip daddr ${gateway} tcp dport ${port} snat to ct original ip daddr`,
+    ]),
+    chain('output', 'filter hook output priority -10', [
+      ...guard,
+      `ip daddr ${range} meta l4proto != tcp reject`,
+      // The kernel never translates a connection that began while the rules were missing.
+      `ip daddr ${range} ip daddr != ${gateway} tcp flags & (syn | ack) == syn reject with tcp reset`,
+    ]),
+    chain('input', 'filter hook input priority -10', [
+      // A program that listens on all addresses of the machine is not the proxy.
+      `ip daddr ${gateway} meta l4proto tcp socket wildcard 1 reject with tcp reset`,
+      `ip daddr ${gateway} ct status snat,dnat accept`,
+      `ip daddr ${gateway} iifname != "lo" meta l4proto tcp reject with tcp reset`,
+      `ip daddr ${gateway} iifname != "lo" drop`,
+    ]),
+    chain('forward', 'filter hook forward priority -10', [`ip daddr ${range} reject`]),
+    ...(isBasic ? [] : [...signRules(setup), ...memoryRules(setup, size)]),
+  ];
+  const body = parts.map(({ text }) => text).join('');
+  const marker = `rules_${createHash('sha256').update(body).digest('hex').slice(0, 16)}`;
+  return {
+    script: `${withoutTable}table ${table} {\n${body}${chain(marker, undefined, []).text}}\n`,
+    marker,
+    ruleCount: parts.flatMap(({ rules }) => rules).length,
+  };
+}

@@ -1,0 +1,97 @@
+// Both tables beside a firewall that is saved and reloaded, with the nft in PATH.
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { rulesetOf, scriptOf } from '../../registry/intentions/guard/ruleset.ts';
+import { emptyPlan } from '../../registry/intentions/plan.ts';
+import { eventually } from '../harness/eventually.ts';
+import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
+import { temporaryDirectory } from '../harness/rollcall.ts';
+import { testUnless } from '../harness/tools.ts';
+import { dial, range, rollcall } from './virtual-world.ts';
+
+const test = testUnless(missingIsolation('setpriv')).serial;
+const setup = [...rollcall, 'virtual', 'setup'];
+const maintain = [...rollcall, 'virtual', 'maintain'];
+const listing = 'nft --terse list ruleset';
+
+test('a firewall that is saved with both tables and their elements loads again unchanged', async (t) => {
+  const machine = await IsolatedMachine.create(t);
+  const neighbor = await machine.attach('br-1', '10.1.0');
+  const file = join(temporaryDirectory(t), 'rules.nft');
+  const flags = [`--range=${range}`, '--interface=br-*', '--host-user=1234'];
+  t.like(await machine.run([...setup, ...flags]), { code: 0, stderr: '' });
+  // As udev does, which takes the carrier away.
+  await machine.shell('ip link set rollcall-v down; ip link set rollcall-v address 02:00:00:00:00:01');
+  await machine.run([...setup, ...flags]);
+  const doors = [true, false].map((isEnforced, id) => ({
+    id,
+    isEnforced,
+    isRemote: false,
+    ports: [7000 + id, 20 + id, 61_000 + id],
+    places: ['10.2.0.2', 'fd00::2'].map((address) => ({ address, port: 80 + id })),
+    sources: ['10.3.0.1', '10.4.0.0/16', 'fd00::3'],
+    kept: ['10.5.0.1', 'fd00::5'],
+    users: [1000],
+  }));
+  const probers = ['10.5.0.1', '10.6.0.1', 'fd00::5'];
+  writeFileSync(file, scriptOf(rulesetOf({ ...emptyPlan, doors, probers, stamped: [range], tcpOnly: [61_000] })));
+  await machine.shell(`nft -f ${file}`);
+  const proxy = "net.createServer((it) => it.end('hi')).listen(19860, '198.18.255.255', () => console.log('ready'))";
+  await machine.start([process.execPath, '-e', proxy]).waitFor('ready');
+  for (const client of [machine, neighbor]) t.is(await dial(client, '198.18.0.7'), 'hi');
+  await dial(neighbor, '10.1.0.1', 7000, 100);
+  await machine.run(['setpriv', '--reuid=65534', 'bash', '-c', ': < /dev/tcp/10.1.0.1/7000']);
+
+  const before = await machine.shell(listing);
+  t.regex(await machine.shell(`nft list ruleset | tee ${file}`), /expires \w+ : 198.18.0.7/);
+  await machine.shell(`nft flush ruleset; nft -f ${file}`);
+  t.is(await machine.shell(listing), before);
+  t.is(await dial(machine, '198.18.0.7'), 'hi');
+  t.notRegex(before, /update @\w+ \{[^}]* : [^}]* \. /, 'nft before 1.0.6 cannot print a joined value');
+  t.notRegex(before, /chain memory /, 'that is a keyword up to nft 1.0.2');
+});
+
+test('virtual maintain replaces a missing or stale table, and follows a set-up and an undo', async (t) => {
+  const machine = await IsolatedMachine.create(t);
+  const saved = join(temporaryDirectory(t), 'saved.nft');
+  const becomes = (what: string, rules: string) =>
+    eventually(what, async () => (await machine.run(listing.split(' '))).stdout === rules);
+  await machine.run([...setup, `--range=${range}`, '--interface=old0']);
+  const earlier = await machine.shell(`${listing} | tee ${saved}`);
+  await machine.run([...setup, `--range=${range}`]);
+  const current = await machine.shell(listing);
+  await machine.shell('nft flush ruleset');
+  const running = machine.start(maintain);
+  await running.waitFor('ready');
+  t.is(await machine.shell(listing), current);
+  await eventually('the monitor listens', async () =>
+    /^\w+ +12 +\d+ +0*40 /m.test(await machine.shell('cat /proc/net/netlink')),
+  );
+
+  for (const reload of [
+    'nft flush ruleset',
+    `(echo flush ruleset; cat ${saved}) | nft -f -`,
+    `nft -f ${saved}`,
+    'nft flush table ip rollcall',
+    "nft 'flush ruleset; add table ip rollcall; add chain ip rollcall programs'",
+  ]) {
+    await machine.shell(reload);
+    await becomes(reload, current);
+  }
+  await machine.run([...setup, `--range=${range}`, '--interface=old0']);
+  await machine.shell('nft flush ruleset');
+  await becomes('the rules of the new set-up', earlier);
+  t.like(await machine.run([...setup, '--undo']), { code: 0 });
+  await machine.shell(`nft -f ${saved}`);
+  await becomes('no table', '');
+  await running.end('SIGTERM');
+  t.notRegex(running.output(), /warn|error/i);
+});
+
+test('virtual maintain refuses arguments and a missing privilege, and the set-up warns of Tailscale', async (t) => {
+  const machine = await IsolatedMachine.create(t);
+  for (const word of ['now', `--range=${range}`]) t.like(await machine.run([...maintain, word]), { code: 2 });
+  t.regex((await machine.run(['setpriv', '--bounding-set=-net_admin', ...maintain])).stderr, /needs CAP_NET_ADMIN/);
+  t.regex((await machine.run([...setup, '--range=100.80.0.0/16'])).stderr, /^Warning: .*Tailscale/);
+});
