@@ -35,31 +35,37 @@ export function httpProbe(target: HttpTarget & Restricted, lookup?: LookupFuncti
   return async (signal, progress = {}) => {
     const first = new URL(target.url);
     let url = first;
+    // A redirect is followed at once, while the server finishes its body.
+    const transfers: Promise<void>[] = [];
     for (let redirects = 0; redirects <= redirectsMax; redirects++) {
       const asked = url;
       const isFirstOrigin = url.origin === first.origin;
-      const onHead = (soFar: () => HttpAnswer): boolean => {
-        if (redirectTarget(target, asked, soFar()) !== undefined) return false;
-        progress.atTimeout = () => report(target, asked, soFar(), wording);
-        return true;
-      };
       let answer: HttpAnswer;
       try {
         const place = { ...socketTarget(target, url, isFirstOrigin), refusalAt: target.refusalAt };
-        answer = await askHttp(openProbeSocket(place, lookup), {
-          method: target.method,
-          path: url.pathname + url.search,
-          headers: requestHeaders(url, isFirstOrigin ? target.headers : {}),
-          body: isFirstOrigin ? target.body : '',
-          bodyBytesMax: probeOutputBytesMax,
-          signal,
-          onHead,
+        answer = await new Promise((resolve, reject) => {
+          const transfer = askHttp(openProbeSocket(place, lookup), {
+            method: target.method,
+            path: url.pathname + url.search,
+            headers: requestHeaders(url, isFirstOrigin ? target.headers : {}),
+            body: isFirstOrigin ? target.body : '',
+            bodyBytesMax: probeOutputBytesMax,
+            signal,
+            onHead(soFar) {
+              if (redirectTarget(target, asked, soFar()) !== undefined) resolve(soFar());
+              else progress.atTimeout = () => report(target, asked, soFar(), wording);
+            },
+          });
+          transfers.push(transfer.then(resolve, reject));
         });
       } catch (error) {
         return probeFailure(headOf(target, url), error);
       }
       const next = redirectTarget(target, url, answer);
-      if (next === undefined) return report(target, url, answer, wording);
+      if (next === undefined) {
+        await Promise.all(transfers);
+        return report(target, url, answer, wording);
+      }
       url = next;
     }
     return probeResult('critical', `${headOf(target, first)}: more than ${redirectsMax} redirects`);

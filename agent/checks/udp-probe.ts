@@ -1,5 +1,5 @@
 // A UDP check: critical if the host reports that nobody listens (an ICMP error), passing if there
-// is any response or none. As in Consul, silence is a success, because most services do not answer
+// is any response or none. Silence is a success, because most services do not answer
 // a datagram that they do not understand.
 
 import { createSocket } from 'node:dgram';
@@ -16,7 +16,7 @@ const datagram = Buffer.from('rollcall check\n');
 /** Without `lookup`, the system resolves host names. */
 export function udpProbe(target: SocketTarget, clock: Clock, lookup: LookupFunction = systemLookup): Probe {
   const name = shownTarget(target);
-  return async (signal) => {
+  return async (signal, progress = {}) => {
     let address: string;
     try {
       address = await resolveHost(target.host, lookup);
@@ -37,15 +37,22 @@ export function udpProbe(target: SocketTarget, clock: Clock, lookup: LookupFunct
         resolve(result);
       };
       let settled = false;
-      const silence = clock.after(silenceMs, () => settle(probeResult('passing', `UDP ${name}: no error`)));
+      const silent = (): ProbeResult => probeResult('passing', `UDP ${name}: no error`);
+      const silence = clock.after(silenceMs, () => settle(silent()));
       const abort = (): void => settle(probeResult('critical', `UDP ${name}: aborted`));
       const failed = (error: Error): void => settle(probeFailure(`UDP ${name}`, error));
       signal.addEventListener('abort', abort, { once: true });
       socket.on('error', failed);
       socket.on('message', () => settle(probeResult('passing', `UDP ${name}: Success`)));
       // Only a connected socket receives ICMP errors.
-      socket.connect(target.port, address, () => {
-        if (!settled) socket.send(datagram, (error) => error !== null && failed(error));
+      socket.connect(target.port, address, (refused?: Error) => {
+        if (settled) return;
+        if (refused !== undefined) return failed(refused);
+        socket.send(datagram, (error) => {
+          if (error !== null) failed(error);
+          // The timeout of the check may end before `silenceMs`.
+          else progress.atTimeout = silent;
+        });
       });
     });
   };

@@ -18,6 +18,8 @@ export interface HttpAnswer {
 
 /** Everything that is not body: heads, also of 1xx responses, and the lines between chunks. */
 const lineBytesMax = 1024 * 1024;
+/** The rest of a body is read and discarded, so that the server can finish it. An endless one ends here. */
+const readBytesMax = 8 * 1024 * 1024;
 const statusStart = 'HTTP/';
 const statusLine = /^HTTP\/\d(?:\.\d)? +([1-9]\d\d)(?:[ \t]|$)/;
 const neededHeaders: readonly string[] = ['location', 'content-type', 'content-length', 'transfer-encoding'];
@@ -39,7 +41,7 @@ export class AnswerReader {
   readonly #body: Buffer[] = [];
   #bodyBytes = 0;
 
-  /** `method` is that of the request. The answer is over after `bodyBytesMax` of its body. */
+  /** `method` is that of the request. The answer has the first `bodyBytesMax` of its body. */
   constructor(method: string, bodyBytesMax: number) {
     this.#method = method;
     this.#bodyBytesMax = bodyBytesMax;
@@ -134,11 +136,12 @@ export class AnswerReader {
   }
 
   #readBody(chunk: Buffer, start: number): number {
-    const part = chunk.subarray(start, start + Math.min(this.#left, this.#bodyBytesMax - this.#bodyBytes));
-    this.#body.push(Buffer.from(part));
+    const part = chunk.subarray(start, start + Math.min(this.#left, readBytesMax - this.#bodyBytes));
+    const room = this.#bodyBytesMax - this.#bodyBytes;
+    if (room > 0) this.#body.push(Buffer.from(part.subarray(0, room)));
     this.#bodyBytes += part.length;
     this.#left -= part.length;
-    if (this.#bodyBytes === this.#bodyBytesMax) this.#state = 'over';
+    if (this.#bodyBytes === readBytesMax) this.#state = 'over';
     else if (this.#left === 0) this.#state = this.#isChunked ? 'chunk size' : 'over';
     return start + part.length;
   }

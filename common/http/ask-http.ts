@@ -12,11 +12,11 @@ export interface HttpQuestion {
   /** By name in lower case. Values have no line breaks. */
   readonly headers: Readonly<Record<string, readonly string[]>> & { readonly host: readonly string[] };
   readonly body: string;
-  /** How much of the response's body is read. */
+  /** How much of the response's body is kept. */
   readonly bodyBytesMax: number;
   readonly signal: AbortSignal;
-  /** Called once the code is known; the body may never end. Returns whether it is wanted. */
-  readonly onHead: (soFar: () => HttpAnswer) => boolean;
+  /** Called once the code is known; the body may never end. */
+  readonly onHead?: (soFar: () => HttpAnswer) => void;
 }
 
 /**
@@ -27,7 +27,7 @@ export function askHttp(socket: Duplex, question: HttpQuestion): Promise<HttpAns
   const { bodyBytesMax, method, onHead, signal } = question;
   const reader = new AnswerReader(method, bodyBytesMax);
   return new Promise((resolve, reject) => {
-    let isWanted: boolean | undefined;
+    let hasHead = false;
     const finish = (error?: unknown): void => {
       signal.removeEventListener('abort', abort);
       socket.destroy();
@@ -39,8 +39,11 @@ export function askHttp(socket: Duplex, question: HttpQuestion): Promise<HttpAns
     const read = (step: () => void): void => {
       try {
         step();
-        if (isWanted === undefined && reader.answer !== undefined) isWanted = onHead(() => reader.answer!);
-        if (reader.isOver || isWanted === false) finish();
+        if (!hasHead && reader.answer !== undefined) {
+          hasHead = true;
+          onHead?.(() => reader.answer!);
+        }
+        if (reader.isOver) finish();
       } catch (error) {
         finish(error);
       }

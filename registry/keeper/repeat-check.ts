@@ -61,7 +61,7 @@ async function httpCode(
 ): Promise<number> {
   const lists = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, [value]]));
   const question = { method, path, headers: { host: [], ...lists }, body: '', bodyBytesMax: 1, signal };
-  return (await askHttp(socket, { ...question, onHead: () => false })).code;
+  return (await askHttp(socket, question)).code;
 }
 
 /** Redirects are not followed, because they may lead to any host. */

@@ -266,3 +266,18 @@ test('the answer of a script, with bare line feeds and no length, is passing', a
   t.teardown(() => server.close());
   t.like(await probe(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`), { summary: '200 OK' });
 });
+
+test('a server can finish a long response in parts, also that of a redirect', async (t) => {
+  const finished: string[] = [];
+  const url = await httpServer(t, async (request, response) => {
+    response.writeHead(request.url === '/' ? 302 : 200, { location: '/page' });
+    for (let part = 0; part < 20; part++) {
+      response.write('x'.repeat(5_000));
+      await new Promise(setImmediate);
+    }
+    if (!response.destroyed) finished.push(request.url!);
+    response.end();
+  });
+  t.is((await probe(url)).status, 'passing');
+  t.deepEqual(finished.sort(), ['/', '/page']);
+});

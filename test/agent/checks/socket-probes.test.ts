@@ -10,6 +10,7 @@ import { grpcProbe } from '../../../agent/checks/grpc-probe.ts';
 import { h2PingProbe } from '../../../agent/checks/h2-ping-probe.ts';
 import { httpProbe } from '../../../agent/checks/http-probe.ts';
 import type { Probe } from '../../../agent/checks/probe.ts';
+import { type ProbeProgress, probeResult } from '../../../agent/checks/probe.ts';
 import { tcpProbe } from '../../../agent/checks/tcp-probe.ts';
 import { udpProbe } from '../../../agent/checks/udp-probe.ts';
 import { healthMethods } from '../../../common/port/operations/grpc-health.ts';
@@ -45,6 +46,9 @@ test('a UDP probe passes on an answer and on silence, and fails if nobody listen
   });
   silent = true;
   t.is((await run(udpProbe({ host, port }, realClock))).summary, `UDP ${host}:${port}: no error`);
+  const progress: ProbeProgress = {};
+  await udpProbe({ host, port }, realClock)(new AbortController().signal, progress);
+  t.is(progress.atTimeout?.(probeResult('critical', 'no answer')).status, 'passing', 'with a short timeout');
   await new Promise<void>((resolve) => server.close(resolve));
   const refused = await run(udpProbe({ host, port }, realClock));
   t.is(refused.status, 'critical');

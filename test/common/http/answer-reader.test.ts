@@ -15,7 +15,7 @@ const responses: readonly (readonly [string, string, 'at close'?])[] = [
   [`${ok}Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n1;a=b\r\nu\r\n1\np\n0\r\n\r\n`, '200 OK up'],
   [`${ok}Transfer-Encoding: chunked\r\n\r\n2\r\nup\r\nzz\r\n`, '200 OK up'],
   [`HTTP/1.1 103 Early\r\nContent-Length: 7\r\n\r\nHTTP/1.1 503 Down\r\nContent-Length: 2\r\n\r\nno`, '503 Down no'],
-  [`${ok}\r\n${'x'.repeat(20)}`, `200 OK ${'x'.repeat(10)}`],
+  [`${ok}\r\n${'x'.repeat(20)}`, `200 OK ${'x'.repeat(10)}`, 'at close'],
 ];
 
 test('responses that curl accepts are read, however they arrive in parts', (t) => {
