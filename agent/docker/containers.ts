@@ -16,6 +16,7 @@ import type { GuardedContainer } from '../../registry/intentions/callers.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import type { ContainerMemory } from './container-memory.ts';
 import { type ContainerRules, type ContainerServices, containerServices } from './container-services.ts';
+import { directAccessSubject, directAccessWarning } from './direct-access.ts';
 import { containerEvent, type Engine, listedIds } from './engine.ts';
 import { guardedContainer } from './guarded-container.ts';
 import { type ContainerHealth, type InspectedContainer, inspectedContainer } from './inspected-container.ts';
@@ -60,6 +61,8 @@ interface Known extends ContainerServices {
   readonly container: InspectedContainer;
   /** The agent can see the process of the container, so its end is evidence. */
   readonly isVisible: boolean;
+  /** See `Engine.filteredNetwork`. */
+  readonly network?: unknown;
 }
 
 export class Containers {
@@ -250,11 +253,14 @@ export class Containers {
   }
 
   async #inspectOne(id: string): Promise<void> {
-    const { engine } = this.#options;
+    const { engine, rules } = this.#options;
     const response = await engine.container(id);
     const container = inspectedContainer(response);
     if (response !== undefined && container === undefined) throw new Error(`the state of ${id} cannot be read`);
     const isVisible = container !== undefined && (await engine.runsContainer(container.pid, id));
+    const networkId = rules.internal ? container?.networkId : undefined;
+    // It only leads to a warning, so a failure must not cost the registration.
+    const network = networkId && (await engine.filteredNetwork(networkId).catch(() => undefined));
     // An end in the meantime is newer than the response. After other events, the container is read
     // again, but even a steady stream of them must not keep it out of the registry.
     if (this.#changed.get(id) === true) return;
@@ -263,14 +269,14 @@ export class Containers {
       if (container !== undefined || !(await this.#isAlive(id))) this.#known.delete(id);
       return;
     }
-    if (this.#known.has(id) || this.#known.size < containersMax) this.#note(id, { container, isVisible });
+    if (this.#known.has(id) || this.#known.size < containersMax) this.#note(id, { container, isVisible, network });
   }
 
-  #note(id: string, { container, isVisible }: Pick<Known, 'container' | 'isVisible'>): void {
+  #note(id: string, { container, isVisible, network }: Omit<Known, keyof ContainerServices>): void {
     const before = this.#known.get(id);
     const after = containerServices(container, this.#options.rules);
     const isSame = JSON.stringify(before?.services) === JSON.stringify(after.services);
-    this.#known.set(id, { ...after, ...(isSame ? { services: before!.services } : {}), container, isVisible });
+    this.#known.set(id, { ...after, ...(isSame ? { services: before!.services } : {}), container, isVisible, network });
   }
 
   /** Removes the containers of which the agent could see the process, and which have none now. */
@@ -287,7 +293,9 @@ export class Containers {
     const problems = new Set<string>();
     // Containers that fight for an id get the same result after a restart of the agent.
     const known = [...this.#known.values()].sort((a, b) => (a.container.name < b.container.name ? -1 : 1));
-    for (const { container, problems: own, services: offered } of known) {
+    for (const { container, network, problems: own, services: offered } of known) {
+      const warning = directAccessWarning(container, offered, network);
+      if (warning !== undefined) problems.add(warning);
       for (const problem of own) problems.add(problem);
       for (const service of offered) {
         const { id } = service.definition;
@@ -301,6 +309,7 @@ export class Containers {
     for (const problem of problems) {
       if (this.#problems.has(problem)) continue;
       if (problem.includes(': has no effect: ')) log.warn('a container has a setting without effect', { problem });
+      else if (problem.startsWith(directAccessSubject)) log.warn(`${problem}; see docs/containers.md`);
       else log.error('cannot register a container as it says', { problem });
     }
     this.#problems = problems;

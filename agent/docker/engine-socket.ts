@@ -16,8 +16,8 @@ const timeoutMs = 5000;
 const listBytesMax = 8 * 1024 * 1024;
 const containerBytesMax = 1024 * 1024;
 const eventBytesMax = 256 * 1024;
-/** Images that are remembered. */
-const imagesMax = 1000;
+/** Images and networks that are remembered. */
+const rememberedMax = 1000;
 /** Pause after each chunk of events, of at most 64 KiB, so that a flood of them costs little. */
 const eventsPauseMs = 20;
 
@@ -47,25 +47,31 @@ export function engineAt(socketPath: string, clock: Clock): Engine {
     if (status !== 200) throw new HttpError(`status ${status}: ${body.slice(0, 200)}`, response);
     return { headers, value: JSON.parse(body) };
   };
-  const images = new Map<string, unknown>();
-  /** An image never changes. Returns undefined if a proxy of the socket refuses the request. */
-  const imageById = async (id: string): Promise<unknown> => {
-    if (images.has(id)) return images.get(id);
-    const { value } = await ask(`/images/${encodeURIComponent(id)}/json`, containerBytesMax).catch((error: unknown) => {
-      if (error instanceof HttpError && error.status === 403) return { value: undefined };
+  const remembered = new Map<string, Answer>();
+  /** Images and the options of networks never change. The value is undefined if a proxy of the socket refuses. */
+  const askOnce = async (path: string): Promise<Answer> => {
+    if (remembered.has(path)) return remembered.get(path)!;
+    const answer = await ask(path, containerBytesMax).catch((error: unknown) => {
+      if (error instanceof HttpError && error.status === 403) return { headers: {}, value: undefined };
       throw error;
     });
-    if (images.size >= imagesMax) images.clear();
-    images.set(id, value);
-    return value;
+    if (remembered.size >= rememberedMax) remembered.clear();
+    remembered.set(path, answer);
+    return answer;
   };
+  /** The major version in the last answer about a container; NaN for another engine. */
+  let dockerVersion = Number.NaN;
   return {
     containers: async () => (await ask('/containers/json', listBytesMax)).value,
     async container(id) {
       const { headers, value } = await ask(`/containers/${encodeURIComponent(id)}/json`, containerBytesMax);
       const image = omitsImagePorts(headers) ? imageOf(value) : undefined;
-      return image === undefined ? value : withImagePorts(value, await imageById(image));
+      dockerVersion = Number(/^Docker\/(\d+)/.exec(String(headers.server))?.[1]);
+      if (image === undefined) return value;
+      return withImagePorts(value, (await askOnce(`/images/${encodeURIComponent(image)}/json`)).value);
     },
+    filteredNetwork: async (id) =>
+      dockerVersion >= 28 ? (await askOnce(`/networks/${encodeURIComponent(id)}`)).value : undefined,
     async events(onEvent, onEnd) {
       const { body: response } = await get(eventsPath, Number.POSITIVE_INFINITY);
       if (response.statusCode !== 200) {

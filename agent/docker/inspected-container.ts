@@ -50,6 +50,10 @@ export interface InspectedContainer {
   readonly address: string;
   /** Its addresses in further networks, and for IPv6. Absent if it has none. */
   readonly otherAddresses?: readonly string[];
+  /** The network that has `address`. */
+  readonly networkId?: string;
+  /** Ports that are published without a port of the host, as in Docker's routed mode. */
+  readonly routedPorts?: readonly number[];
   /** Undefined without a HEALTHCHECK. */
   readonly health: ContainerHealth | undefined;
 }
@@ -74,6 +78,13 @@ export function inspectedContainer(value: unknown): InspectedContainer | undefin
   const otherAddresses = Object.values(fields(network.Networks))
     .flatMap((each) => [text(fields(each).IPAddress), text(fields(each).GlobalIPv6Address)])
     .filter((each) => each !== '' && each !== address);
+  const home = Object.values(fields(network.Networks))
+    .map(fields)
+    .find((each) => address !== '' && [each.IPAddress, each.GlobalIPv6Address].includes(address));
+  const networkId = text(home?.NetworkID);
+  const routedPorts = Object.entries(ports.published)
+    .filter(([, list]) => Array.isArray(list) && list.some((each) => !portNumber(fields(each).HostPort)))
+    .map(([name]) => Number.parseInt(name, 10));
   return {
     id,
     name: text(container.Name).replace(/^\//, '') || id.slice(0, 12),
@@ -86,6 +97,8 @@ export function inspectedContainer(value: unknown): InspectedContainer | undefin
     networkMode,
     address,
     ...(otherAddresses.length > 0 && { otherAddresses }),
+    ...(networkId !== '' && { networkId }),
+    ...(routedPorts.length > 0 && { routedPorts }),
     health: healthOf(fields(state.Health)),
   };
 }

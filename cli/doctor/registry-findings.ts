@@ -54,13 +54,19 @@ export function agentFindings(nodes: readonly Node[]): Finding[] {
   const found = nodes.flatMap(({ name, problems = [] }) =>
     problems
       .filter((text) => parseTaskProblem(text) === undefined && parseLimitProblem(text) === undefined)
-      .map((text) =>
-        text.includes(': has no effect: ')
-          ? warning('agents', `${name}: ${text}`, 'remove it on that host')
-          : problem('agents', `${name}: ${text}`, adviceFor(text, name)),
-      ),
+      .map((text) => {
+        const advice = adviceForWarning(text);
+        return (advice ? warning : problem)('agents', `${name}: ${text}`, advice ?? adviceFor(text, name));
+      }),
   );
   return found.length === 0 ? [ok('agents', 'no agent reports a problem')] : shortened(found);
+}
+
+/** Undefined for a problem. */
+function adviceForWarning(text: string): string | undefined {
+  if (text.includes(': has no effect: ')) return 'remove it on that host';
+  if (!text.startsWith('--docker-internal:')) return undefined;
+  return 'if other machines call these services, use a routed network and publish their ports; see docs/containers.md';
 }
 
 function adviceFor(text: string, node: string): string {

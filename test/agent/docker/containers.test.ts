@@ -20,13 +20,19 @@ import { containerId, type FakeContainer, type FakeEngine, inspectResponse, star
 const web: FakeContainer = { name: 'web', ports: { '80/tcp': '0.0.0.0:8080' } };
 const db: FakeContainer = { name: 'db', image: 'postgres', ports: { '5432/tcp': '0.0.0.0:5432' } };
 
-function follow(t: ExecutionContext, engine: FakeEngine, replaced: Partial<Engine> = {}, memory?: ContainerMemory) {
+function follow(
+  t: ExecutionContext,
+  engine: FakeEngine,
+  replaced: Partial<Engine> = {},
+  memory?: ContainerMemory,
+  internal = false,
+) {
   const log = new RecordingLogger();
   const seen: { current: readonly ContainerService[]; problems: readonly string[] } = { current: [], problems: [] };
   const containers = new Containers({
     random: seededRandom(1),
     engine: { ...engineAt(engine.path, realClock), ...replaced },
-    rules: { node: 'host-a', internal: false, explicit: false },
+    rules: { node: 'host-a', internal, explicit: false },
     clock: realClock,
     log,
     ...(memory === undefined ? {} : { memory }),
@@ -300,4 +306,28 @@ test('a process belongs to the container that its control group names', async (t
   if (groups !== '') t.true(await engine.runsContainer(process.pid, groups.trim()));
   t.false(await engine.runsContainer(process.pid, containerId('web')));
   t.false(await engine.runsContainer(2 ** 30, ''));
+});
+
+test('with internal addresses, the networks that Docker 28 closes to other machines are reported', async (t) => {
+  const engine = await startFakeEngine(t);
+  const networks = [
+    ['a', 'bridge', undefined, '0.0.0.0:80'],
+    ['b', 'bridge', 'routed', ''],
+    ['c', 'bridge', 'routed', '0.0.0.0:0'],
+    ['d', 'bridge', 'nat-unprotected', ''],
+    ['e', 'macvlan', undefined, ''],
+  ] as const;
+  for (const [Name, Driver, mode, place] of networks) {
+    engine.networks.set(Name, { Name, Driver, Options: { 'com.docker.network.bridge.gateway_mode_ipv4': mode } });
+    engine.set({ name: Name, image: Name, networkMode: Name, ports: { '80/tcp': place } });
+  }
+  const warnings = async (isInternal: boolean) => {
+    const { becomes, seen } = follow(t, engine, {}, undefined, isInternal);
+    await becomes(isInternal ? 'a, b, c, d, e' : 'a');
+    return seen.problems.map((text) => text.split(' machines to ')[1]);
+  };
+  t.deepEqual(await warnings(true), []);
+  engine.dockerVersion = '28.0.1';
+  t.deepEqual(await warnings(false), []);
+  t.deepEqual(await warnings(true), ['containers in the network "a"', 'unpublished ports in the network "b"']);
 });

@@ -78,7 +78,7 @@ export function inspectResponse(container: FakeContainer): Record<string, unknow
     NetworkSettings: {
       Ports: isHost ? {} : Object.fromEntries(ports.map(([port, place]) => [port, binding(place)])),
       IPAddress: isHost ? '' : address,
-      Networks: { [networkMode]: { IPAddress: isHost ? '' : address } },
+      Networks: { [networkMode]: { NetworkID: networkMode, IPAddress: isHost ? '' : address } },
     },
   };
 }
@@ -94,6 +94,9 @@ export class FakeEngine {
   image: ((response: ServerResponse) => void) | undefined;
   /** Podman's version, in a header of each response. */
   podmanVersion: string | undefined;
+  dockerVersion = '24.0.9';
+  /** Responses about networks, whose ids are their names here. */
+  readonly networks = new Map<string, object>();
   /** Replaces the list of containers. */
   list: ((response: ServerResponse) => void) | undefined;
 
@@ -109,6 +112,9 @@ export class FakeEngine {
       if (pathname === `/images/${encodeURIComponent(imageId)}/json` && this.image !== undefined) {
         return this.image(response);
       }
+      response.setHeader('server', `Docker/${this.dockerVersion} (linux)`);
+      const network = this.networks.get(pathname.replace('/networks/', ''));
+      if (network !== undefined) return answer(response, 200, network);
       if (pathname === '/events') {
         this.#streams.add(response.writeHead(200, { 'content-type': 'application/json' }));
         response.flushHeaders();
