@@ -189,7 +189,9 @@ function addProcessRoutes(router: Routes, { audience, control, isStarting }: Age
     '/v1/agent/reload',
     writes(() => [toWrite('agent', control.self().node)]),
     async (context) => {
-      await control.reload();
+      const [first, ...others] = await control.reload();
+      const more = others.length === 0 ? '' : `; the log has ${others.length} more`;
+      if (first !== undefined) throw new Refusal(500, `invalid definitions: ${first}${more}`);
       answerDone(context);
     },
   );

@@ -57,8 +57,8 @@ export class Agent implements AgentControl {
   readonly polls: LongPolls;
   /** Undefined unless the host has joined. */
   readonly guarded: GuardedServices | undefined;
-  /** Reads the definition directory again. */
-  reload: () => Promise<void> = async () => {};
+  /** Reads the definition directory again, and resolves with its errors. */
+  reload: () => Promise<readonly string[]> = async () => [];
   readonly #options: AgentOptions;
   readonly #critical: CriticalServices;
   readonly #metricsPage: MetricsPage;

@@ -146,7 +146,7 @@ async function serve(setup: Setup): Promise<RunningRole> {
         stopSignal = signal;
         return closers.close();
       },
-      reload: () => opened.agent.reload(),
+      reload: async () => void (await opened.agent.reload()),
     };
   } catch (error) {
     // As for a restart: what the last process has registered stays.
@@ -231,7 +231,11 @@ async function followFiles({ clock, closers, data, log, values }: Setup, opened:
     onFiles: (files) => opened.setFiles(files),
     ...(opened.agent.services().length + last.size === 0 ? {} : { earlier: last.keys() }),
   });
-  opened.agent.reload = closers.own(directory).reload;
+  closers.own(directory);
+  opened.agent.reload = async () => {
+    const failure = await directory.reload();
+    return failure === undefined ? opened.agent.files.errors : [failure];
+  };
 }
 
 /** The first writes to the cluster. Resolves when the containers are known. */

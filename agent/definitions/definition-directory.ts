@@ -45,9 +45,9 @@ export interface DefinitionDirectoryOptions {
 export interface DefinitionDirectory {
   /**
    * Reads everything again, even if nothing has changed, and takes it as complete. Resolves after
-   * `onFiles` has run.
+   * `onFiles` has run, or with the reason why the directory cannot be read.
    */
-  reload(): Promise<void>;
+  reload(): Promise<string | undefined>;
   close(): void;
 }
 
@@ -68,7 +68,7 @@ export async function openDefinitionDirectory(options: DefinitionDirectoryOption
   const settled = new SettledFiles(clock, first.files);
   let { fingerprint, identity } = first;
   let closed = false;
-  let failing = false;
+  let failure: string | undefined;
   let debounce: Timer | undefined;
   let watcher: FSWatcher | undefined;
   let reading: Promise<void> = Promise.resolve();
@@ -86,19 +86,19 @@ export async function openDefinitionDirectory(options: DefinitionDirectoryOption
       if (reason === 'period' && seen.fingerprint === fingerprint && !settled.isWaiting) return;
       const files = await readFiles(directory, [...seen.marks.keys()]);
       fingerprint = seen.fingerprint;
-      if (failing) log.info('the definition directory is readable again', { directory });
-      failing = false;
+      if (failure !== undefined) log.info('the definition directory is readable again', { directory });
+      failure = undefined;
       if (closed) return;
       const next = reason === 'order' ? settled.accept(files) : settled.update(files, seen.marks);
       if (next !== undefined) onFiles(next);
       if (settled.isWaiting) lookIn(settledMs);
     } catch (error) {
-      if (!failing)
+      if (failure === undefined)
         log.error('cannot read the definition directory; keeping the current services', {
           directory,
           error: messageOf(error),
         });
-      failing = true;
+      failure = `${directory}: cannot be read: ${messageOf(error)}`;
     }
   };
   // Runs one scan at a time. A change during a scan starts another one after it.
@@ -129,7 +129,7 @@ export async function openDefinitionDirectory(options: DefinitionDirectoryOption
   });
   onFiles(first.files);
   return {
-    reload: () => enqueue('order'),
+    reload: () => enqueue('order').then(() => failure),
     close() {
       closed = true;
       debounce?.cancel();

@@ -25,7 +25,7 @@ export interface AgentControl {
   readonly runs: Pick<RunSource, 'announce' | 'report' | 'end'>;
   /** The polls whose key is the id of a service end when it changes. */
   readonly polls: LongPolls;
-  reload(): Promise<void>;
+  reload(): Promise<readonly string[]>;
   /** Undefined if everything is registered with the cluster; otherwise one line with the reason. */
   notReady(): string | undefined;
   metricsText(sight?: Sight): MaybePromise<Buffer>;

@@ -16,6 +16,8 @@ export interface FileSourceOptions {
 }
 
 export class FileSource {
+  /** The problems of the last `set` that are more than warnings. */
+  errors: readonly string[] = [];
   readonly #options: FileSourceOptions;
   readonly #files: DefinitionFiles;
   #contents: ReadonlyMap<string, FileContent> = new Map();
@@ -66,6 +68,7 @@ export class FileSource {
       else log.error('invalid service definition', { problem });
     }
     this.#problems = lines;
+    this.errors = problems.filter(({ isWarning }) => !isWarning).map(formatProblem);
     onProblems([...lines]);
     const counts = { files: contents.size, services: services.length, problems: problems.length };
     log.info('service definitions loaded', counts);

@@ -100,11 +100,15 @@ test('files that are added, changed and removed are followed, also on SIGHUP', a
   await eventually('the error to be logged', () =>
     agent.stderr.includes('services kept from its last valid version: 1'),
   );
-  t.is((await fetch(`${http}/v1/agent/reload`, { method: 'PUT' })).status, 200);
+  const reload = () => fetch(`${http}/v1/agent/reload`, { method: 'PUT' });
+  const refused = await reload();
+  t.regex(`${refused.status} ${await refused.text()}`, /^500 .*a\.yaml.*port/);
   await rm(join(configDir, 'b.yaml'));
   await holds(etcd, ['a/host-a-a-1 passing']);
   await rm(join(configDir, 'a.yaml'));
   await holds(etcd, []);
+  await writeFile(join(configDir, 'README'), 'A skipped file is no error.');
+  t.is((await reload()).status, 200);
 });
 
 test('a killed agent is forgotten after its TTL; started again, it is back with its API registrations', async (t) => {

@@ -73,7 +73,10 @@ export async function serving(
     self: { node: 'host-a', datacenter, httpHost: '127.0.0.1', httpPort: 8500, version: '1.2.3', usesCredentials },
     probeFor: () => async () => probeAnswer,
   });
-  agent.reload = async () => void reloads++;
+  agent.reload = async () => {
+    reloads++;
+    return [];
+  };
   const registrar = new Registrar({
     ...{ service: cluster.service, clock, random, log: silentLogger, leaseTtlSeconds: 15 },
     merge: (key, stored) => agent.table.adoptTags(key, stored),

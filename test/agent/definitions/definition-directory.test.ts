@@ -139,7 +139,7 @@ test('a directory that goes away later changes nothing, and is read again when i
   const clock = new SimulatedClock();
   const { path, directory, loads } = await opened(t, clock, { 'a.yaml': '1' });
   await rm(path, { recursive: true });
-  await directory.reload();
+  t.regex((await directory.reload()) ?? '', /cannot be read: ENOENT/);
   t.is(loads.length, 1);
   await mkdir(path);
   await writeFile(join(path, 'a.yaml'), '2');
