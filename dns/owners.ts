@@ -15,6 +15,7 @@
 //   (every name)                SOA; the domain also has NS, and so have `service`, `instance` and
 //                               `node` if they can be delegated
 
+import { secondNodeAddress } from '../registry/model/second-address.ts';
 import { octetsOf } from './addresses.ts';
 import type { AnswerRecords } from './answer.ts';
 import { memberServices } from './bootstrap.ts';
@@ -137,7 +138,10 @@ function nodeOwner(sources: Sources, name: Name, labels: readonly string[]): Own
     const addresses = octetsOf(sources, node.address);
     if (addresses === undefined) return 'unknown';
     return bare(
-      addresses.map((octets) => octetsRecord(name, octets, ttl)),
+      [
+        ...addresses.map((octets) => octetsRecord(name, octets, ttl)),
+        addressRecord(name, secondNodeAddress(node) ?? '', ttl),
+      ],
       type,
     );
   });

@@ -9,6 +9,7 @@ import type { InstanceEntry, Selection, Versioned } from '../registry/catalog/se
 import { transportOf } from '../registry/catalog/service-entry.ts';
 import { dnsLabel, instanceLabel, labelOctetsMax, serviceOctetsMax } from '../registry/model/dns-label.ts';
 import { type Instance, weightOf } from '../registry/model/instance.ts';
+import { secondAddress } from '../registry/model/second-address.ts';
 import { octetsOf } from './addresses.ts';
 import type { AnswerRecords } from './answer.ts';
 import { type Name, nameFromText, nameOctetsMax, nameOf } from './name.ts';
@@ -41,12 +42,12 @@ export function addressRecords({ sources, name, selection }: Subject, type: numb
   const family = type === RecordType.A ? 4 : 6;
   let isUnknown = false;
   const isFitting = (member: InstanceEntry): boolean => {
-    if (member.family !== 0) return member.family === family;
+    if (member.family !== 0) return member.family === family || secondAddress(member.instance) !== undefined;
     const addresses = octetsOf(sources, member.instance.address);
     isUnknown ||= addresses === undefined;
     return addresses?.some((octets) => typeOf(octets) === type) ?? false;
   };
-  if (traits.families[family] + traits.families[0] === 0) return [];
+  if (traits.families[family] + traits.families[0] + traits.dualStack === 0) return [];
   const fitting = traits.families[family] === serving.length ? serving : serving.filter(isFitting);
   const members = withoutReserve(fitting, selection.split);
   if (members.length === 0 && isUnknown) return 'unknown';
@@ -56,8 +57,9 @@ export function addressRecords({ sources, name, selection }: Subject, type: numb
     marks: members === serving ? selection.marks : undefined,
     isTiered: traits.isTiered,
     split: selection.split,
-    recordsOf({ instance }, weight = weightOf(instance)) {
-      const addresses = (octetsOf(sources, instance.address) ?? []).filter((octets) => typeOf(octets) === type);
+    recordsOf({ instance, family: own }, weight = weightOf(instance)) {
+      const address = own === family ? instance.address : (secondAddress(instance) ?? instance.address);
+      const addresses = (octetsOf(sources, address) ?? []).filter((octets) => typeOf(octets) === type);
       const share = { priority: instance.priority, weight: weight / addresses.length };
       return addresses.map((octets) => ({ record: octetsRecord(name, octets, ttl), glue: [], share }));
     },

@@ -5,6 +5,7 @@
 import { isIP } from 'node:net';
 import { slotMark } from '../model/dns-label.ts';
 import { type Instance, isServing } from '../model/instance.ts';
+import { secondAddress } from '../model/second-address.ts';
 import type { Split } from '../model/split.ts';
 
 /**
@@ -59,6 +60,8 @@ export interface Selection extends Versioned {
 export class Traits {
   /** Numbers of instances by `InstanceEntry.family`. */
   readonly families = { 4: 0, 6: 0, 0: 0 };
+  /** Instances with an address in each family. */
+  dualStack = 0;
   withoutPort = 0;
   withTtl = 0;
   /** Instances with a warning, which serve only if a policy admits them. */
@@ -74,6 +77,7 @@ export class Traits {
   count({ instance, family }: InstanceEntry, by: 1 | -1): void {
     this.#priority ??= instance.priority;
     this.families[family] += by;
+    if (secondAddress(instance) !== undefined) this.dualStack += by;
     if (instance.port === 0) this.withoutPort += by;
     if (instance.ttlSeconds !== undefined) this.withTtl += by;
     if (instance.priority !== this.#priority) this.#otherPriorities += by;

@@ -25,3 +25,24 @@ test('a remote instance whose name would be too long gets no record that names i
     t.true(longest <= nameOctetsMax && longest >= nameOctetsMax - 6, `${longest} octets`);
   }
 });
+
+test('a tagged address gives an instance or a node a record in the other family', (t) => {
+  const at = (address: string, tag: string, other: string) => ({
+    address,
+    port: 80,
+    taggedAddresses: { [tag]: { address: other, port: 80 } },
+  });
+  const zone = new TestZone({
+    registry: {
+      '/rollcall/services/web/a': at('10.0.0.1', 'lan_ipv6', 'fd00::1'),
+      '/rollcall/services/web/b': at('10.0.0.2', 'wan_ipv6', 'fd00::2'),
+      '/rollcall/services/web/c': at('10.0.0.3', 'lan_ipv6', '10.0.0.9'),
+      '/rollcall/services/db/a': at('fd00::4', 'lan_ipv4', '10.0.0.4'),
+      '/rollcall/nodes/x': { address: '10.0.0.5', external: { id: '', taggedAddresses: { lan_ipv6: 'fd00::5' } } },
+    },
+  });
+  const counts = (name: string) => ['A', 'AAAA'].map((type) => zone.ask(name, type).answer.length).join();
+  t.deepEqual(['web.service', 'a.web.instance', 'db.service', 'x.node'].map(counts), ['3,1', '1,1', '1,1', '1,1']);
+  zone.put('/rollcall/services/web/a', '10.0.0.1:80');
+  t.is(counts('web.service'), '3,0');
+});
