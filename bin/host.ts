@@ -54,7 +54,8 @@ const parts: Readonly<Record<PartName, Part>> = {
   },
   dns: {
     check: (values) => dns.check(valuesOf('dns', values)),
-    prepare: (values, environment) => dns.prepare(valuesOf('dns', values), environment),
+    prepare: (values, environment) =>
+      dns.prepare(valuesOf('dns', values), environment, valuesOf('agent', values).advertise),
   },
   proxy: {
     check: (values) => proxy.check(valuesOf('proxy', values)),

@@ -5,7 +5,7 @@
 
 import { isIPv4 } from 'node:net';
 import { availableParallelism, hostname } from 'node:os';
-import { formatHostPort } from '../common/config/host-port.ts';
+import { formatHostPort, isLoopback } from '../common/config/host-port.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
 import { lookUpHost } from '../common/host/look-up-host.ts';
 import type { Logger } from '../common/log.ts';
@@ -32,6 +32,7 @@ import { LocalClients } from './local-clients.ts';
 import { memberFeed } from './member-feed.ts';
 import { openMetricsPort } from './metrics-port.ts';
 import { nameFromText } from './name.ts';
+import { ownNameServerAddresses } from './name-server.ts';
 import { neighborOf } from './neighbor.ts';
 import { type DnsSettings, type DnsValues, readSettings, refuseOwnAddress } from './options.ts';
 import { exchange } from './recursion/exchange.ts';
@@ -51,6 +52,8 @@ export { options, readSettings as check } from './options.ts';
  * restart; resolvers give up after five seconds, and some of that is over.
  */
 const registryMsMax = 2_000;
+/** How often the addresses of the name server are compared with those of the machine. */
+const addressesLookMs = 2_000;
 
 export interface RunningDns extends RunningRole {
   readonly stats: DnsStats;
@@ -70,10 +73,11 @@ export async function start(values: DnsValues, environment: RoleEnvironment): Pr
   return startRoles({ ...environment, values, roles });
 }
 
-export function prepare(values: DnsValues, environment: RoleEnvironment): PreparedRole {
+/** `hostAddress` is the --advertise of an agent in this process. */
+export function prepare(values: DnsValues, environment: RoleEnvironment, hostAddress = ''): PreparedRole {
   refuseOwnAddress(readSettings(values), hostNetwork.addresses());
   const reporter = { role: 'dns', node: ownNodeName() };
-  return { reporter, enforcesAcls: true, start: (parts) => serve(parts, values, environment) };
+  return { reporter, enforcesAcls: true, start: (parts) => serve(parts, values, environment, hostAddress) };
 }
 
 export async function serve(
@@ -88,6 +92,7 @@ export async function serve(
   }: Omit<SharedParts, 'client' | 'upstream'> & { readonly client: Service },
   values: DnsValues,
   environment: RoleEnvironment,
+  hostAddress = '',
 ): Promise<RunningDns> {
   const { clock, log, random } = environment;
   const settings = readSettings(values);
@@ -164,6 +169,15 @@ export async function serve(
   const metricsPort = await openMetricsPort({ values, metrics, feed: status, isStarting, clock, log });
   // Costly answers may be sent for a moment after a change.
   registry.answer({ ttlSeconds: Math.floor(values.ttl / 1000) + outdatedMsMax / 1000 });
+  const findNameServer = (): void => {
+    const addresses = ownNameServerAddresses(listen, hostNetwork, hostAddress);
+    if (addresses.length === 0 || addresses.join() === zone.nameServerAddresses.join()) return;
+    for (const each of zone.all) each.nameServerAddresses = addresses;
+    resolver.outdate();
+  };
+  if (values.advertise.length === 0) findNameServer();
+  const mayMove = values.advertise.length === 0 && !listen.every(({ host }) => isLoopback(host));
+  const looking = mayMove ? clock.every(addressesLookMs, findNameServer) : undefined;
   members.start();
   forwarder?.start();
   if (hasInherited() || (await registry.hasCopy)) await registry.loaded(registryMsMax);
@@ -230,6 +244,7 @@ export async function serve(
 
   function closeFeeds(): void {
     unfollow();
+    looking?.cancel();
     rights?.close();
     endReports?.();
     members.close();

@@ -71,7 +71,7 @@ export const options = defineOptions({
     default: '',
     placeholder: 'ADDR,…',
     section: dns,
-    help: 'addresses of ns.DOMAIN; default: the specific addresses in --listen',
+    help: 'addresses of ns.DOMAIN; default: the addresses at which other machines reach --listen',
   },
   recursor: {
     kind: 'list',
@@ -194,7 +194,7 @@ export function readSettings(values: DnsValues): DnsSettings {
       datacenter: datacenterOf(values),
       ttlSeconds: wholeSeconds('ttl', values.ttl),
       negativeTtlSeconds: wholeSeconds('negative-ttl', values.negativeTtl),
-      nameServerAddresses: nameServerAddresses(values.advertise, listen),
+      nameServerAddresses: advertisedAddresses(values.advertise),
       isOnDnsPort: listen.some(({ port }) => port === dnsPort),
     }),
     layouts: layoutsOf(values),
@@ -313,12 +313,10 @@ function wholeSeconds(flag: string, ms: number): number {
   throw new UsageError(`--${flag} ${formatDuration(ms)} is not a whole number of seconds, which DNS requires`);
 }
 
-function nameServerAddresses(advertise: readonly string[], listen: readonly HostPort[]): readonly string[] {
+function advertisedAddresses(advertise: readonly string[]): readonly string[] {
   const wrong = advertise.find((text) => addressOctets(text) === undefined);
   if (wrong !== undefined) throw new UsageError(`--advertise: ${quoted(wrong)} is not an IP address`);
-  if (advertise.length > 0) return advertise;
-  const definite = listen.map(({ host }) => host).filter((host) => host !== '' && host !== '0.0.0.0' && host !== '::');
-  return [...new Set(definite)];
+  return advertise;
 }
 
 /**

@@ -23,6 +23,8 @@ export interface ZoneOptions {
 export interface Zone extends Omit<ZoneOptions, 'otherDomains'> {
   /** The zones of all domains, this one included. They differ only in their names. */
   readonly all: readonly Zone[];
+  /** Without --advertise, the role replaces them as the addresses of the machine change. */
+  nameServerAddresses: readonly string[];
   readonly apex: Name;
   /** `service.<domain>` */
   readonly services: Name;

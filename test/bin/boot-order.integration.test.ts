@@ -45,3 +45,15 @@ test('a core node does not take the address of docker0, and exits so that its un
   t.regex(stderr, /--address: is required, because this host has none/);
   t.is(code, 1);
 });
+
+test('the name server of a responder on all addresses gets an address that comes later', async (t) => {
+  const machine = await IsolatedMachine.create(t);
+  machine.start([...rollcall, 'server', '--data-dir=/dev/shm/core']);
+  machine.start([...rollcall, 'dns', '--listen=0.0.0.0:53']);
+  const hasGlue = async (address: string) =>
+    (await machine.shell('dig +noall +additional rollcall.internal NS')).includes(address);
+  await eventually('loopback', () => hasGlue('127.0.0.1'));
+  await machine.attach('lan', '10.5.0');
+  await eventually('the new address', () => hasGlue('10.5.0.1'));
+  t.is(await machine.shell('dig +short ns.rollcall.internal'), '10.5.0.1\n');
+});

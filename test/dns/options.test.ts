@@ -1,6 +1,7 @@
 import test from 'ava';
 import { loadOptions } from '../../common/config/load-options.ts';
 import { UsageError } from '../../common/runtime/role.ts';
+import { ownNameServerAddresses } from '../../dns/name-server.ts';
 import { options, readSettings, refuseOwnAddress } from '../../dns/options.ts';
 
 function settings(...argv: readonly string[]) {
@@ -14,7 +15,6 @@ test('the defaults are those that people rely on', (t) => {
     domain: 'rollcall.internal',
     ttlSeconds: 5,
     negativeTtlSeconds: 1,
-    nameServerAddresses: ['127.0.0.1'],
   });
   t.deepEqual(
     layouts.map(({ name, prefix }) => [name, prefix]),
@@ -24,14 +24,13 @@ test('the defaults are those that people rely on', (t) => {
 });
 
 test('several addresses, both families, every interface', (t) => {
-  const { listen, zone } = settings('--listen', '127.0.0.1:53,[::1]:53,:5353,localhost:54');
+  const { listen } = settings('--listen', '127.0.0.1:53,[::1]:53,:5353,localhost:54');
   t.deepEqual(listen, [
     { host: '127.0.0.1', port: 53 },
     { host: '::1', port: 53 },
     { host: '', port: 5353 },
     { host: '127.0.0.1', port: 54 },
   ]);
-  t.deepEqual(zone.nameServerAddresses, ['127.0.0.1', '::1']);
   t.deepEqual(settings('--advertise', '192.0.2.1').zone.nameServerAddresses, ['192.0.2.1']);
 });
 
@@ -91,3 +90,18 @@ for (const [argv, message] of wrong) {
     t.throws(() => settings(...all), { instanceOf: UsageError, message });
   });
 }
+
+test('the name server has the addresses at which resolvers reach it', (t) => {
+  const network = {
+    addresses: () => ['127.0.0.1', '10.0.0.5', 'fd00::5', 'fe80::5', '172.17.0.1'],
+    guestAddresses: () => ['172.17.0.1'],
+  };
+  const of = (listen: string, host = '') =>
+    ownNameServerAddresses(settings('--listen', listen).listen, network, host).join();
+  t.is(of('127.0.0.1:8600,[::1]:8600'), '127.0.0.1,::1');
+  t.is(of('0.0.0.0:53'), '10.0.0.5');
+  t.is(of(':53', 'host.example'), '10.0.0.5,fd00::5');
+  t.is(of(':53', '192.0.2.1'), '192.0.2.1');
+  t.is(of('127.0.0.1:53,10.0.0.5:53,10.88.0.1:53'), '10.0.0.5');
+  t.is(of('10.0.0.5:8600,172.17.0.1:53'), '172.17.0.1');
+});
