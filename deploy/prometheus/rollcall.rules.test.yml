@@ -152,7 +152,10 @@ tests:
           values: _x4 240+60x6,
         }
       - { series: 'rollcall_task_failing_seconds{task="save the ACLs",error="ENOSPC"}', values: 30x10 }
-      - { series: 'rollcall_task_failing_seconds{task="listen on every address",error="ADDRESS_MISSING"}', values: 900x10 }
+      - {
+          series: 'rollcall_task_failing_seconds{task="listen on every address",error="ADDRESS_MISSING"}',
+          values: 900x10,
+        }
       - { series: 'rollcall_task_failing_seconds{task="write the journal"}', values: 0x10 }
     promql_expr_test:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: [] }

@@ -2,6 +2,7 @@ import { eventually } from '../harness/eventually.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
 import { rollcallBin } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
+import { Unit } from '../harness/unit.ts';
 
 const test = testUnless(missingIsolation('curl', 'dig'));
 const rollcall = [process.execPath, rollcallBin];
@@ -10,7 +11,8 @@ test('a host starts without its addresses, names them once, and serves each as s
   const machine = await IsolatedMachine.create(t);
   // Without a carrier, an IPv6 address stays tentative.
   await machine.shell('ip link add lan up type veth peer name switch; ip address add fd00::1/64 dev lan');
-  const host = machine.start([
+  const host = await Unit.create(t, [
+    ...machine.prefix,
     ...rollcall,
     'host',
     '--dns-listen=127.0.0.1:53,10.88.0.1:53,[fd00::1]:53',
@@ -20,14 +22,17 @@ test('a host starts without its addresses, names them once, and serves each as s
     '--proxy-listen-addr=10.88.0.1:83',
     '--proxy-route=10.88.0.1:84=web',
   ]);
-  await host.waitFor('ready');
-  const warnings = () => host.stderr.split('\n').filter((line) => line.includes('no interface has'));
+  await host.start();
+  const warnings = () => host.process.stderr.split('\n').filter((line) => line.includes('no interface has'));
   const warning = await eventually('the warning', () => warnings()[0]);
   const flags = ['http-addr', 'dns-listen-metrics-urls', 'proxy-http-listen', 'proxy-listen-addr', 'proxy-route'];
   for (const [at, flag] of flags.entries()) t.true(warning.includes(`--${flag} 10.88.0.1:8${at}`), warning);
   t.true(warning.includes('--dns-listen 10.88.0.1:53, --dns-listen [fd00::1]:53'), warning);
   const ask = (server: string) => `for way in tcp notcp; do dig +$way +tries=1 +time=30 @${server} localhost; done`;
   for (let round = 0; round < 2; round++) {
+    // The next process inherits the sockets while the bridge is gone.
+    if (round === 1) await host.restart();
+    await eventually('the warning about the bridge', () => warnings()[0]?.includes('10.88.0.1:53'));
     await machine.shell(`ip link add podman0 up type bridge; ip address add 10.88.0.1/16 dev podman0
       ${ask('10.88.0.1')}; for port in 80 81 82 83; do curl -sS 10.88.0.1:$port/metrics; done; ip link delete podman0`);
   }
