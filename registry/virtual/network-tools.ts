@@ -18,6 +18,8 @@ import { parseStoredAddress } from './virtual-name.ts';
 export interface Command {
   readonly argv: readonly string[];
   readonly input?: string;
+  /** For a command that waits for another program. */
+  readonly timeoutMs?: number;
 }
 
 /** Ordinary users often lack them in their PATH. */
@@ -35,26 +37,21 @@ export function toolEnvironment(): Readonly<Record<string, string>> {
 }
 
 /** Resolves with the output. Rejects with a message for users, whose code is ENOENT if the program is missing. */
-export function runTool({ argv: [program = '', ...args], input }: Command): Promise<string> {
+export function runTool({ argv: [program = '', ...args], input, timeoutMs = commandMsMax }: Command): Promise<string> {
   const env = toolEnvironment();
   return new Promise((resolve, reject) => {
-    const child = execFile(
-      program,
-      args,
-      { env, timeout: commandMsMax, maxBuffer: outputBytesMax },
-      (error, out, err) => {
-        if (error === null) return resolve(out);
-        // Some versions of nft cannot read their input from a socket, which is what Node gives them.
-        if (program === 'nft' && err.includes('"/dev/stdin"')) {
-          return resolve(runTool({ argv: ['sh', '-c', 'cat | "$0" "$@"', program, ...args], input: input ?? '' }));
-        }
-        const text =
-          error.code === 'ENOENT'
-            ? `the program ${program} is not in PATH; install the package ${packages[program] ?? program}`
-            : `${[program, ...args].join(' ')} failed: ${err.trim().split('\n')[0] || error.message}`;
-        reject(Object.assign(new Error(text), { code: error.code }));
-      },
-    );
+    const child = execFile(program, args, { env, timeout: timeoutMs, maxBuffer: outputBytesMax }, (error, out, err) => {
+      if (error === null) return resolve(out);
+      // Some versions of nft cannot read their input from a socket, which is what Node gives them.
+      if (program === 'nft' && err.includes('"/dev/stdin"')) {
+        return resolve(runTool({ argv: ['sh', '-c', 'cat | "$0" "$@"', program, ...args], input: input ?? '' }));
+      }
+      const text =
+        error.code === 'ENOENT'
+          ? `the program ${program} is not in PATH; install the package ${packages[program] ?? program}`
+          : `${[program, ...args].join(' ')} failed: ${err.trim().split('\n')[0] || error.message}`;
+      reject(Object.assign(new Error(text), { code: error.code }));
+    });
     child.stdin?.on('error', () => {}).end(input);
   });
 }
