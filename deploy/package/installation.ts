@@ -65,8 +65,8 @@ if [ -d /run/systemd/system ]; then
   # the others use them. If the core node does not come back, for instance without a majority, they
   # still answer, and systemctl has said what is wrong.
   if ${isUpgrade}; then
-    # The rules for virtual addresses may have changed.
-    systemctl try-reload-or-restart rollcall-virtual.service || true
+    # The rules for virtual addresses may have changed, and the old process would restore the old ones.
+    systemctl try-restart rollcall-virtual.service || true
     for unit in rollcall-guard.service ${units}; do
       # separate-users may have restarted the core node.
       [ "$unit" != rollcall-server.service ] || [ "$(started)" = "$before" ] || continue
