@@ -198,6 +198,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/host/look-up-host.ts', 'name lookups'],
   ['common/host/system-lookup.ts', 'name lookups'],
   ['common/port/listener/http-port.ts', 'a listening socket'],
+  ['common/port/listener/free-bind.ts', 'listening sockets'],
   ['common/port/listener/bind.ts', 'listening sockets and their files'],
   ['common/port/listener/kept-sockets.ts', 'listening sockets that systemd keeps'],
   ['common/port/listener/socket-store.ts', 'systemd'],

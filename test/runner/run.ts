@@ -1,7 +1,7 @@
 // Chooses the test files of a run, prints the ten slowest, and ends with the line `N passed, N failed`.
 //
 //     run.mjs                    the main suite, with short loops and without other products
-//     run.mjs --full[=SUITE,…]   all suites of test/files.tsv, or these, with nothing left out
+//     run.mjs --full[=SUITE,…]   the suites of test/files.tsv but `machines`, or these, with nothing left out
 //     run.mjs FILE… [OPTION…]    these files, as source or compiled, with ava's options (--match)
 //     run.mjs --record …         the same, and writes the durations and new files into the table
 //
@@ -47,7 +47,10 @@ function fileOf(argument: string): string | undefined {
 
 function suiteJobs(table: readonly Row[]): Job[] {
   checkRows(table, testFiles());
-  const all = rowsOf(table, isQuick ? ['main'] : (full![1]?.split(',') ?? suites));
+  const all = rowsOf(
+    table,
+    isQuick ? ['main'] : (full![1]?.split(',') ?? suites.filter((name) => name !== 'machines')),
+  );
   const own = settings.shard ? shardOf(all, settings.shard) : all;
   const hasPassed = settings.stage ? hasPassedIn(settings.stage) : () => false;
   const open = all.filter((row) => own.includes(row) && !hasPassed(row.file));

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Each file is in exactly one of these. */
-export const suites = ['main', 'long', 'packages'] as const;
+export const suites = ['main', 'long', 'packages', 'machines'] as const;
 /** Files of any suite that CI runs again, with other programs. */
 export const selections = ['rest', 'proxy', 'edge-on-etcd'] as const;
 

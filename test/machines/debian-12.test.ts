@@ -1,0 +1,72 @@
+// The guides on Debian 12 with ifupdown, dhclient, a plain resolv.conf and nftables.service, beginning with 0.5.0.
+
+import { outsideAddress } from './guest.ts';
+import { keepsPromises, reachesWeb, resolvesOthers, webUnit } from './promises.ts';
+import { debian12 } from './recipes.ts';
+import { commandsOf, firstStart, stepsOn } from './site.ts';
+
+const step = stepsOn(debian12, { hasOlder: true });
+const settings = 'find /etc -type f -exec md5sum {} + | sort';
+const servers = `awk '/^nameserver/ { printf "%s ", $2 }' /etc/resolv.conf`;
+
+step('a host of 0.5.0 is upgraded, and its saved firewall has the old table', async (t, site) => {
+  const { guest } = site;
+  await guest.shell('apt install -y ./older.deb');
+  await site.join();
+  await site.follow('virtual-addresses: Turn it on');
+  await guest.shell(`${webUnit}; (echo flush ruleset; nft list ruleset) > /etc/nftables.conf`);
+  await guest.shell('apt install -y ./rollcall.deb');
+  t.regex(await guest.shell('systemctl status rollcall-virtual'), /virtual maintain/);
+});
+
+step('without dnsmasq, the set-up changes nothing and names the package', async (t, { guest }) => {
+  const before = await guest.shell(settings);
+  const { code, stderr } = await guest.run(commandsOf(firstStart, 3));
+  t.is(code, 1);
+  t.regex(stderr, /install the package dnsmasq-base/);
+  t.is(await guest.shell(settings), before);
+});
+
+step("with the package, dnsmasq comes before the network's name server", async (t, site) => {
+  await site.follow('dns-forwarding: If a package is missing');
+  t.is(await site.guest.shell(servers), `127.0.0.1 ${outsideAddress}`);
+});
+
+keepsPromises(step, {
+  restarts: ['systemctl restart rollcall-dnsmasq', 'ifdown ens3; ifup ens3', 'systemctl restart nftables'],
+});
+
+step('the host starts without a network, and registers when dhcpcd brings one', async (t, site) => {
+  const { guest } = site;
+  await guest.shell(`apt install -y dhcpcd-base; sed -i /ens3/d /etc/network/interfaces`);
+  await guest.reboot();
+  t.is(await guest.shell('systemctl is-active rollcall-host'), 'active');
+  await guest.shell('systemd-run dhcpcd --nobackground ens3');
+  await guest.soon(`grep 'from ens3.dhcp' /etc/resolv.conf`);
+  await reachesWeb(t, guest);
+  await site.admin('service wait web --timeout 50s');
+  t.is(await guest.shell('systemctl show --value --property=NRestarts rollcall-host'), '0');
+});
+
+step('other names resolve while dnsmasq is stopped, and after --undo', async (t, { guest }) => {
+  await guest.shell('systemctl stop rollcall-dnsmasq');
+  await resolvesOthers(t, guest);
+  await guest.shell('rollcall resolver setup --undo');
+  t.is(await guest.shell(servers), outsideAddress);
+});
+
+step('a set-up whose lookup fails leaves the machine as it was', async (t, { guest }) => {
+  await guest.shell(`cp /etc/nsswitch.conf .; sed -i 's/ dns$//' /etc/nsswitch.conf`);
+  const before = await guest.shell(settings);
+  t.regex((await guest.run('rollcall resolver setup')).stderr, /the earlier settings are back/);
+  t.is(await guest.shell(settings), before);
+  await guest.shell('cp nsswitch.conf /etc');
+});
+
+step("the machine's own dnsmasq forwards, until the package is removed", async (t, { guest }) => {
+  t.regex(await guest.shell('apt install -y dnsmasq; rollcall resolver setup'), /^dnsmasq forwards/m);
+  await reachesWeb(t, guest);
+  await resolvesOthers(t, guest);
+  await guest.shell('apt remove -y rollcall');
+  t.is(await guest.shell(`${servers}; find /etc/dhcp /etc/dnsmasq.d -name 'rollcall*'`), outsideAddress);
+});

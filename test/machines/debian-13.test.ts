@@ -1,0 +1,56 @@
+// The guides on Debian 13 with systemd-networkd, systemd-resolved, Docker with Compose, and ufw.
+
+import { boxImage, keepsPromises, reachesWeb, resolvesOthers } from './promises.ts';
+import { debian13 } from './recipes.ts';
+import { firstStart, stepsOn } from './site.ts';
+
+const step = stepsOn(debian13, { hasOlder: true });
+const compose = `services:
+  web:
+    image: localhost/box
+    command: busybox httpd -f -h /www
+    ports: ["8080:80"]
+    environment: [SERVICE_NAME=web]
+    restart: always
+    stop_signal: SIGKILL`;
+
+step('the host joins, and systemd-resolved forwards to it', async (t, site) => {
+  await site.guest.shell('apt install -y ./rollcall.deb');
+  await site.join();
+  t.regex(await site.follow(firstStart, 3), /^systemd-resolved forwards/m);
+});
+
+step('a container of Compose registers', async (t, site) => {
+  await site.follow('virtual-addresses: Turn it on');
+  await site.follow('virtual-addresses: Containers');
+  await site.follow('virtual-addresses: Firewalls');
+  await site.follow('containers: With the package');
+  await site.guest.shell(
+    `${boxImage('docker')}; echo '${compose}' > compose.yaml; docker compose up -d; ufw allow 8080`,
+  );
+  t.regex(await site.guest.soon('curl -s 127.0.0.1:8500/v1/catalog/service/web | grep 8080'), /srv-web-1/);
+});
+
+keepsPromises(step, {
+  containers: ['docker compose exec -T web', 'docker run --rm --dns 172.17.0.1 localhost/box'],
+  restarts: ['systemctl restart systemd-resolved', 'systemctl restart systemd-networkd', 'ufw reload'],
+});
+
+step('--undo removes the link and the unit, and the script of --print brings them back', async (t, { guest }) => {
+  await guest.shell('rollcall resolver setup --undo; rollcall resolver setup --print > script');
+  t.notRegex(await guest.shell('ip link; find /etc/systemd'), /rollcall-(peer|resolved)/);
+  await resolvesOthers(t, guest);
+  await guest.shell('sh script');
+  await guest.soon('getent hosts 7f000003.addr.rollcall.internal');
+});
+
+step('doctor reports the unit of 0.5.0, and the upgrade notes repair it', async (t, site) => {
+  const { guest } = site;
+  await guest.shell(`dpkg-deb -x older.deb older
+    older/usr/bin/rollcall host --dns-print-forwarding systemd-resolved-link > /etc/systemd/system/rollcall-resolved.service
+    systemctl daemon-reload; systemctl restart rollcall-resolved`);
+  t.regex((await guest.run('rollcall doctor')).stdout, /is the unit of 0\.5\.0/);
+  t.not((await guest.run('getent hosts web.service.rollcall.internal')).code, 0);
+  await site.follow('upgrading: From 0.5.0');
+  await reachesWeb(t, guest);
+});

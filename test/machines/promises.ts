@@ -1,0 +1,97 @@
+// What must hold on every machine, once the guides have been followed.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ExecutionContext } from 'ava';
+import { read } from '../docs/project-files.ts';
+import { type Guest, otherName, outsideAddress } from './guest.ts';
+import type { Step } from './site.ts';
+
+const idleMs = 3 * 60_000;
+export const curl = 'curl -fsS -m 30';
+const urls = ['http://web.service.rollcall.internal:8080/', 'http://web.virtual.rollcall.internal/'];
+const page = 'mkdir -p www; echo hello > www/index.html; touch www/healthz';
+
+/** Runs the service `web` as a unit, and registers it with the first definition of the manual. */
+export const webUnit = `${page}
+  printf '[Service]\\nExecStart=busybox httpd -f -p 8080 -h /srv/www\\n[Install]\\nWantedBy=multi-user.target\\n' > /etc/systemd/system/web.service
+  systemctl enable --now web
+  echo '${/```yaml\n([^`]*)/.exec(read('docs/registration.md'))![1]}' > /etc/rollcall/services/web.yaml`;
+
+/** Makes the image `box`, which has the machine's curl, busybox and the page. */
+export function boxImage(engine: string): string {
+  return `${page}; tar ch www /usr/bin/{busybox,curl} $(ldd /usr/bin/curl | grep -o '/[^ ]*') | ${engine} import - localhost/box`;
+}
+
+/** `client`: a command that takes URLs. */
+export async function reachesWeb(t: ExecutionContext, guest: Guest, client = curl): Promise<void> {
+  t.is(await guest.soon(`${client} --fail-early ${urls.join(' ')}`), 'hello\nhello');
+}
+
+export async function resolvesOthers(t: ExecutionContext, guest: Guest): Promise<void> {
+  t.is((await guest.shell(`getent hosts ${otherName}`)).split(' ')[0], outsideAddress);
+}
+
+interface Machine {
+  /** Commands that restart the resolver, the network and the firewall. */
+  readonly restarts: readonly string[];
+  /** Commands that run their arguments in a container. */
+  readonly containers?: readonly string[];
+}
+
+export function keepsPromises(step: Step, { containers = [], restarts }: Machine): void {
+  const allReachWeb = async (t: ExecutionContext, guest: Guest): Promise<void> => {
+    for (const prefix of ['', ...containers]) await reachesWeb(t, guest, `${prefix} ${curl}`);
+    await resolvesOthers(t, guest);
+  };
+
+  step('curl reaches a service by its plain and its virtual name', (t, { guest }) => allReachWeb(t, guest));
+
+  step('the guard runs, and the saved firewall has both tables and loads again', async (t, site) => {
+    const { guest } = site;
+    await guest.shell(`systemctl enable --now rollcall-guard
+      echo '{service: db, port: 5432}' > /etc/rollcall/services/db.yaml`);
+    await site.admin('service wait db --timeout 50s');
+    await site.admin(`intention allow ${outsideAddress} db --timeout 50s`);
+    await guest.soon('nft list table inet rollcall_guard');
+    const tables = await guest.shell(`nft list ruleset > saved; unshare --net sh -c 'nft -f saved && nft list tables'`);
+    t.is(tables.match(/rollcall/g)?.length, 2);
+  });
+
+  for (const restart of restarts) {
+    step(`the names survive "${restart}"`, async (t, { guest }) => {
+      await guest.shell(restart);
+      await guest.soon(`getent hosts ${otherName}`);
+      await reachesWeb(t, guest);
+    });
+  }
+
+  step('other names resolve while the host is stopped', async (t, { guest }) => {
+    await guest.shell('systemctl stop rollcall-host');
+    t.not((await guest.run('getent hosts 7f000002.addr.rollcall.internal')).code, 0);
+    await resolvesOthers(t, guest);
+  });
+
+  step('after a reboot, the names work and no unit has failed', async (t, { guest }) => {
+    await guest.reboot();
+    await allReachWeb(t, guest);
+    t.is(await guest.shell('systemctl --failed --no-legend'), '');
+    t.is(await guest.shell('systemctl show --value --property=NRestarts rollcall-host'), '0');
+    t.regex(await guest.shell('rollcall resolver setup'), /^nothing to change/);
+  });
+
+  step('doctor finds the resolver and the virtual addresses in order', async (t, { guest }) => {
+    const { stdout: findings } = await guest.run('rollcall doctor');
+    t.log(findings);
+    t.regex(findings, /^ok +resolver/m);
+    t.regex(findings, /^ok +virtual addresses/m);
+  });
+
+  step('three idle minutes, with renewed leases, add no warning to the journal', async (t, { guest }) => {
+    const since = `--quiet --since=@${Number(await guest.shell('date +%s')) + 1}`;
+    await sleep(idleMs);
+    t.is(await guest.shell(`journalctl ${since} --priority=warning`), '');
+    // The journal gives all output of a unit the same priority.
+    t.notRegex(await guest.shell(`journalctl ${since} --unit='rollcall*'`), /warn|error/i);
+    await reachesWeb(t, guest);
+  });
+}

@@ -1,0 +1,33 @@
+// The machines of the suite. Each gets its address and its name server by DHCP, and has a firewall that drops by default.
+
+import type { Recipe } from './image.ts';
+
+/** What Rollcall's package needs or recommends. */
+const dependencies = ['libatomic1', 'nftables', 'conntrack'];
+
+export const debian13: Recipe = {
+  suite: 'trixie',
+  packages: ['systemd-resolved', 'docker.io', 'docker-cli', 'docker-compose', 'ufw', 'openssh-server', 'python3-apt'],
+  downloads: dependencies,
+  settings: `ln -s ../run/systemd/resolve/stub-resolv.conf /etc/resolv.conf
+    printf '[Match]\\nName=en*\\n[Network]\\nDHCP=ipv4\\n' > /etc/systemd/network/uplink.network
+    systemctl enable systemd-networkd
+    sed -i s/ENABLED=no/ENABLED=yes/ /etc/ufw/ufw.conf`,
+};
+
+export const debian12: Recipe = {
+  suite: 'bookworm',
+  packages: ['ifupdown', 'isc-dhcp-client', 'nftables'],
+  downloads: [...dependencies, 'dnsmasq', 'dhcpcd-base', 'resolvconf'],
+  settings: `printf 'auto lo\\niface lo inet loopback\\nallow-hotplug ens3\\niface ens3 inet dhcp\\n' > /etc/network/interfaces
+    touch /etc/resolv.conf
+    sed -i '/hook input/s/$/ policy drop; iif lo accept; ct state established,related accept;/' /etc/nftables.conf
+    systemctl enable nftables`,
+};
+
+export const likeRhel: Recipe = {
+  suite: 'trixie',
+  packages: ['network-manager', 'firewalld', 'podman', 'aardvark-dns', 'nftables'],
+  downloads: [...dependencies, 'dnsmasq-base', 'systemd-resolved'],
+  settings: 'touch /etc/resolv.conf',
+};

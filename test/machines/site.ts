@@ -1,0 +1,102 @@
+// A guest with the package at hand, and a core node outside it. The tests of a file share one site, and run in order.
+
+import { copyFileSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { blocksByHeading } from '../docs/guide-blocks.ts';
+import { read } from '../docs/project-files.ts';
+import { rollcallBin, type Scope, temporaryDirectory } from '../harness/rollcall.ts';
+import { testUnless } from '../harness/tools.ts';
+import { buildPackages, missingBuilder } from '../smoke/build-packages.ts';
+import { Guest, missingGuest, outsideAddress } from './guest.ts';
+import { cached, imageOf, type Recipe } from './image.ts';
+
+const root = join(import.meta.dirname, '../../..');
+/** 0.5.0 */
+const lastRelease = 'f7f478a0';
+const stepMs = 40 * 60_000;
+export const firstStart = 'operations: First start of five hosts';
+
+export class Site {
+  readonly guest: Guest;
+  /** On the outside. The guest has a copy of its files. */
+  readonly directory: string;
+
+  /** The guest gets `rollcall.deb`, and with `hasOlder` also `older.deb`. */
+  static async create(t: Scope, recipe: Recipe, { hasOlder = false } = {}): Promise<Site> {
+    const [out, files] = [temporaryDirectory(t), temporaryDirectory(t)];
+    await buildPackages(out, '--only=deb');
+    copyFileSync(debIn(out), join(files, 'rollcall.deb'));
+    if (hasOlder) copyFileSync(process.env.ROLLCALL_OLDER_DEB ?? (await olderPackage()), join(files, 'older.deb'));
+    return new Site(await Guest.boot(t, { files, image: await imageOf(recipe) }), files);
+  }
+
+  private constructor(guest: Guest, directory: string) {
+    this.guest = guest;
+    this.directory = directory;
+  }
+
+  /** Founds a cluster outside, and joins it as the guide says. */
+  async join(): Promise<void> {
+    const flags = ['--init', '--name=core-1', `--address=${outsideAddress}`, `--data-dir=${this.directory}/core`];
+    await this.guest.outside.start([process.execPath, rollcallBin, 'server', ...flags]).waitFor('ready: clients');
+    const token = (await this.admin('join-token create --kv')).trim();
+    await this.guest.shell(commandsOf(firstStart, 2).replace('rollcall1.host.…', token));
+  }
+
+  /** Runs a command of `rollcall` on the core node outside. */
+  admin(command: string): Promise<string> {
+    const program = `'${process.execPath}' '${rollcallBin}'`;
+    return this.guest.outside.shell(`set -a; . ${this.directory}/core/admin.env; ${program} ${command}`);
+  }
+
+  follow(section: string, block = 0): Promise<string> {
+    return this.guest.shell(commandsOf(section, block));
+  }
+}
+
+/** A block of the manual, as a script. `section` is `PAGE: HEADING`. */
+export function commandsOf(section: string, block = 0): string {
+  const [page, heading] = section.split(': ') as [string, string];
+  const sections = read(`docs/${page}.md`).split(/^(?=#+ )/m);
+  const text = sections.find((each) => each.replace(/^#+ /, '').startsWith(`${heading}\n`));
+  const commands = blocksByHeading(text ?? '').get(heading)?.[block];
+  if (commands === undefined) throw new Error(`${section} has no block ${block}`);
+  return commands.map((command) => command.text).join('\n');
+}
+
+export type Step = (title: string, body: (t: ExecutionContext, site: Site) => Promise<unknown>) => void;
+
+/** Declares the tests of one machine. Each builds on those before it, so none is tried after a failure. */
+export function stepsOn(recipe: Recipe, options?: { hasOlder: boolean }): Step {
+  const ends: (() => void | Promise<void>)[] = [];
+  const declare = testUnless(missingBuilder ?? missingGuest()).serial;
+  let site: Site | undefined;
+  let failed: string | undefined;
+  test.after.always(async () => {
+    for (const end of ends) await end();
+  });
+  return (title, body) =>
+    declare(title, async (t) => {
+      if (failed !== undefined) return t.fail(`not tried after the failure of "${failed}"`);
+      t.timeout(stepMs);
+      try {
+        site ??= await Site.create({ teardown: (end) => void ends.unshift(end) }, recipe, options);
+        await body(t, site);
+      } catch (error) {
+        failed = title;
+        t.log((await site?.guest.run('journalctl --boot | grep -v qemu-ga | tail -80'))?.stdout);
+        throw error;
+      }
+    });
+}
+
+async function olderPackage(): Promise<string> {
+  const built = await cached(`mkdir source; git -C '${root}' archive ${lastRelease} | tar x -C source
+    (cd source; npm ci; npm run package -- --only deb --arch x64 --fast --out ../packages); rm -rf source`);
+  return debIn(join(built, 'packages'));
+}
+
+function debIn(directory: string): string {
+  return join(directory, readdirSync(directory).find((name) => name.endsWith('.deb'))!);
+}
