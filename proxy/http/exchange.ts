@@ -2,7 +2,6 @@
 // opens (attempts.ts), says whether it may be repeated, and forwards the response while it arrives.
 
 import { hasOwnUserAgent } from '../../common/http/own-user-agent.ts';
-import { maskUrl } from '../../common/runtime/mask-urls.ts';
 import type { AccessRecord } from '../access-log.ts';
 import { Attempts } from '../routes/attempts.ts';
 import type { ClientBytes } from '../routes/client-bytes.ts';
@@ -13,10 +12,11 @@ import type { Leg } from '../routes/leg.ts';
 import { SocketWriter } from '../routes/socket-writer.ts';
 import type { Failure, Repeat, Target, Work } from '../routes/work.ts';
 import type { ClientRequest, DepartingExchange, RequestListener, SavedExchange } from './client-request.ts';
-import { fieldValue, MessageError, type RawHeaders, traceIdOf } from './header-fields.ts';
+import { fieldValue, MessageError, type RawHeaders } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { type Refusal, refusalOfFailure, refusalOfMessage, refuse } from './refusal.ts';
 import { headText } from './request-fields.ts';
+import { recordOf } from './request-record.ts';
 import type { RequestTarget } from './request-target.ts';
 import type { ResponseHead } from './response-head.ts';
 import type { ConnectionUser, UpstreamConnection } from './upstream-connection.ts';
@@ -277,7 +277,7 @@ export function requestRecord(
   status: number,
 ): AccessRecord {
   const host = url?.authority.text ?? head.hosts[0];
-  const path = maskUrl(url?.path ?? head.url);
-  const traceId = traceIdOf(fieldValue(head.fields, 'traceparent'));
-  return { kind: 'http', client: peer.address, method: head.method, host, path, status, ...(traceId && { traceId }) };
+  const path = url?.path ?? head.url;
+  const traceparent = fieldValue(head.fields, 'traceparent');
+  return recordOf({ kind: 'http', client: peer.address, method: head.method, host, path, status }, traceparent);
 }

@@ -20,12 +20,13 @@ import type { Leg } from '../routes/leg.ts';
 import type { Failure, Repeat, Target, Work } from '../routes/work.ts';
 import type { Peer } from './client-request.ts';
 import { repeats } from './exchange.ts';
-import { forwardedTrailers, traceIdOf } from './header-fields.ts';
+import { forwardedTrailers } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { fieldsOf, rawOf } from './http2-request.ts';
 import type { Http2Upstream } from './http2-upstream.ts';
 import { type Refusal, refusalOfFailure } from './refusal.ts';
 import { withForwarded } from './request-fields.ts';
+import { recordOf } from './request-record.ts';
 
 const noBytes: Buffer = Buffer.alloc(0);
 /** What status 5xx is in HTTP. */
@@ -112,7 +113,7 @@ export class GrpcRelay implements Work, StreamReceiver {
     if (this.#httpStatus === 0) refuseCall(this.#call, status, refusal);
     else if (isGrpc(head)) client.sendTrailers(errorTrailers(status, text));
     else client.reset(ErrorCode.INTERNAL_ERROR);
-    this.#httpStatus ||= httpStatus;
+    this.#httpStatus ||= isGrpc(head) ? httpStatus : refusal.status;
     this.#status = String(status);
   }
 
@@ -122,7 +123,7 @@ export class GrpcRelay implements Work, StreamReceiver {
   }
 
   record(): AccessRecord {
-    return callRecord(this.#call, this.#status);
+    return callRecord(this.#call, this.#status, this.#httpStatus);
   }
 
   // Called by the client's stream.
@@ -247,17 +248,15 @@ export function refuseCall({ client, head }: GrpcCall, grpcStatus: Status, { err
   client.sendHeaders(fields, true);
 }
 
-/** `status` is the gRPC status, if there is one. */
-export function callRecord({ head, peer }: GrpcCall, status: string | undefined): AccessRecord {
-  const traceId = traceIdOf(headerOf(head, 'traceparent'));
-  return {
-    kind: 'grpc',
-    client: peer.address,
-    host: head.authority,
-    path: head.path,
-    status,
-    ...(traceId && { traceId }),
-  };
+/** A request that is no gRPC call is logged like any other one of HTTP. */
+export function callRecord({ head, peer }: GrpcCall, grpcStatus: string | undefined, status: number): AccessRecord {
+  const { authority: host, method, path } = head;
+  return recordOf(
+    isGrpc(head)
+      ? { kind: 'grpc', client: peer.address, host, path, status: grpcStatus }
+      : { kind: 'http', client: peer.address, method, host, path, status },
+    headerOf(head, 'traceparent'),
+  );
 }
 
 function headerOf({ fields }: RequestHead, lowerName: string): string | undefined {

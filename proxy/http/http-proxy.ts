@@ -56,7 +56,7 @@ export class HttpProxy {
     const target = loopRefusal(...hops) ?? call.peer.target?.() ?? named();
     if (!('error' in target)) return new GrpcRelay(this.#context, call, target).start(hasEnded);
     refuseCall(call, Status.PERMISSION_DENIED, target);
-    this.#refused(callRecord(call, String(Status.PERMISSION_DENIED)), target);
+    this.#refused(callRecord(call, String(Status.PERMISSION_DENIED), target.status), target);
     return silentReceiver;
   }
 

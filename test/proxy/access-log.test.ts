@@ -1,4 +1,5 @@
 import { mkdtempSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { connect } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
@@ -30,4 +31,24 @@ test('the values of a query are not logged', async (t) => {
   const { path } = await eventually('the request is logged', () => lines[0]);
   t.regex(String(path), /^\/login\?code=/);
   t.notRegex(String(path), /hunter2/);
+});
+
+test('a query is masked in HTTP/2 and gRPC too, and in a request that is refused', async (t) => {
+  const { lines, port, url } = await startPort(t);
+  const session = connect(url).on('error', () => {});
+  t.teardown(() => session.destroy());
+  for (const authority of [web, 'other.invalid']) {
+    for (const type of ['application/grpc', 'text/plain']) {
+      const head = { ':method': 'POST', ':authority': authority, ':path': '/a/b?code=hunter2', 'content-type': type };
+      session
+        .request(head)
+        .on('error', () => {})
+        .resume()
+        .end();
+    }
+  }
+  await exchangeBytes(port, `GET ftp://${web}/a/b?code=hunter2 HTTP/1.1\r\nHost: ${web}\r\nConnection: close\r\n\r\n`);
+  await eventually('all are logged', () => lines.length === 5);
+  for (const { path } of lines) t.true(String(path).endsWith('/a/b?code=***'));
+  t.notRegex(JSON.stringify(lines), /hunter2/);
 });

@@ -17,7 +17,7 @@ ava.after.always(async () => {
 });
 
 async function startWorld(t: Scope) {
-  const world = await VirtualWorld.create(t);
+  const world = await VirtualWorld.create(t, '--proxy-access-log=-');
   const container = await world.machine.attach('docker0', '172.17.0');
   await world.setUp('--interface=docker0');
   await world.host.start();
@@ -398,7 +398,9 @@ test('a gRPC service that speaks only HTTP/2 gets plain requests too', async (t)
   await world.rollcall('service', 'rules', 'set', 'rpc', '--response-timeout=1s');
   t.is(await ask('virtual', '--request-target /slow'), ' 504');
   await server.end('SIGKILL');
-  t.is(await ask('virtual', ''), ' 502');
+  t.is(await ask('virtual', '-G -d token=secret'), ' 502');
+  await world.host.process.waitFor('"path":"/slow","status":504');
+  await world.host.process.waitFor('"path":"/?token=***","status":502');
 
   // Whichever instance gets the request first leaves it unanswered.
   const ports = [world.nextPort(), world.nextPort()];
