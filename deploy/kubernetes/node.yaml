@@ -47,7 +47,7 @@ spec:
         - name: owner
           image: "rollcall:0.5.0"
           imagePullPolicy: IfNotPresent
-          command: [/usr/lib/rollcall/bin/node, -e]
+          command: [node, -e]
           args: ["fs.chownSync('/var/lib/rollcall', 10001, 10001)"]
           resources:
             requests:

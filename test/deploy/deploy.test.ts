@@ -186,3 +186,10 @@ test('the image copies what exists, checks its health and is not root', (t) => {
   t.regex(last, /^HEALTHCHECK /m);
   t.is(text.match(/^FROM /gm)!.length, 2);
 });
+
+test('the chart names its programs without a path, because the two images keep them in different places', (t) => {
+  const templates = 'deploy/helm/rollcall/templates';
+  for (const name of readdirSync(join(root, templates), { recursive: true, encoding: 'utf8' })) {
+    if (/\.(yaml|tpl)$/.test(name)) t.notRegex(read(join(templates, name)), /\/bin\/(node|rollcall)\b/, name);
+  }
+});

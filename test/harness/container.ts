@@ -16,10 +16,10 @@ const project = join(import.meta.dirname, '../../..');
 const imageVariables = (settings('') as { readonly Env: readonly string[] }).Env;
 const node = '/opt/node';
 const rollcall = [node, join('/opt/rollcall', relative(project, rollcallBin))];
+/** What both the packaged image and that of deploy/Dockerfile have in their PATH. */
 const programs: Readonly<Record<string, readonly string[]>> = {
   rollcall,
   node: [node],
-  '/usr/lib/rollcall/bin/node': [node],
 };
 
 /** Arguments: root, user, Node.js, project, its node_modules, and the command. */

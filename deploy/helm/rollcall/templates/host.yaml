@@ -50,7 +50,7 @@ spec:
         # Kubernetes creates the directory as root.
         - name: owner
           {{- include "rollcall.image" . | nindent 10 }}
-          command: [/usr/lib/rollcall/bin/node, -e]
+          command: [node, -e]
           {{- if .Values.platformUser }}
           args: ["fs.chownSync('/var/lib/rollcall', 0, 0); fs.chmodSync('/var/lib/rollcall', 0o770)"]
           {{- else }}
