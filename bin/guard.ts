@@ -124,8 +124,8 @@ async function close(values: Values): Promise<string> {
   const plan = await savedPlan(files);
   await files.setOpen(false);
   if (plan !== undefined) await ensureRuleset(rulesetOf(plan));
-  await closeDenied(plan ?? emptyPlan);
-  return status(values);
+  const { limitation } = await closeDenied(plan ?? emptyPlan);
+  return `${await status(values)}${limitation === undefined ? '' : `\nWarning: the guard ${limitation}.`}`;
 }
 
 async function status(values: Values): Promise<string> {

@@ -221,8 +221,10 @@ export class HostIntentions {
       : undefined;
     const troubles = [this.#guard.problem, unsaved].filter((problem) => problem !== undefined);
     if (troubles.length === 0) this.#confirmed = this.#inKernel?.confirmed ?? [];
+    const limitation = this.#guard.status?.limitation;
     registry.status.problems.set('intentions', [
       ...troubles,
+      ...(limitation === undefined ? [] : [`the guard ${limitation}`]),
       ...problemsOf(planned, this.#guard.state, this.#inKernel),
     ]);
     if (takesPart || this.#sightings.all.length > 0) this.#records.changed();

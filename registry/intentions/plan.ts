@@ -68,6 +68,8 @@ export interface GuardStatus {
   readonly filters?: readonly number[];
   /** Why the latest plan is not applied, not saved, or has left denied connections open. */
   readonly problem?: string | undefined;
+  /** What it cannot do on this machine. Unlike a problem, that does not keep the host from confirming intentions. */
+  readonly limitation?: string | undefined;
   /** Those since the last status, and perhaps earlier ones. */
   readonly knocks: readonly Knock[];
 }

@@ -51,8 +51,8 @@ async function arrange(t) {
       return JSON.parse((await answers.next()).value);
     };
   };
-  const start = async () => {
-    const guard = machine.start(['setpriv', '--bounding-set=-all,+net_admin', ...argv, '--host-user=0']);
+  const start = async (env?) => {
+    const guard = machine.start(['setpriv', '--bounding-set=-all,+net_admin', ...argv, '--host-user=0'], env);
     await guard.waitFor('ready');
     const ask = link();
     const apply = async (plan) => t.like(await ask(plan), { digest: digestOf(plan), problem: undefined });
@@ -186,6 +186,21 @@ test('a revocation ends the idle connections from and to a container on both sid
   await apply(planOf({ places, sources }, remote));
   await Promise.all([...cut.map(({ ended }) => ended), inner.waitFor('ended denied'), far.waitFor('ended denied')]);
   t.true(await isAlive(kept));
+});
+
+test('a guard that cannot list the tracked connections says so once, and applies its plans', async (t) => {
+  const { directory, guard: first, machine, start } = await arrange(t);
+  await first.end('SIGTERM');
+  await machine.shell(`for name in nsenter setpriv nft ss sh cat; do ln -s $(command -v $name) ${directory}; done`);
+  const { apply, ask, guard } = await start({ PATH: directory });
+  await machine.shell(`mount -t tmpfs none /proc/${guard.pid}/net`);
+  for (const port of [5432, 5433]) await apply(planOf({ ports: [port] }));
+  t.regex((await ask()).limitation, /install the package conntrack/);
+  writeFileSync(join(directory, 'conntrack'), '#!/bin/sh\n', { mode: 0o755 });
+  await apply(planOf({}));
+  t.is((await ask()).limitation, undefined);
+  await guard.end('SIGTERM');
+  t.is(guard.output().match(/install the package conntrack/g)?.length, 1);
 });
 
 test('a machine whose connections are kept opens no new one, even if it is a core node', async (t) => {

@@ -11,6 +11,7 @@ import { codeOf } from '../../../common/runtime/error-text.ts';
 import type { Place } from '../../model/guard-records.ts';
 import { canonicalAddress } from '../../model/network.ts';
 import { runTool } from '../../virtual/network-tools.ts';
+import { loadScript } from '../../virtual/nft-table.ts';
 import type { Door, Plan } from '../plan.ts';
 import { ownAddressTest, Verdicts } from '../verdict.ts';
 
@@ -35,12 +36,14 @@ export interface Forwarded {
   readonly server: End;
 }
 
-/** Those that the plan does not admit. NAT tracks them, whatever our rules do. */
-export async function findForwarded(plan: Plan): Promise<Forwarded[]> {
+/** Those that the plan does not admit. NAT tracks them, whatever our rules do. Undefined if nothing can list them. */
+export async function findForwarded(plan: Plan): Promise<Forwarded[] | undefined> {
+  const lines = plan.doors.length === 0 ? [] : await trackedLines();
+  if (lines === undefined) return undefined;
   const addresses = hostNetwork.addresses();
   const [verdicts, isOwn] = [new Verdicts(plan, addresses), ownAddressTest(addresses)];
   const found: Forwarded[] = [];
-  for await (const line of plan.doors.length === 0 ? [] : await trackedLines()) {
+  for await (const line of lines) {
     if (!line.includes(' ESTABLISHED ') || !verdicts.hasPort(Number(/ dport=(\d+)/.exec(line)?.[1]))) continue;
     const [client, server] = endsOf(line);
     if (client === undefined || server === undefined || isOwn(client.place.address) || isOwn(server.place.address))
@@ -59,8 +62,8 @@ export async function resetForwarded(connections: readonly Forwarded[]): Promise
 
 /** Sends each end a SYN in the name of its peer. A table that exists only meanwhile changes their sources. */
 async function provoke(all: readonly End[]): Promise<void> {
-  const replace = (content: string): Promise<string> =>
-    runTool({ argv: ['nft', '-f', '-'], input: `add table ${table}\ndelete table ${table}\n${content}` });
+  const replace = (content: string): Promise<void> =>
+    loadScript(`add table ${table}\ndelete table ${table}\n${content}`);
   for (let start = 0; start < all.length; start += synsPerRound) {
     const ends = all.slice(start, start + synsPerRound);
     const rules = ends.map(({ peer, place }, at) => {
@@ -81,12 +84,12 @@ async function provoke(all: readonly End[]): Promise<void> {
 }
 
 /** Some kernels lack the file, and then need the program `conntrack`. */
-async function trackedLines(): Promise<AsyncIterable<string> | readonly string[]> {
+async function trackedLines(): Promise<AsyncIterable<string> | readonly string[] | undefined> {
   if ((await readFile('/proc/sys/net/ipv4/ip_forward', 'latin1')).startsWith('0')) return [];
   if (existsSync(trackedFile)) return (await open(trackedFile)).readLines();
   return runTool({ argv: ['conntrack', '--dump', '--proto', 'tcp', '--state', 'ESTABLISHED'] }).then(
     (output) => output.split('\n'),
-    (error: unknown) => (codeOf(error) === 'ENOENT' ? [] : Promise.reject(error)),
+    (error: unknown) => (codeOf(error) === 'ENOENT' ? undefined : Promise.reject(error)),
   );
 }
 

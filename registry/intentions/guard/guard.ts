@@ -40,6 +40,7 @@ export class Guard {
   #offered: Plan | undefined;
   #saved: Plan | undefined;
   #status: Omit<GuardStatus, 'knocks'> = { digest: '', isOpen: false, sshPorts: [] };
+  #limitation: string | undefined;
   #knocks: Knock[] = [];
   #knocksReadMs = Number.NEGATIVE_INFINITY;
   #sweptMs = Number.NEGATIVE_INFINITY;
@@ -74,7 +75,8 @@ export class Guard {
     this.#knocksReadMs = nowMs;
     this.#offered = plan;
     if (plan !== undefined || this.#files.isOpen !== this.#status.isOpen) await this.#keeping.runNow();
-    return { ...this.#status, knocks: [...noted, ...this.#knocks.splice(0)].slice(0, knocksMax) };
+    const knocks = [...noted, ...this.#knocks.splice(0)].slice(0, knocksMax);
+    return { ...this.#status, limitation: this.#limitation, knocks };
   }
 
   /** The kernel keeps the plan. */
@@ -123,7 +125,9 @@ export class Guard {
 
   async #sweep(plan: Plan): Promise<void> {
     const { clock, log } = this.#environment;
-    const { closed, knocks, left } = await closeDenied(plan);
+    const { closed, knocks, left, limitation } = await closeDenied(plan);
+    if (limitation !== undefined && limitation !== this.#limitation) log.warn(limitation);
+    this.#limitation = limitation;
     this.#knocks = [...knocks, ...this.#knocks].slice(0, knocksMax);
     if (closed > 0) log.warn('closed connections that an intention denies', { connections: closed });
     if (left > 0)

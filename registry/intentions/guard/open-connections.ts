@@ -14,6 +14,8 @@ import { portsOf, sendersMax } from './ruleset.ts';
 /** The kernel takes a filter of up to 64 KiB. */
 const termsMax = 250;
 const states = ['established', 'close-wait', 'fin-wait-1', 'fin-wait-2'].flatMap((state) => ['state', state]);
+const withoutConntrack =
+  'cannot find or end the idle connections of containers; install the package conntrack, or conntrack-tools on RHEL';
 
 interface OpenSocket {
   readonly local: Place;
@@ -30,8 +32,16 @@ interface Denied {
   readonly filter: string;
 }
 
-/** `left` counts those that an enforced door denies, and that are still open. */
-export async function closeDenied(given: Plan): Promise<{ knocks: Knock[]; closed: number; left: number }> {
+interface Sweep {
+  readonly knocks: Knock[];
+  readonly closed: number;
+  /** Counts those that an enforced door denies, and that are still open. */
+  readonly left: number;
+  /** As in `GuardStatus`. */
+  readonly limitation: string | undefined;
+}
+
+export async function closeDenied(given: Plan): Promise<Sweep> {
   const plan = { ...given, doors: given.doors.map((door) => ({ ...door, sources: [...door.sources, ...door.kept] })) };
   const denied = await findDenied(plan);
   const due = denied.filter(({ door }) => door.isEnforced);
@@ -41,7 +51,8 @@ export async function closeDenied(given: Plan): Promise<{ knocks: Knock[]; close
   );
   // `ss` says nothing if the kernel cannot close sockets.
   const left = due.length === 0 ? 0 : (await findDenied(plan)).filter(({ door }) => door.isEnforced).length;
-  const forwarded = await findForwarded(plan);
+  const tracked = await findForwarded(plan);
+  const forwarded = tracked ?? [];
   await resetForwarded(forwarded.filter(({ door }) => door.isEnforced));
   const senders = new Map<number, Set<Sender>>();
   for (const { door, sender } of [...denied, ...forwarded])
@@ -49,7 +60,7 @@ export async function closeDenied(given: Plan): Promise<{ knocks: Knock[]; close
   const knocks = [...senders].flatMap(([door, all]) =>
     [...all].slice(0, sendersMax).map((sender) => ({ door, sender, ageMs: 0 })),
   );
-  return { knocks, closed: due.length - left, left };
+  return { knocks, closed: due.length - left, left, limitation: tracked === undefined ? withoutConntrack : undefined };
 }
 
 async function findDenied(plan: Plan): Promise<Denied[]> {
