@@ -7,7 +7,7 @@ import { traceIdOf } from './header-fields.ts';
 
 interface LoggedRequest {
   readonly kind: 'http' | 'grpc';
-  readonly client: string;
+  readonly client: string | undefined;
   readonly method?: string;
   readonly host: string | undefined;
   readonly path: string;
