@@ -48,13 +48,15 @@ interface Place {
   readonly env?: Record<string, string>;
   /** For a page that changes the network or the resolver. */
   readonly machine?: IsolatedMachine;
+  /** How long a command is repeated. Emulated programs need more than the default. */
+  readonly stepMs?: number;
 }
 
 /**
  * A command with output is repeated until it prints that, as a reader would repeat it while the
  * processes start. All others run once, and must succeed.
  */
-export async function runSteps(t: ExecutionContext, steps: readonly Step[], { env = {}, machine }: Place = {}) {
+export async function runSteps(t: ExecutionContext, steps: readonly Step[], { env = {}, machine, stepMs }: Place = {}) {
   // Such a machine has a /dev/shm of its own.
   const directory = machine === undefined ? memoryDirectory(t) : temporaryDirectory(t);
   const [program, ...args] = [...(machine?.prefix ?? []), 'bash'];
@@ -94,6 +96,7 @@ export async function runSteps(t: ExecutionContext, steps: readonly Step[], { en
     await eventually(
       () => `${command}\nshould print:\n${output}\nbut prints:\n${printed}`,
       () => run().then(() => isShownAs(printed, output)),
+      stepMs,
     );
   }
 }
