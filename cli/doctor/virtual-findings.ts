@@ -116,7 +116,9 @@ function dropText({ name }: ClosedChain): string {
   return `the firewall's chain ${name} drops by default`;
 }
 
-function openingOf({ hook, iptables, name }: ClosedChain, { port, range }: Setup): string {
+function openingOf({ hook, iptables, name, rules }: ClosedChain, { port, range }: Setup): string {
+  if (rules.some((rule) => rule.includes(' ufw-')))
+    return `run "ufw allow ${hook === 'input' ? 'in' : 'out'} proto tcp to ${range.gateway} port ${port}"`;
   const command =
     iptables === undefined
       ? `nft insert rule ${name} ip daddr ${range.gateway} tcp dport ${port} accept`

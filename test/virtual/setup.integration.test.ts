@@ -166,6 +166,10 @@ E`);
   for (const [, command] of report.matchAll(/run "(nft .*)"/g)) await machine.shell(command!);
   t.is(await dial(container, address), 'db/a');
   t.regex(await doctor(), /^ok +virtual addresses/m);
+
+  await machine.shell(`nft 'flush chain inet filter input; ${closed('input')}
+    add chain inet filter ufw-before-input; add rule inet filter input jump ufw-before-input'`);
+  t.regex(await doctor(), /run "ufw allow in proto tcp to 198\.18\.255\.255 port \d+"/);
 });
 
 test('an open connection outlasts the absence of the rules', async (t) => {
