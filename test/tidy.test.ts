@@ -208,7 +208,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['registry/intentions/guard-socket.ts', 'the connection to the guard'],
   ['registry/intentions/guard/host-port.ts', 'a listening socket'],
   ['registry/intentions/guard/guard-files.ts', 'files'],
-  ['registry/intentions/guard/kernel-table.ts', 'nft'],
+  ['registry/virtual/nft-table.ts', 'nft'],
   ['registry/intentions/guard/forwarded-connections.ts', 'the tracked connections'],
   ['cli/resolver/machine-facts.ts', 'the settings of the resolver'],
   ['cli/resolver/real-system.ts', 'name lookups'],

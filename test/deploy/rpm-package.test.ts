@@ -63,7 +63,7 @@ testUnless(missingRpm)('an RPM makes its users, keeps changed settings, restarts
   root.write('etc/rollcall/rollcall.env', 'changed');
   root.write('var/lib/rollcall/server/data', 'data');
   const restarts = [
-    'try-reload-or-restart rollcall-virtual.service',
+    'try-restart rollcall-virtual.service',
     'try-restart rollcall-guard.service',
     ...units.map((unit) => `try-restart ${unit}`),
   ];

@@ -21,7 +21,7 @@ const poll = { minMs: 300, maxMs: 3_000 };
  * With random addresses, QEMU translates the code of each new process again. Linux may also take a busy emulator for a
  * broken timer. The others only save work.
  */
-const forEmulation = 'norandmaps no_timer_check mitigations=off init_on_alloc=0 cryptomgr.notests';
+const forEmulation = 'norandmaps no_timer_check tsc=reliable mitigations=off init_on_alloc=0 cryptomgr.notests';
 
 export function missingGuest(): string | undefined {
   if (process.arch !== 'x64') return 'needs x64';
