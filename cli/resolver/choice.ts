@@ -3,7 +3,7 @@
 
 import { dnsmasqRules, type Responder, resolvedUnit } from '../../common/config/forwarding-rules.ts';
 import { isLoopback } from '../../common/config/host-port.ts';
-import { dhclientHook, forwarderUnit, listingNote, marked, profile } from './part-texts.ts';
+import { dhclientHook, forwarderUnit, listingNote, marked, profile, unmanagedLinks } from './part-texts.ts';
 import { type Files, isMarked, localServer } from './parts.ts';
 
 export interface Machine {
@@ -26,6 +26,8 @@ export interface Machine {
   readonly port53: readonly string[];
   /** The path of the program. */
   readonly dnsmasq: string | undefined;
+  /** The text of the operator's files for the unit dnsmasq. */
+  readonly dnsmasqSettings: string;
   /** Why the unit dnsmasq would not start again. */
   readonly dnsmasqFault: string | undefined;
   readonly files: Files;
@@ -45,7 +47,10 @@ export interface Refusal {
 
 const resolvedStubs = ['127.0.0.53', '127.0.0.54'];
 const byHand = '"rollcall host --dns-print-forwarding" prints the settings for unbound, bind and dnsmasq';
-const useStub = '"ln -sf ../run/systemd/resolve/stub-resolv.conf /etc/resolv.conf"';
+/** Settings of dnsmasq that change no answer. */
+const neutralSetting =
+  /^(#|$|(user|group|interface|except-interface|listen-address|local-service|cache-size|bind-\w+|log-\w+)\b|conf-dir=\/etc\/dnsmasq\.d)/;
+const useStub = 'leave DNSStubListener on and run "ln -sf ../run/systemd/resolve/stub-resolv.conf /etc/resolv.conf"';
 
 export function choose(machine: Machine, responder: Responder): Choice | Refusal {
   if (!machine.hasSystemd)
@@ -53,7 +58,9 @@ export function choose(machine: Machine, responder: Responder): Choice | Refusal
   const servers = serversIn(machine.resolvConf);
   if (servers.some((server) => !isLoopback(server)) && wordsOf(machine.resolvConf, 'options').includes('rotate'))
     return { refusal: '/etc/resolv.conf has "options rotate", so lookups would skip its first server; remove that' };
-  return withResolved(machine, responder) ?? withDnsmasq(machine, responder);
+  const choice = withResolved(machine, responder) ?? withDnsmasq(machine, responder);
+  if ('refusal' in choice || !machine.active.includes('systemd-networkd.service')) return choice;
+  return { ...choice, files: { ...choice.files, networkd: unmanagedLinks } };
 }
 
 /** Undefined if programs do not use systemd-resolved. */
@@ -65,14 +72,14 @@ function withResolved(machine: Machine, responder: Responder): Choice | Refusal 
   }
   const asksModule = wordsOf(machine.nsswitch, 'hosts:').find((word) => /^(dns|resolve)$/.test(word)) === 'resolve';
   if (!asksStub && !asksModule) {
-    const refusal = `programs bypass systemd-resolved; run ${useStub}, or install the package libnss-resolve`;
+    const refusal = `programs bypass systemd-resolved; ${useStub}, or install the package libnss-resolve`;
     return machine.linkTarget?.includes('systemd/resolve') ? { refusal } : undefined;
   }
   // It sends the queries for any other address out through the link.
   const addresses = responder.addresses.filter(({ host }) => isLoopback(host));
   if (addresses.length === 0)
     return { refusal: 'systemd-resolved reaches the host only on loopback; add 127.0.0.1:8600 to its --dns-listen' };
-  const warning = `dig, containers and static programs bypass systemd-resolved here; to change that, run ${useStub}`;
+  const warning = `dig, containers and static programs bypass systemd-resolved here; to change that, ${useStub}`;
   const files = { resolved: marked(resolvedUnit({ ...responder, addresses })) };
   return { resolver: 'systemd-resolved', files, ...(asksStub ? {} : { warning }) };
 }
@@ -103,15 +110,25 @@ function forwardingOf(machine: Machine, responder: Responder): Choice | Refusal 
   if (hasResolver) {
     if (!active.includes('dnsmasq.service')) return { refusal: `another resolver has port 53; ${byHand}` };
     if (dnsmasqFault !== undefined) return { refusal: `dnsmasq would not start again: ${dnsmasqFault}` };
+    const setting = machine.dnsmasqSettings.split('\n').find((line) => !neutralSetting.test(line.trim()));
+    if (setting !== undefined && !isLocal(machine, first)) {
+      const reason = `programs do not ask the running dnsmasq, and its "${setting.trim()}" could change other names`;
+      return {
+        refusal: `${reason}; list 127.0.0.1 first in /etc/resolv.conf, or install the package systemd-resolved`,
+      };
+    }
     return { resolver: 'dnsmasq', files: { dnsmasq: marked(dnsmasqRules(responder)) } };
   }
   if (enabled.includes('dnsmasq.service') && !active.includes('dnsmasq.service'))
-    return { refusal: 'the unit dnsmasq is enabled, but does not run; start it or disable it' };
+    return { refusal: 'the unit dnsmasq is enabled, but does not run; disable it, or start it after --undo' };
   if (dnsmasq === undefined) {
     const reason = '/etc/resolv.conf cannot send a single domain to another server';
     return { refusal: `${reason}; install the package ${programPackage(machine)}, and run this command again` };
   }
-  return { resolver: 'the unit rollcall-dnsmasq', files: { forwarder: forwarderUnit(dnsmasq, responder) } };
+  const [primary, ...others] = serversIn(machine.resolvConf).filter((server) => server !== localServer);
+  const warning = `while ${primary} is down, lookups wait a timeout longer for the next server; see docs/dns-forwarding.md`;
+  const files = { forwarder: forwarderUnit(dnsmasq, responder) };
+  return { resolver: 'the unit rollcall-dnsmasq', files, ...(others.length > 0 && { warning }) };
 }
 
 /** The files that keep dnsmasq first in /etc/resolv.conf. */

@@ -9,7 +9,7 @@ import { type Files, partNames, parts } from './parts.ts';
 
 const resolvConf = '/etc/resolv.conf';
 const units = [
-  ...['systemd-resolved', 'dnsmasq', 'NetworkManager'].map((name) => `${name}.service`),
+  ...['systemd-resolved', 'systemd-networkd', 'dnsmasq', 'NetworkManager'].map((name) => `${name}.service`),
   ...partNames.flatMap((name) => parts[name].unit ?? []),
 ];
 /** They leave no comment in /etc/resolv.conf. */
@@ -33,6 +33,7 @@ export async function readMachine(): Promise<Machine> {
     otherWriter: await runningWriter(),
     port53: hasSystemd ? await readPort53() : [],
     dnsmasq,
+    dnsmasqSettings: await readDnsmasqSettings(),
     dnsmasqFault: dnsmasq !== undefined && active.includes('dnsmasq.service') ? await faultOf(dnsmasq) : undefined,
     files: await readFiles(),
   };
@@ -66,6 +67,13 @@ async function readPort53(): Promise<string[]> {
   return hosts.map((host) => (host === '0.0.0.0' ? '*' : host));
 }
 
+async function readDnsmasqSettings(): Promise<string> {
+  const names = (await readdir('/etc/dnsmasq.d').catch(absent)) ?? [];
+  const paths = ['/etc/dnsmasq.conf', ...names.map((name) => `/etc/dnsmasq.d/${name}`)];
+  const operators = paths.filter((path) => path !== parts.dnsmasq.path && !path.endsWith('~'));
+  return (await Promise.all(operators.map(textOf))).join('\n');
+}
+
 /** The units of Debian and RHEL both read this directory, without the leftovers of their package managers. */
 function faultOf(dnsmasq: string): Promise<string | undefined> {
   const directory = '--conf-dir=/etc/dnsmasq.d,.dpkg-dist,.dpkg-old,.dpkg-new,.rpmnew,.rpmsave,.rpmorig';
@@ -89,8 +97,8 @@ function textOf(path: string): Promise<string | undefined> {
   return readFile(path, 'utf8').catch(absent);
 }
 
-/** The file is missing, is no link, was that of an ended process, or is hidden from a user who may not change it either. */
+/** The file is missing, is of another type, was that of an ended process, or is hidden from a user who may not change it either. */
 function absent(error: unknown): undefined {
-  if (['ENOENT', 'ENOTDIR', 'EINVAL', 'ESRCH', 'EACCES', 'EPERM'].includes(codeOf(error))) return undefined;
+  if (['ENOENT', 'ENOTDIR', 'EISDIR', 'EINVAL', 'ESRCH', 'EACCES', 'EPERM'].includes(codeOf(error))) return undefined;
   throw error;
 }

@@ -1,6 +1,7 @@
 // The texts of the files that only `resolver setup` writes. parts.ts has their paths. Pure.
 
-import { dnsmasqRules, linkAddress, type Responder } from '../../common/config/forwarding-rules.ts';
+import { dnsmasqRules, linkAddress, type Responder, resolvedLinks } from '../../common/config/forwarding-rules.ts';
+import { virtualBridge } from '../../common/host/host-network.ts';
 import { localServer, mark, profileId } from './parts.ts';
 
 export function marked(lines: readonly string[]): string {
@@ -30,6 +31,14 @@ export function forwarderUnit(program: string, responder: Responder): string {
     'WantedBy=multi-user.target',
   ]);
 }
+
+/** A file with `Name=*` or `Type=ether` would match these links, and systemd-networkd would remove their settings. */
+export const unmanagedLinks = marked([
+  '[Match]',
+  `Name=${resolvedLinks.join(' ')} ${virtualBridge}`,
+  '[Link]',
+  'Unmanaged=yes',
+]);
 
 /** NetworkManager lists the servers of all active connections, the lowest positive priority first. */
 export const profile = marked([

@@ -21,14 +21,18 @@ interface Part {
   readonly afterDelete?: readonly string[];
 }
 
+const forgetFailures = (unit: string): string => `systemctl reset-failed ${unit} 2> /dev/null || true`;
+/** systemd would leave a unit stopped that has started too often in the last seconds. */
+const restart = (unit: string): string => `${forgetFailures(unit)}; systemctl restart ${unit}`;
+
 function unitPart(path: string): Part {
   const unit = posix.basename(path);
   return {
     path,
     unit,
     // `enable` also makes systemd read the file.
-    afterWrite: [`systemctl enable --quiet ${unit}`, `systemctl restart ${unit}`],
-    beforeDelete: [`systemctl disable --quiet --now ${unit}`, `systemctl reset-failed ${unit} 2> /dev/null || true`],
+    afterWrite: [`systemctl enable --quiet ${unit}`, restart(unit)],
+    beforeDelete: [`systemctl disable --quiet --now ${unit}`, forgetFailures(unit)],
     afterDelete: ['systemctl daemon-reload'],
   };
 }
@@ -51,8 +55,17 @@ const profilePath = `/etc/NetworkManager/system-connections/${profileId}.nmconne
 /** Name servers come before the parts that list them. */
 const table = {
   resolved: unitPart(resolvedUnitPath),
+  networkd: {
+    path: '/etc/systemd/network/00-rollcall.network',
+    // A reload may renew the leases of other links, so it is only for a machine whose patterns match one of ours.
+    afterWrite: [
+      'udevadm settle --timeout=10 2> /dev/null || true',
+      'if networkctl list | grep " rollcall" | grep -qE "configur|failed"; then networkctl reload; ' +
+        'systemctl try-restart "rollcall-resolved*" "rollcall-virtual*"; fi',
+    ],
+  },
   forwarder: unitPart('/etc/systemd/system/rollcall-dnsmasq.service'),
-  dnsmasq: settingsPart('/etc/dnsmasq.d/rollcall.conf', { of: 'dnsmasq', reload: 'systemctl restart dnsmasq' }),
+  dnsmasq: settingsPart('/etc/dnsmasq.d/rollcall.conf', { of: 'dnsmasq', reload: restart('dnsmasq') }),
   plugin: settingsPart('/etc/NetworkManager/dnsmasq.d/rollcall.conf', {
     of: 'NetworkManager',
     reload: 'nmcli general reload dns-full',

@@ -12,8 +12,8 @@ export interface Responder {
 export const resolvedUnitPath = '/etc/systemd/system/rollcall-resolved.service';
 /** Link-local, and in a part that no host chooses by itself (RFC 3927 section 2.1). */
 export const linkAddress = '169.254.255.86/32';
-const link = 'rollcall';
-const peer = 'rollcall-peer';
+export const resolvedLinks = ['rollcall', 'rollcall-peer'] as const;
+const [link, peer] = resolvedLinks;
 
 /** systemd-resolved sends every lookup to its global servers. Only the servers of a link can be limited to domains. */
 export function resolvedUnit({ addresses, domains }: Responder): string[] {

@@ -28,6 +28,7 @@ const plain: Machine = {
   otherWriter: undefined,
   port53: [],
   dnsmasq: '/usr/sbin/dnsmasq',
+  dnsmasqSettings: '#no-resolv\n\nuser=dnsmasq\n',
   dnsmasqFault: undefined,
   files: {},
 };
@@ -52,11 +53,17 @@ const choices: [string, Partial<Machine>, string | RegExp][] = [
   ['no dnsmasq on Debian', { dnsmasq: undefined }, /package dnsmasq-base,/],
   ['no dnsmasq on RHEL', { ...manager('default', upstream), dnsmasq: undefined, isDebian: false }, /package dnsmasq,/],
   ['a dnsmasq that nobody asks', dnsmasq, 'dnsmasq dhclient listing'],
-  ['a dnsmasq that an operator has listed', { ...dnsmasq, resolvConf: local }, 'dnsmasq dhclient'],
+  ['a dnsmasq for other machines', { ...dnsmasq, dnsmasqSettings: 'no-resolv' }, /"no-resolv" could change/],
+  ['systemd-networkd', { ...resolved, active: [...resolved.active, 'systemd-networkd.service'] }, 'resolved networkd'],
+  [
+    'a dnsmasq that an operator has listed',
+    { ...dnsmasq, resolvConf: local, dnsmasqSettings: 'no-resolv' },
+    'dnsmasq dhclient',
+  ],
   ['a dnsmasq in an immutable file', { ...dnsmasq, resolvConf: local, isLocked: true }, 'dnsmasq'],
   ['a dnsmasq at the own address', { ...dnsmasq, port53: ['10.0.0.53'] }, 'dnsmasq'],
   ['a dnsmasq with broken settings', { ...dnsmasq, dnsmasqFault: 'bad option' }, /bad option/],
-  ['a dnsmasq that starts at the next boot', { enabled: dnsmasq.active }, /start it or disable it/],
+  ['a dnsmasq that starts at the next boot', { enabled: dnsmasq.active }, /disable it, or start it/],
   ['resolvconf', resolvconf, /package dnsmasq,/],
   ['resolvconf and dnsmasq', { ...resolvconf, ...dnsmasq, resolvConf: local }, 'dnsmasq'],
   ['NetworkManager', manager('default', upstream), 'forwarder profile'],
@@ -78,6 +85,14 @@ for (const [title, facts, expected] of choices) {
     else t.is(Object.keys(choice.files ?? choice).join(' '), expected);
   });
 }
+
+test('only a machine with a second name server is warned of the slower failover', (t) => {
+  t.regex(
+    choose({ ...plain, resolvConf: `${upstream}nameserver 10.0.0.54` }, responder).warning,
+    /^while 10\.0\.0\.53 /,
+  );
+  t.is(choose({ ...plain, resolvConf: local + upstream }, responder).warning, undefined);
+});
 
 /** `answers`: who gives right answers. The machine's resolver can only do so after a change, unless it `works`. */
 function world(facts: Partial<Machine>, { answers = ['host', 'resolver'], works = false, fails = /^$/ } = {}) {
@@ -140,7 +155,7 @@ test("a failed lookup restores the operator's file for dnsmasq, which --undo lea
   const files = { dnsmasq: 'server=/mine/10.0.0.9' };
   const { connect, context, ran } = world({ ...dnsmasq, files }, { answers: ['host'] });
   await t.throwsAsync(connect(), { message: /has no address; the earlier settings are back$/ });
-  t.regex(ran.splice(0).join(), /^cp -p .*rm -f \S+added-nameserver.*server=\/mine\/10\.0\.0\.9,systemctl restart/s);
+  t.regex(ran.splice(0).join(), /^cp -p .*rm -f \S+added-nameserver.*server=\/mine\/10\.0\.0\.9.*systemctl restart/s);
   await disconnectResolver(context, files);
   t.deepEqual(ran, []);
 });

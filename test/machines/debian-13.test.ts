@@ -54,3 +54,12 @@ step('doctor reports the unit of 0.5.0, and the upgrade notes repair it', async 
   await site.follow('upgrading: From 0.5.0');
   await reachesWeb(t, guest);
 });
+
+step('a systemd-networkd that takes every link leaves ours alone', async (t, { guest }) => {
+  await guest.shell(`rollcall resolver setup --undo
+    printf '[Match]\\nName=*\\n[Network]\\nDHCP=yes\\n' > /etc/systemd/network/zz.network
+    printf '[Match]\\nName=lo docker* br-* veth*\\n[Link]\\nUnmanaged=yes\\n' > /etc/systemd/network/docker.network
+    systemctl restart systemd-networkd; rollcall resolver setup; systemctl restart systemd-networkd`);
+  await guest.soon('networkctl list | grep "routable *configured"');
+  await reachesWeb(t, guest);
+});
