@@ -33,7 +33,7 @@ import { CoreIdentity, clientsCaFile } from './core-identity.ts';
 import type { GivenAuthority } from './first-secrets.ts';
 import { givenAuthority, hasBelongedToCluster, readAuthority, readCertificates, readTokens } from './first-secrets.ts';
 import { newOwnHost } from './own-host.ts';
-import { listenForCallers } from './own-ports.ts';
+import { listenForCallers, requireAddress } from './own-ports.ts';
 import { discardMember, restoreFounder } from './restore-founder.ts';
 import type { UpkeepParts } from './upkeep.ts';
 
@@ -92,6 +92,8 @@ export async function enterCluster(
   const placed = { ...given, ...urlsAt(address, given), name, dataDir };
   const values = withOwnCertificates(placed, files.paths(), files.pathOf(clientsCaFile));
   const start = { ...environment, given, config: serverConfig(values), files, saved, hasData, address, lostId };
+  // A node without data tries its ports in `entryOf`.
+  if (hasData) await requireAddress(address, start.config.listenClients);
   if (hasData && given.fromBackup !== '')
     environment.log.info('--from-backup has no effect, because this node has data');
   const firstTokens = readTokens(given.initDir);

@@ -1,6 +1,7 @@
 // Adapter: tries the ports of a core node before it founds or joins a cluster.
 
-import { createServer, type Server } from 'node:net';
+import { createServer, isIP, type Server } from 'node:net';
+import { hasAddress } from '../../common/port/listener/free-bind.ts';
 import { listenFailure } from '../../common/port/listener/listen-failure.ts';
 import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -42,4 +43,12 @@ export async function listenForCallers(
     over.abort();
     await Promise.all(servers.map((server) => new Promise((closed) => server.close(closed))));
   }
+}
+
+/** Rejects with a StartError if the node must listen on `address`, and the machine lacks it. Opens none of the ports. */
+export async function requireAddress(address: string, urls: readonly ListenUrl[]): Promise<void> {
+  const isListening = isIP(address) !== 0 && urls.some(({ host }) => host === address);
+  // The listeners report every other error.
+  if (!isListening || (await hasAddress(address).catch(() => true))) return;
+  throw new StartError(`no interface of this machine has ${address}; wait for the network, or correct --address`);
 }

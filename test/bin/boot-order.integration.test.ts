@@ -62,3 +62,17 @@ test('the name server of a responder on all addresses gets an address that comes
   await eventually('the new address', () => hasGlue('10.5.0.1'));
   t.is(await machine.shell('dig +short ns.rollcall.internal'), '10.5.0.1\n');
 });
+
+test('a core node whose address has not come yet says so, and exits so that its unit starts it again', async (t) => {
+  const machine = await IsolatedMachine.create(t);
+  const server = [...rollcall, 'server', '--init', '--address=10.9.0.1', '--data-dir=/dev/shm/core'];
+  await machine.shell('ip address add 10.9.0.1/32 dev lo');
+  const first = machine.start(server);
+  await first.waitFor('ready: clients');
+  await first.end('SIGTERM');
+  await machine.shell('ip address delete 10.9.0.1/32 dev lo');
+
+  const { code, stderr } = await machine.run(server);
+  t.is(code, 1);
+  t.regex(stderr, /has 10\.9\.0\.1; wait for the network, or correct --address/);
+});
