@@ -381,7 +381,7 @@ async function keeperFindings(session: Session, isRefused: boolean): Promise<Fin
  * the lookup of a service would make this host its caller.
  */
 async function resolverCheck(nodes: readonly Node[], serving: readonly Instance[], domain: string): Promise<Finding[]> {
-  if (serving.length === 0) return [];
+  if (serving.length === 0 && Object.keys(await readFiles()).length === 0) return [];
   const named = nodes.filter(({ address, name }) => isIP(address) !== 0 && dnsLabel(name) === name.toLowerCase());
   const node = named.find(({ name }) => name === ownNodeName()) ?? named[0];
   const name = node === undefined ? `7f000001.addr.${domain}` : `${dnsLabel(node.name)}.node.${domain}`;

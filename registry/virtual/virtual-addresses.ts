@@ -225,7 +225,7 @@ export class VirtualAddresses {
         ? ['OVERLAP', overlapText(this.range, overlaps)]
         : [
             'NOT_SET_UP',
-            `this machine ${state}; as root, run "rollcall virtual setup --range ${this.range}", or "systemctl restart rollcall-virtual" with the package`,
+            `this machine ${state}; run "rollcall virtual setup --range ${this.range}" or restart rollcall-virtual`,
           ];
     return Object.assign(new Error(message), { code });
   }
