@@ -6,7 +6,8 @@ import { debian12 } from './recipes.ts';
 import { commandsOf, firstStart, stepsOn } from './site.ts';
 
 const step = stepsOn(debian12, { hasOlder: true });
-const settings = 'find /etc -type f -exec md5sum {} + | sort';
+/** A renewal may change the comments in resolv.conf. */
+const settings = `find /etc -type f ! -name resolv.conf -exec md5sum {} + | sort; grep -v '^#' /etc/resolv.conf`;
 const servers = `awk '/^nameserver/ { printf "%s ", $2 }' /etc/resolv.conf`;
 
 step('a host of 0.5.0 is upgraded, and its saved firewall has the old table', async (t, site) => {

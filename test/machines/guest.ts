@@ -110,13 +110,14 @@ export class Guest {
       ...['-append', `root=/dev/vda rw console=ttyS0 loglevel=4 ${forEmulation}`],
     ]);
     this.#qemu = qemu;
-    const hasAgent = (): boolean => {
-      if (qemu.child.exitCode !== null) throw new Hopeless(qemu.output());
-      return qemu.stdout.includes('QEMU Guest Agent');
-    };
-    await eventually(() => `the guest agent:\n${qemu.output().slice(-2_000)}`, hasAgent, patienceMs);
-    this.#socket = connect(path);
-    await nextEvent(this.#socket, 'connect');
+    // QEMU keeps the first question until the agent has started.
+    this.#socket = await eventually(
+      () => `the socket of QEMU:\n${qemu.output()}`,
+      () => {
+        const socket = connect(path);
+        return nextEvent(socket, 'connect').then(() => socket);
+      },
+    );
     this.#answers = createInterface(this.#socket)[Symbol.asyncIterator]();
     await this.run('systemctl is-system-running --wait');
   }

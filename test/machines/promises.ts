@@ -46,14 +46,16 @@ export function keepsPromises(step: Step, { containers = [], restarts }: Machine
 
   step('curl reaches a service by its plain and its virtual name', (t, { guest }) => allReachWeb(t, guest));
 
-  step('the guard runs, and the saved firewall has both tables and loads again', async (t, site) => {
+  step('the guard runs, and a saved copy of both tables loads again', async (t, site) => {
     const { guest } = site;
     await guest.shell(`systemctl enable --now rollcall-guard
       echo '{service: db, port: 5432}' > /etc/rollcall/services/db.yaml`);
     await site.admin('service wait db --timeout 50s');
     await site.admin(`intention allow ${outsideAddress} db --timeout 50s`);
     await guest.soon('nft list table inet rollcall_guard');
-    const tables = await guest.shell(`nft list ruleset > saved; unshare --net sh -c 'nft -f saved && nft list tables'`);
+    // nft cannot load what it lists of the tables that ufw and Docker make with iptables.
+    await guest.shell('(nft list table ip rollcall; nft list table inet rollcall_guard) > saved');
+    const tables = await guest.shell(`unshare --net sh -c 'nft -f saved && nft list tables'`);
     t.is(tables.match(/rollcall/g)?.length, 2);
   });
 
