@@ -6,6 +6,7 @@ import { messageOf } from '../common/runtime/error-text.ts';
 import { type RunningRole, StartError } from '../common/runtime/role.ts';
 import type { TaskEnvironment } from '../common/runtime/task.ts';
 import { createLogger } from '../common/winston-log.ts';
+import { restoreBridge } from '../registry/virtual/bridge.ts';
 import { hasBridge, readSetup, runTool } from '../registry/virtual/network-tools.ts';
 import { checkPrivilege, hasChain, listTable, loadScript, tableWatch } from '../registry/virtual/nft-table.ts';
 import { table } from '../registry/virtual/ruleset.ts';
@@ -37,7 +38,8 @@ async function start(environment: TaskEnvironment): Promise<RunningRole> {
   await checkPrivilege('this command');
   const nftVersion = await runTool({ argv: ['nft', '--version'] });
   if (!hasBridge()) environment.log.info('waiting for "rollcall virtual setup"');
-  const repair = new TableRepair(environment, { nftVersion, hasBridge, readSetup, hasChain, listTable, loadScript });
+  const machine = { nftVersion, hasBridge, restoreBridge, readSetup, hasChain, listTable, loadScript };
+  const repair = new TableRepair(environment, machine);
   const watch = tableWatch(environment, table, (isSeen) => repair.changed(isSeen));
   void watch.runNow();
   await repair.task.runNow();

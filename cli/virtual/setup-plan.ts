@@ -3,6 +3,7 @@
 
 import { virtualBridge } from '../../common/host/host-network.ts';
 import { shellWord } from '../../common/shell-word.ts';
+import { bridgeCommands, words } from '../../registry/virtual/bridge.ts';
 import type { Setup } from '../../registry/virtual/machine-setup.ts';
 import { aliasOf, ledgerPrefix } from '../../registry/virtual/machine-setup.ts';
 import type { Command } from '../../registry/virtual/network-tools.ts';
@@ -23,9 +24,6 @@ export interface PlanOptions extends Abilities {
 }
 
 export function setupCommands(setup: Setup, { before, hasBridge, owners, ...abilities }: PlanOptions): Command[] {
-  const { gateway } = setup.range;
-  const route = `ip route replace ${setup.range} dev ${virtualBridge} src`;
-  const allowLoopback = `(echo 1 > /proc/sys/net/ipv4/conf/${virtualBridge}/route_localnet) 2> /dev/null`;
   const keepsBridge = String(before?.range) === String(setup.range);
   const ledgers = setup.id === before?.id ? [] : owners.map((user) => ({ user, path: ledgerPrefix(setup) + user }));
   const rules = { ...words('nft -f -'), input: rulesetOf(setup, abilities).script };
@@ -34,12 +32,7 @@ export function setupCommands(setup: Setup, { before, hasBridge, owners, ...abil
     ...ledgers.flatMap(({ path, user }) => [words(`mkdir -m 700 ${path}`), words(`chown ${user} ${path}`)]),
     ...(hasBridge && !keepsBridge ? [words(`ip link delete ${virtualBridge}`)] : []),
     ...(keepsBridge ? [] : [words(`ip link add ${virtualBridge} type bridge`)]),
-    words(`ip address replace ${gateway}/32 dev ${virtualBridge} scope link`),
-    words(`ip link set ${virtualBridge} up`),
-    // Without the rule, a connection fails after a tenth of a second instead of three.
-    words(`ip ntable change name arp_cache dev ${virtualBridge} retrans 100 mcast_probes 1`),
-    // Linux reuses the ports of closed connections early if they have a loopback source. In a container, the file may be read-only.
-    { argv: ['sh', '-c', `if ${allowLoopback}; then ${route} 127.0.0.1; else ${route} ${gateway}; fi`] },
+    ...bridgeCommands(setup.range),
     // A first alias tells the host that everything is there. An outdated one would make `virtual maintain` revert the rules.
     ...(keepsBridge ? [alias, rules] : [rules, alias]),
   ];
@@ -64,9 +57,4 @@ export function scriptOf(commands: readonly Command[]): string {
   const line = ({ argv, input }: Command): string =>
     `${argv.map(shellWord).join(' ')}${input === undefined ? '' : ` <<'RULES'\n${input}RULES`}\n`;
   return `#!/bin/sh\nset -e\n${commands.map(line).join('')}`;
-}
-
-/** For commands whose words have no spaces. */
-function words(text: string): Command {
-  return { argv: text.split(' ') };
 }

@@ -50,12 +50,18 @@ export function aliasOf({ id, interfaces, port, range, users }: Setup): string {
 
 /** Undefined if the machine has none, or only a part of one. */
 export function setupIn(links: readonly Link[]): Setup | undefined {
+  const setup = describedSetup(links);
+  const addresses = links.find(({ name }) => name === virtualBridge)?.addresses ?? [];
+  return addresses.some(({ address }) => address === setup?.range.gateway) ? setup : undefined;
+}
+
+/** The set-up in the alias of the bridge, whether or not the bridge still has its address. */
+export function describedSetup(links: readonly Link[]): Setup | undefined {
   const bridge = links.find(({ name }) => name === virtualBridge);
   const fields = new URLSearchParams(bridge?.alias.replaceAll(' ', '&'));
   const list = (name: string): string[] => (fields.get(name) ?? '').split(',').filter(Boolean);
   const [id, range, port] = [fields.get('id') ?? '', parseRange(fields.get('range') ?? ''), Number(fields.get('port'))];
   if (typeof range === 'string' || !/^[0-9a-f]+$/.test(id) || !(port > 0)) return undefined;
-  if (!bridge?.addresses.some(({ address }) => address === range.gateway)) return undefined;
   return { id, range, port, interfaces: list('interfaces'), users: list('users').map(Number) };
 }
 

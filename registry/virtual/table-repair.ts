@@ -13,11 +13,12 @@ const restMs = 100;
 const unfinishedMs = 2_000;
 const retry = { minMs: 50, maxMs: 10_000 } as const;
 
-/** Functions of network-tools.ts and nft-table.ts. */
+/** Functions of bridge.ts, network-tools.ts and nft-table.ts. */
 export interface RepairedMachine {
   /** The output of `nft --version`. */
   readonly nftVersion: string;
   hasBridge(): boolean;
+  restoreBridge(): Promise<boolean>;
   readSetup(): Promise<Setup | undefined>;
   hasChain(table: string, chain: string): Promise<boolean>;
   listTable(table: string): Promise<ListedTable | undefined>;
@@ -47,6 +48,7 @@ export class TableRepair {
   async #run(): Promise<number> {
     const machine = this.#machine;
     this.task.rest(restMs);
+    if (await machine.restoreBridge()) this.#environment.log.info('restored the address and the route of the bridge');
     const setup = await machine.readSetup();
     if (setup === undefined && machine.hasBridge()) return unfinishedMs;
     const isTouched = this.#isTouched;

@@ -79,6 +79,14 @@ test('virtual maintain replaces a missing or stale table, and follows a set-up a
     await machine.shell(reload);
     await becomes(reload, current);
   }
+  const bridge = 'ip -4 -oneline address show rollcall-v; ip route | cut -d" " -f1-7';
+  const intact = await machine.shell(bridge);
+  for (const loss of ['ip address flush rollcall-v', 'ip link set rollcall-v down']) {
+    // The flush saves the wait for the next audit.
+    await machine.shell(`${loss}; nft flush ruleset`);
+    await eventually(loss, async () => (await machine.shell(bridge)) === intact);
+    await becomes(loss, current);
+  }
   await machine.run([...setup, `--range=${range}`, '--interface=old0']);
   await machine.shell('nft flush ruleset');
   await becomes('the rules of the new set-up', earlier);
