@@ -3,7 +3,7 @@
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import type { IpRoute, Setup } from '../../registry/virtual/machine-setup.ts';
-import { aliasOf, isNamedBy, overlapsOf, overlapText, setupIn } from '../../registry/virtual/machine-setup.ts';
+import { aliasOf, describedSetup, isNamedBy, overlapsOf, overlapText } from '../../registry/virtual/machine-setup.ts';
 import type { Command } from '../../registry/virtual/network-tools.ts';
 import { hasBridge, ledgerDirectories, readLinks, readRoutes, runTool } from '../../registry/virtual/network-tools.ts';
 import type { VirtualRange } from '../../registry/virtual/range.ts';
@@ -87,7 +87,7 @@ async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<voi
   const owners = [...new Set([0, packaged ?? 0, user])];
   const isPrivileged = user === 0 || (wishes.hostUser === '' && user === packaged);
   // A script may run on another machine.
-  const before = wishes.print ? undefined : setupIn(links);
+  const before = wishes.print ? undefined : describedSetup(links);
   const id = before?.id ?? random.bits64().toString(16);
   const wanted = isPrivileged ? { port: privilegedPort, users: [] } : { port: guardedPort, users: owners };
   // A host may be listening, so only the flag changes the port.
@@ -136,7 +136,7 @@ async function needsBasicRules(setup: Setup): Promise<boolean> {
 }
 
 async function undo({ out }: Session, isPrinted: boolean): Promise<void> {
-  const commands = await undoing(setupIn(await readLinks()));
+  const commands = await undoing(describedSetup(await readLinks()));
   if (isPrinted) return out.write(scriptOf(commands));
   await runAll(commands);
   out.write('this machine has no set-up for virtual addresses now\n');
