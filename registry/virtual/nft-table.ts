@@ -34,7 +34,7 @@ export async function listTable(table: string): Promise<ListedTable | undefined>
     chains: all(/^\tchain (\S+) \{/gm),
     sets: all(/^\tset (\S+) \{/gm),
     rules: all(/^\t\t(.*) # handle \d+$/gm),
-    isDormant: /\tflags .*dormant/.test(text),
+    isDormant: /\tflags [a-z,]*dormant/.test(text),
   };
 }
 
