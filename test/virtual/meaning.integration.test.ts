@@ -335,6 +335,11 @@ test('a name gets an address after the ledger was deleted, and another table get
   const moved = machine.start([...rollcall, 'host', ...flags.slice(0, 2), `--data-dir=${world.directory}/moved`]);
   await moved.waitFor('ready');
   t.is(await dial(machine, `old.virtual.${domain}`), 'old/a');
+
+  // Later tests read the log of the world's host.
+  await moved.end('SIGTERM');
+  await machine.shell(`mv ${world.directory}/moved ${world.dataDir}`);
+  await world.host.start();
 });
 
 test('a start with a wrong setting resets open connections, and refuses new ones', async (t) => {
