@@ -56,9 +56,9 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: rollcall-coredns-39405870
+  name: rollcall-coredns-fc5a0426
   namespace: "rollcall"
-  labels: { app.kubernetes.io/name: rollcall-coredns-39405870, app.kubernetes.io/instance: "rollcall" }
+  labels: { app.kubernetes.io/name: rollcall-coredns-fc5a0426, app.kubernetes.io/instance: "rollcall" }
 spec:
   backoffLimit: 10
   template:
