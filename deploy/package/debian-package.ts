@@ -67,8 +67,7 @@ Architecture: ${architecture}
 Maintainer: The Rollcall developers <rollcall@localhost>
 Installed-Size: ${sizeKiB}
 Depends: libc6 (>= 2.34), libstdc++6 (>= 12), passwd
-Recommends: conntrack
-Suggests: etcd-client, iproute2, nftables
+Suggests: conntrack, etcd-client, iproute2, nftables
 Section: net
 Priority: optional
 Description: ${summary}

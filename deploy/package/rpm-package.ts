@@ -103,8 +103,7 @@ License: Apache-2.0
 AutoReqProv: no
 Requires: libc.so.6(GLIBC_2.34)(64bit), libgcc_s.so.1()(64bit), coreutils
 Requires(post): coreutils, /usr/bin/cmp, /usr/bin/getent, /usr/sbin/groupadd, /usr/sbin/useradd
-Recommends: conntrack-tools
-Suggests: iproute, nftables
+Suggests: conntrack-tools, iproute, nftables
 
 %description
 ${description}

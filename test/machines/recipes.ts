@@ -2,7 +2,7 @@
 
 import type { Recipe } from './image.ts';
 
-/** What Rollcall's package needs or recommends. */
+/** What the guides may install. */
 const dependencies = ['libatomic1', 'nftables', 'conntrack'];
 
 export const debian13: Recipe = {
