@@ -3,7 +3,12 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 const tests = `${process.env.ROLLCALL_DIST ?? 'dist'}/test`;
-const { runnerSettings } = await import(pathToFileURL(resolve(tests, 'runner/ava-events.js')));
+const compiled = (path) => import(pathToFileURL(resolve(tests, path)));
+const { runnerSettings } = await compiled('runner/ava-events.js');
+const { enterOwnNetwork } = await compiled('harness/own-network.js');
+
+// For `npx ava`. Below test/run.mjs, this process is inside already.
+await enterOwnNetwork();
 
 export default {
   // Groups are several files in one process; only test/run.mjs runs them.

@@ -6,13 +6,12 @@ import { get } from 'node:http';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { eventually } from '../harness/eventually.ts';
+import { ownAddress as outside } from '../harness/own-network.ts';
 import { spawnRollcall, temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
 
-const outside = Object.values(networkInterfaces())
-  .flatMap((addresses) => addresses ?? [])
-  .find(({ family, internal }) => family === 'IPv4' && !internal)?.address;
-const test = testUnless(outside === undefined ? 'this machine has only loopback' : undefined);
+const hasOutside = Object.values(networkInterfaces()).some((all) => all!.some(({ address }) => address === outside));
+const test = testUnless(hasOutside ? undefined : 'needs a network namespace with a link');
 
 const secret = 'a-token-of-the-operator';
 const started = ['agent', '--http-addr', '0.0.0.0:0', '--node', 'host-a', '--endpoints', 'http://127.0.0.1:1'];

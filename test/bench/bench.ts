@@ -7,6 +7,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { availableParallelism, cpus, loadavg, release, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { sourceCommit } from '../../bin/source-commit.ts';
+import { enterOwnNetwork } from '../harness/own-network.ts';
 import { Cleanup } from './cleanup.ts';
 import { goals } from './goals.ts';
 import { headlines } from './headlines.ts';
@@ -29,6 +30,8 @@ import { plotFile, publication } from './publication.ts';
 import { Report } from './report.ts';
 import type { Run, Suite } from './suite.ts';
 import { suites } from './suites.ts';
+
+await enterOwnNetwork();
 
 /** Above this load average, something else is running and affects the figures. */
 const quietLoadMax = 0.5;

@@ -11,7 +11,10 @@ import { nameFromText } from '../../dns/name.ts';
 import { Rcode, RecordType } from '../../dns/protocol.ts';
 import { Query } from '../../dns/query-reader.ts';
 import { nextEvent } from '../harness/next-event.ts';
+import { enterOwnNetwork } from '../harness/own-network.ts';
 import { manyInstances, TestZone } from './harness/zone-view.ts';
+
+await enterOwnNetwork();
 
 const name = 'web.service.rollcall.internal';
 const client = { transport: 'tcp', address: '127.0.0.1' } as const;

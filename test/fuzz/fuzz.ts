@@ -5,9 +5,9 @@
 
 import { Worker } from 'node:worker_threads';
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';
+import { enterOwnNetwork } from '../harness/own-network.ts';
 import type { FuzzWork } from './fuzz-worker.ts';
 import { type FuzzOutcome, replayCommand } from './run-target.ts';
-import { fuzzTargets } from './targets.ts';
 
 /**
  * Many times the duration of the slowest input on a busy machine; each target's slowest input is
@@ -17,6 +17,10 @@ const hangMs = 20_000;
 /** Maximum memory for reading an input, including Node's own. */
 const heapMbMax = 512;
 const residentBytesMax = 1024 * 1024 * 1024;
+
+await enterOwnNetwork();
+// The targets have simulated clocks, which cannot be made outside.
+const { fuzzTargets } = await import('./targets.ts');
 
 const values = developerOptions('npm run fuzz -- [--seed N] [--count K] [--only TARGET] [--from I]', {
   seed: { type: 'string', default: '1' },

@@ -13,6 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { type DebianKind, debianRoot } from './download-cache.ts';
 import { eventually } from './eventually.ts';
 import { execute, type Output, type Scope, spawnProgram, temporaryDirectory } from './rollcall.ts';
 import { isRoot, missingTools } from './tools.ts';
@@ -60,26 +61,16 @@ export interface BootedMachine {
   reboot(): Promise<void>;
 }
 
-/** Installs and boots a Debian with these packages. At each boot, `plugIn` gets the id of its first process. */
-export async function bootMachine(
-  t: Scope,
-  packages: readonly string[],
-  plugIn?: (pid: number) => Promise<unknown>,
-): Promise<BootedMachine> {
-  return bootDebian(t, await installDebian(t, packages), plugIn);
+/** Installs and boots a Debian with PostgreSQL. At each boot, `plugIn` gets the id of its first process. */
+export async function bootMachine(t: Scope, plugIn?: (pid: number) => Promise<unknown>): Promise<BootedMachine> {
+  return bootDebian(t, await installDebian(t, 'host'), plugIn);
 }
 
 /** Resolves with the root directory. */
-export async function installDebian(t: Scope, packages: readonly string[]): Promise<string> {
+export async function installDebian(t: Scope, kind: DebianKind): Promise<string> {
   const root = join(temporaryDirectory(t), 'debian');
-  const include = ['systemd', 'systemd-sysv', 'dbus', ...packages].join();
-  const mirror = 'http://deb.debian.org/debian';
-  const args = ['--variant=minbase', `--include=${include}`, 'bookworm', root, mirror];
-  // It mounts /proc below the directory. In a namespace of its own, the mount ends with it, also
-  // when it is killed. Otherwise the test would delete the directory with this machine's /proc.
-  const isolated = ['--mount', '--propagation=private', 'debootstrap', ...args];
-  const installed = await execute('unshare', isolated, { timeoutMs: installMs });
-  if (installed.code !== 0) throw new Error(`debootstrap failed: ${installed.stdout.slice(-reasonCharsMax)}`);
+  const { code, stderr } = await execute('cp', ['-a', await debianRoot(kind), root], { timeoutMs: installMs });
+  if (code !== 0) throw new Error(stderr.slice(-reasonCharsMax));
   return root;
 }
 

@@ -3,6 +3,7 @@
 // code that uses promises: `settle` lets everything happen that needs no time.
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { requireOwnNetwork } from './own-network.ts';
 
 /** Turns that one `settle` may take: beyond, something goes on for ever. */
 const turnsMax = 100_000;
@@ -24,6 +25,7 @@ export class SimulatedClock implements Clock {
 
   /** `nowMs` is where the monotonic clock stands: a process that starts again finds another one. */
   constructor(nowMs = 1_000) {
+    requireOwnNetwork();
     this.#nowMs = nowMs;
   }
 

@@ -1,11 +1,9 @@
 // Builds the disk of a Debian with its own kernel, and keeps it for later runs. This is the only step that downloads
 // anything for a guest. Packages and settings are cached apart, so a changed setting installs nothing again.
 
-import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, renameSync } from 'node:fs';
-import { homedir } from 'node:os';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { execute } from '../harness/rollcall.ts';
+import { cached } from '../harness/download-cache.ts';
 
 export interface Recipe {
   readonly suite: 'bookworm' | 'trixie';
@@ -16,8 +14,8 @@ export interface Recipe {
   readonly settings: string;
 }
 
-const cache = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'rollcall/machines');
-const buildMs = 30 * 60_000;
+/** 0.5.0 */
+const lastRelease = 'f7f478a0';
 const system = 'linux-image-cloud-amd64 systemd-sysv udev dbus iproute2 procps adduser';
 const forTests = 'qemu-guest-agent curl busybox-static';
 /** Under emulation, apt needs minutes to read all packages of Debian. */
@@ -42,15 +40,13 @@ export async function imageOf({ downloads, packages, settings, suite }: Recipe):
     mkfs.ext4 -q -d root disk 4G; rm -rf root`);
 }
 
-/** The directory in which this script has run to its end. Its mounts are private, so none outlives it. */
-export async function cached(script: string): Promise<string> {
-  const directory = join(cache, createHash('sha256').update(script).digest('hex').slice(0, 16));
-  if (existsSync(directory)) return directory;
-  const partial = `${directory}.${process.pid}`;
-  mkdirSync(partial, { recursive: true });
-  const args = ['--mount', '--propagation=private', `--wd=${partial}`, 'sh', '-ec', script];
-  const { code, stderr } = await execute('unshare', args, { timeoutMs: buildMs });
-  if (code !== 0) throw new Error(`cannot build ${partial}: ${stderr.slice(-2_000)}`);
-  renameSync(partial, directory);
-  return directory;
+/** The path of the last release's Debian package. */
+export async function olderPackage(): Promise<string> {
+  const built = await cached(`mkdir source; git -C "$TEST_PROJECT" archive ${lastRelease} | tar x -C source
+    (cd source; npm ci; npm run package -- --only deb --arch x64 --fast --out ../packages); rm -rf source`);
+  return debIn(join(built, 'packages'));
+}
+
+export function debIn(directory: string): string {
+  return join(directory, readdirSync(directory).find((name) => name.endsWith('.deb'))!);
 }

@@ -1,6 +1,6 @@
 // A guest with the package at hand, and a core node outside it. The tests of a file share one site, and run in order.
 
-import { copyFileSync, readdirSync } from 'node:fs';
+import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { blocksByHeading } from '../docs/guide-blocks.ts';
@@ -9,11 +9,8 @@ import { rollcallBin, type Scope, temporaryDirectory } from '../harness/rollcall
 import { testUnless } from '../harness/tools.ts';
 import { buildPackages, missingBuilder } from '../smoke/build-packages.ts';
 import { Guest, missingGuest, outsideAddress } from './guest.ts';
-import { cached, imageOf, type Recipe } from './image.ts';
+import { debIn, imageOf, olderPackage, type Recipe } from './image.ts';
 
-const root = join(import.meta.dirname, '../../..');
-/** 0.5.0 */
-const lastRelease = 'f7f478a0';
 const stepMs = 40 * 60_000;
 export const firstStart = 'operations: First start of five hosts';
 
@@ -27,7 +24,7 @@ export class Site {
     const [out, files] = [temporaryDirectory(t), temporaryDirectory(t)];
     await buildPackages(out, '--only=deb');
     copyFileSync(debIn(out), join(files, 'rollcall.deb'));
-    if (hasOlder) copyFileSync(process.env.ROLLCALL_OLDER_DEB ?? (await olderPackage()), join(files, 'older.deb'));
+    if (hasOlder) copyFileSync(await olderPackage(), join(files, 'older.deb'));
     return new Site(await Guest.boot(t, { files, image: await imageOf(recipe) }), files);
   }
 
@@ -89,14 +86,4 @@ export function stepsOn(recipe: Recipe, options?: { hasOlder: boolean }): Step {
         throw error;
       }
     });
-}
-
-async function olderPackage(): Promise<string> {
-  const built = await cached(`mkdir source; git -C '${root}' archive ${lastRelease} | tar x -C source
-    (cd source; npm ci; npm run package -- --only deb --arch x64 --fast --out ../packages); rm -rf source`);
-  return debIn(join(built, 'packages'));
-}
-
-function debIn(directory: string): string {
-  return join(directory, readdirSync(directory).find((name) => name.endsWith('.deb'))!);
 }

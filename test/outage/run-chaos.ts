@@ -2,7 +2,10 @@
 // that are wrong at the end.
 
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';
+import { enterOwnNetwork } from '../harness/own-network.ts';
 import { chaos } from './chaos.ts';
+
+await enterOwnNetwork();
 
 const values = developerOptions('run-chaos [--seed N] [--seconds S] [--agents N] [--instances N]', {
   seed: { type: 'string', default: '1' },

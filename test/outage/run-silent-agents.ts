@@ -4,8 +4,11 @@
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';
 import { Etcd } from '../harness/etcd.ts';
 import { freePorts } from '../harness/free-ports.ts';
+import { enterOwnNetwork } from '../harness/own-network.ts';
 import { memoryDirectory, serverArgs, startRollcall } from '../harness/rollcall.ts';
 import { silentAgents } from './silent-agents.ts';
+
+await enterOwnNetwork();
 
 const values = developerOptions('run-silent-agents [--etcd] [--ttl SECONDS] [--silent SECONDS]', {
   etcd: { type: 'boolean', default: false },

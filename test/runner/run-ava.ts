@@ -1,5 +1,5 @@
-// Runs ava once, shows its progress and its failures, and returns the outcome of each file. Afterwards
-// it removes what the tests have left: processes, network namespaces and data directories.
+// Runs ava once in a network namespace, shows its progress and its failures, and returns the outcome of each
+// file. Afterwards it removes what the tests have left: processes, network namespaces and data directories.
 
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { markedProcesses, signalMarked } from '../../common/host/marked-processes.ts';
+import { launchOf } from '../harness/own-network.ts';
 import type { Report } from './ava-events.ts';
 import type { Duration } from './table.ts';
 
@@ -54,9 +55,11 @@ export async function runAva(args: readonly string[], options: AvaOptions): Prom
   const run: AvaRun = { files: new Map(), problems: [], notes: [] };
   const times = join(mkdtempSync(join(tmpdir(), `rollcall-test-${mark.value}-`)), 'times');
   writeFileSync(times, '');
-  const child = spawn(process.execPath, [ava, '--no-color', ...args], {
+  const { argv, env, warning } = launchOf([process.execPath, ava, '--no-color', ...args]);
+  if (warning !== undefined) run.notes.push(warning);
+  const child = spawn(argv[0]!, argv.slice(1), {
     stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
-    env: { ...options.env, [mark.name]: mark.value, ROLLCALL_TEST_TIMES: times },
+    env: { ...options.env, ...env, [mark.name]: mark.value, ROLLCALL_TEST_TIMES: times },
   });
   let isStopped = false;
   const stop = (): void => {

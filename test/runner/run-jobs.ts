@@ -2,6 +2,7 @@
 // suites where that is asked for, and tells results.ts about each file as soon as it has ended.
 
 import { readFileSync } from 'node:fs';
+import { downloadFor } from './downloads.ts';
 import { type Job, pathWith } from './groups.ts';
 import { notePassed, noteResult } from './results.ts';
 import { type AvaOptions, type FileOutcome, runAva } from './run-ava.ts';
@@ -69,9 +70,11 @@ export async function runJobs(jobs: readonly Job[], options: RunOptions = {}): P
       if (!hasFailed && settings.stage) notePassed(settings.stage, file);
     }
   };
+  const unprepared = await downloadFor(isQuick ? [] : jobs.flatMap(({ rows }) => rows.map(({ file }) => file)));
   const paths = jobs.map(({ path }) => path);
   const fileCount = avaArgs.length === 0 ? jobs.length : undefined;
   const { files, problems, notes } = await runAva([...avaArgs, ...paths], { ...options, env, fileCount, onOutcome });
+  problems.push(...unprepared);
   if (repeatSeconds && problems.length === 0) notes.push(...(await repeatFailed(jobs, files, { env, onOutcome })));
   const outcomes = [...files.values()];
   const named = (path: string, failure: string): string => {

@@ -5,6 +5,7 @@
 // command that replays it.
 
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';
+import { enterOwnNetwork } from '../harness/own-network.ts';
 import type { ApiOutcome } from './edge/api/simulation.ts';
 import type { IntentionsOutcome } from './edge/intentions/simulation.ts';
 import type { EdgeOutcome } from './edge/simulation.ts';
@@ -12,6 +13,8 @@ import type { JoinOutcome } from './join/simulation.ts';
 import { simulateJoin } from './join/simulation.ts';
 import { crowdedWorld, greedyWorld, proxiedWorld, securedWorld } from './options.ts';
 import { defaultSteps, type RunOutcome, SimulationFailure, simulate } from './simulation.ts';
+
+await enterOwnNetwork();
 
 const values = developerOptions(
   'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--api] [--sites] [--join] [--intentions] [--keep-going]',

@@ -3,6 +3,7 @@
 // else advances time, so a seed determines the whole run.
 
 import type { Timer } from '../../common/runtime/clock.ts';
+import { requireOwnNetwork } from '../harness/own-network.ts';
 
 /** Maximum number of turns for one event: above this, something loops without time passing. */
 const turnsMax = 10_000;
@@ -22,6 +23,10 @@ export class Timeline {
   private readonly heap: Happening[] = [];
   private order = 0;
   private turnEnds: (() => void)[] = [];
+
+  constructor() {
+    requireOwnNetwork();
+  }
 
   at(atMs: number, task: () => void): Timer {
     const happening = { atMs: Math.max(atMs, this.nowMs), order: this.order++, task, cancelled: false };

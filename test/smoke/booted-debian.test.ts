@@ -7,7 +7,7 @@ import { eventually } from '../harness/eventually.ts';
 import { execute, temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
 import { buildPackages, missingBuilder } from './build-packages.ts';
-import { tryVirtualAddresses, virtualPackages } from './virtual-on-debian.ts';
+import { tryVirtualAddresses } from './virtual-on-debian.ts';
 
 const roles = ['server', 'agent', 'dns', 'proxy'].map((role) => `rollcall-${role}`).join(' ');
 const allActive = 'active\nactive\nactive\nactive\n';
@@ -16,7 +16,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   t.timeout(1_200_000);
   const out = temporaryDirectory(t);
   await buildPackages(out, '--only=deb');
-  const machine = await bootMachine(t, ['bind9-dnsutils', ...virtualPackages]);
+  const machine = await bootMachine(t);
   const { root, run } = machine;
   const first = join(out, readdirSync(out).find((name) => name.endsWith('.deb'))!);
   copyFileSync(first, join(root, 'srv/first.deb'));

@@ -1,5 +1,5 @@
 // The Ansible role on five booted Debians, over SSH: it installs, upgrades and repairs a fleet.
-// ROLLCALL_OLDER_DEB names the package of an earlier release. Without it, this one gets a lower version.
+// It begins with the package of the last release.
 
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,11 +8,11 @@ import { eventually } from '../harness/eventually.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
 import { execute, temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
+import { olderPackage } from '../machines/image.ts';
 import { buildPackages, missingBuilder } from './build-packages.ts';
 
 const test = testUnless(missingBuilder ?? (await missingMachine()) ?? missingIsolation('ansible-playbook', 'ssh'));
 const playbook = join(import.meta.dirname, '../../../deploy/ansible/rollcall.yml');
-const packages = ['conntrack', 'iproute2', 'nftables', 'openssh-server', 'python3-apt', 'systemd-resolved'];
 const names = ['core-1', 'core-2', 'core-3', 'web-4', 'web-5'];
 const addressOf = (name: string): string => `10.0.9.1${name.at(-1)}`;
 const listOf = (some: readonly string[]) => ({
@@ -26,13 +26,11 @@ test('one command installs a fleet, upgrades it under load, and replaces a core 
   const [out, operator] = [temporaryDirectory(t), await IsolatedMachine.create(t)];
   await buildPackages(out, '--only=deb');
   const newer = join(out, readdirSync(out).find((name) => name.endsWith('.deb'))!);
-  const older = process.env.ROLLCALL_OLDER_DEB ?? join(out, 'older.deb');
-  const image = await installDebian(t, packages);
+  const older = await olderPackage();
+  const image = await installDebian(t, 'fleet');
   const prepare = `cd ${out}; ssh-keygen -qN '' -t ed25519 -f key; install -D key.pub ${image}/root/.ssh/authorized_keys
     ln -sf /run/systemd/resolve/stub-resolv.conf ${image}/etc/resolv.conf
-    for name in ${names.join(' ')}; do cp -a ${image} $name; echo $name > $name/etc/hostname; done
-    [ ! -e ${older} ] || exit 0
-    dpkg-deb -R ${newer} older; sed -i 's/^Version: .*/Version: 0.0.1/' older/DEBIAN/control; dpkg-deb -Znone -b older ${older}`;
+    for name in ${names.join(' ')}; do cp -a ${image} $name; echo $name > $name/etc/hostname; done`;
   t.like(await execute('sh', ['-ec', prepare], { timeoutMs: 300_000 }), { code: 0, stderr: '' });
   await operator.shell('ip link add lan up type bridge; ip address add 10.0.9.1/24 dev lan');
   const machines: Record<string, BootedMachine> = {};

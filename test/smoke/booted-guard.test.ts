@@ -10,7 +10,6 @@ import { temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
 import { GuardedWorld } from '../intentions/guarded-world.ts';
 import { buildPackages, missingBuilder } from './build-packages.ts';
-import { virtualPackages } from './virtual-on-debian.ts';
 
 const test = testUnless(missingBuilder ?? (await missingMachine()) ?? missingIsolation('ss', 'curl', 'pgbench'));
 const [address, alice, bob] = ['10.0.9.2', 1001, 1002];
@@ -45,7 +44,7 @@ test('the guard keeps its callers connected and a stranger out, through an upgra
   await buildPackages(out, '--only=deb');
   await world.machine.shell('ip link add data up type bridge; ip address add 10.0.9.1/24 dev data');
   // The network works from the first moment of a boot to the last, which is the hardest case.
-  const { reboot, root, run } = await bootMachine(t, virtualPackages, (pid) =>
+  const { reboot, root, run } = await bootMachine(t, (pid) =>
     world.machine.shell(`ip link add v${pid} up master data type veth peer name eth0 address 02:00:00:00:00:09 netns ${pid}
       nsenter --net --target=${pid} sh -ec 'ip address add ${address}/24 dev eth0; ip link set eth0 up
         ip route add default via 10.0.9.1'`),

@@ -1,21 +1,21 @@
-// npm's usual ways to install, from a repository with the files of this checkout. Each downloads
-// and builds everything, so these tests run only with ROLLCALL_TEST_INSTALL=1, as in CI.
+// npm's usual ways to install, from a repository with the files of this checkout. Each installs
+// and builds everything, from a cache that the runner has filled.
 
 import { cpSync, existsSync, readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import type { ExecutionContext } from 'ava';
+import { offlineNpm } from '../harness/download-cache.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { execute, memoryDirectory, type Output, spawnProgram, temporaryDirectory } from '../harness/rollcall.ts';
-import { missingTools, testUnless } from '../harness/tools.ts';
+import { withTools } from '../harness/tools.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const installMs = 600_000;
-const isWanted = process.env.ROLLCALL_TEST_INSTALL !== undefined;
-const test = testUnless(isWanted ? missingTools('git', 'dig') : 'needs ROLLCALL_TEST_INSTALL=1').serial;
+const test = withTools('git', 'dig').serial;
 
-function runIn(directory: string, ...argv: readonly string[]): Promise<Output> {
-  const env = { npm_config_audit: 'false', npm_config_fund: 'false', npm_config_prefer_offline: 'true' };
+async function runIn(directory: string, ...argv: readonly string[]): Promise<Output> {
+  const env = { npm_config_audit: 'false', npm_config_fund: 'false', ...(await offlineNpm()) };
   return execute('sh', ['-c', 'cd "$0" && exec "$@"', directory, ...argv], { env, timeoutMs: installMs });
 }
 

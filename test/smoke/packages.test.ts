@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { missingRpm, RpmRoot } from '../deploy/rpm-root.ts';
 import { admittedGlibc, newestVersion } from '../deploy/symbol-versions.ts';
+import { offlineNpm } from '../harness/download-cache.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { execute, type Scope, serverArgs, spawnProgram, temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
@@ -88,7 +89,7 @@ testUnless(missingBuilder)('packages are built, installed and run', async (t) =>
   const npm = async (...names: RegExp[]): Promise<string> => {
     const home = temporaryDirectory(t);
     const args = ['install', '-g', `--prefix=${home}`, '--no-audit', '--no-fund', ...names.map(fileOf)];
-    await run('npm', args, { HOME: home });
+    await run('npm', args, { HOME: home, ...(await offlineNpm()) });
     return join(home, 'bin/rollcall');
   };
   const store = new RegExp(`^rollcall-store-linux-${process.arch}.*tgz$`);

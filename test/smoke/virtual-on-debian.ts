@@ -5,8 +5,6 @@ import type { ExecutionContext } from 'ava';
 import type { BootedMachine } from '../harness/booted-machine.ts';
 import { eventually } from '../harness/eventually.ts';
 
-export const virtualPackages = ['iproute2', 'nftables', 'postgresql'];
-
 export async function tryVirtualAddresses(t: ExecutionContext, { run }: BootedMachine): Promise<void> {
   const succeed = async (command: string): Promise<string> => {
     const { code, stdout, stderr } = await run(command);

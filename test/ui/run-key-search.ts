@@ -11,7 +11,10 @@ import { entriesFolder } from '../../ui/model/key-ids.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { developerOptions } from '../harness/developer-options.ts';
 import { freePort } from '../harness/free-ports.ts';
+import { enterOwnNetwork } from '../harness/own-network.ts';
 import { startRollcall } from '../harness/rollcall.ts';
+
+await enterOwnNetwork();
 
 const values = developerOptions('run-key-search [--keys N]', { keys: { type: 'string', default: '100000' } });
 const ends: (() => void | Promise<void>)[] = [];

@@ -14,10 +14,13 @@ import { processSeconds, residentBytes } from '../bench/processor-time.ts';
 import { closeBrowser, openPage } from '../harness/browser.ts';
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';
 import { freePorts } from '../harness/free-ports.ts';
+import { enterOwnNetwork } from '../harness/own-network.ts';
 import { memoryDirectory, type Running, serverArgs, startRollcall } from '../harness/rollcall.ts';
 import { BusyRegistry } from './busy-registry.ts';
 import { growth, type HeapSummary } from './heap-summary.ts';
 import { type InputTimes, type MainThreadTimes, PageMeter } from './page-meter.ts';
+
+await enterOwnNetwork();
 
 const values = developerOptions(
   'run-load [--minutes N] [--instances N] [--services N] [--changes PER-SECOND] [--profile]',

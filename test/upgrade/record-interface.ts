@@ -3,9 +3,12 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { enterOwnNetwork } from '../harness/own-network.ts';
 import { rollcallBin } from '../harness/rollcall.ts';
 import { withScope } from './installation.ts';
 import { offeredInterface, recordedPath } from './offered-interface.ts';
+
+await enterOwnNetwork();
 
 await withScope(async (t) => {
   const recorded = new Set(readFileSync(recordedPath, 'utf8').match(/.+/g));

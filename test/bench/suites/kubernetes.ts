@@ -1,10 +1,10 @@
 // A sync between the real API server and a secured core node: its start with a large cluster, how soon
 // DNS shows a change, what a restart and idle time write, and a rolling update.
 
-import { networkInterfaces } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runBounded } from '../../../common/runtime/run-bounded.ts';
 import { missingKubernetes } from '../../harness/kubernetes.ts';
+import { hasOwnNetwork } from '../../harness/own-network.ts';
 import { endpoint, service, slice, synced } from '../../sync/objects.ts';
 import { RealSite, shop } from '../../sync/real-site.ts';
 import { processSeconds, residentBytes } from '../processor-time.ts';
@@ -16,7 +16,6 @@ const endpointsEach = 20;
 const changeEveryMs = 100;
 const rolledPods = 50;
 
-const hasNetwork = (): boolean => Object.values(networkInterfaces()).some((all) => all?.some((it) => !it.internal));
 const addressesOf = (index: number): string[] =>
   Array.from({ length: endpointsEach }, (_, pod) => `10.${index >> 8}.${index & 255}.${pod + 1}`);
 
@@ -28,7 +27,7 @@ export const kubernetes: Suite = {
   onlyWhenNamed: true,
   lastsMinutes: true,
   limitMs: 900_000,
-  missing: () => missingKubernetes ?? (hasNetwork() ? 'needs a network namespace with only loopback' : undefined),
+  missing: () => missingKubernetes ?? (hasOwnNetwork ? undefined : 'needs a network namespace'),
   async run(run: Run): Promise<void> {
     const site = await RealSite.start(run.cleanup);
     const count = run.quick ? 50 : 1_000;

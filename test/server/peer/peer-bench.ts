@@ -8,7 +8,10 @@ import { defaultPeerLimits } from '../../../server/peer/limits.ts';
 import { openPeerPort } from '../../../server/peer/peer-port.ts';
 import { PeerTransport } from '../../../server/peer/peer-transport.ts';
 import { webSocketDial } from '../../../server/peer/web-socket.ts';
+import { enterOwnNetwork } from '../../harness/own-network.ts';
 import { append1, heartbeat } from './peer-messages.ts';
+
+await enterOwnNetwork();
 
 interface Member {
   readonly transport: PeerTransport;

@@ -10,7 +10,10 @@ import { createGrpcClient } from '../../../../common/wire/grpc/client.ts';
 import { createGrpcServer, type UnaryHandler } from '../../../../common/wire/grpc/server.ts';
 import { Cleanup } from '../../../bench/cleanup.ts';
 import { grpcLoad, runLoad } from '../../../bench/load.ts';
+import { enterOwnNetwork } from '../../../harness/own-network.ts';
 import { bytesCodec } from './text-codec.ts';
+
+await enterOwnNetwork();
 
 const cleanup = new Cleanup();
 const rangeRequest = Buffer.from('0a03666f6f', 'hex');

@@ -1,0 +1,69 @@
+// Fetches what the chosen test files need, before they start in a namespace without a network.
+// Nothing is fetched for a file that will be skipped, because it lacks root or a program.
+
+import { join } from 'node:path';
+import { type Architecture, Parts } from '../../deploy/package/parts.ts';
+import { debianRoot, offlineNpm, windowsNode } from '../harness/download-cache.ts';
+import { pathOf } from '../harness/installed.ts';
+import { imageOf, olderPackage } from '../machines/image.ts';
+import { debian12, debian13, likeRhel } from '../machines/recipes.ts';
+import { missingBuilder } from '../smoke/build-packages.ts';
+
+interface Download {
+  readonly what: string;
+  /** Names in the table of tests. */
+  readonly files: RegExp;
+  readonly isUsable: boolean;
+  fetch(): Promise<unknown>;
+}
+
+const root = join(import.meta.dirname, '../../..');
+const builds = missingBuilder === undefined;
+const installsWith = (program: string): boolean => builds && process.getuid?.() === 0 && pathOf(program) !== undefined;
+const [hasContainers, hasGuests] = [installsWith('debootstrap'), installsWith('mmdebstrap')];
+
+async function packageParts(architecture: Architecture): Promise<void> {
+  const parts = await Parts.open(root, join(root, 'dist/package-parts'));
+  await Promise.all([
+    parts.node(architecture),
+    parts.libstdcxx(architecture),
+    parts.libraries(architecture),
+    parts.locked('koffi'),
+    parts.locked(`@koromix/koffi-linux-${architecture}`),
+  ]);
+}
+
+const row = (what: string, files: RegExp, isUsable: boolean, fetch: Download['fetch']): Download => {
+  return { what, files, isUsable, fetch };
+};
+
+const downloads: readonly Download[] = [
+  row('the parts of packages', /^(smoke\/(packages|booted-)|machines\/)/, builds, () =>
+    packageParts(process.arch as Architecture),
+  ),
+  row('the parts for arm64', /^machines\/arm64$/, builds, () => packageParts('arm64')),
+  row("npm's packages", /^smoke\/(packages|install)$/, true, offlineNpm),
+  row('Node.js for Windows', /^smoke\/windows$/, pathOf('wine') !== undefined, windowsNode),
+  row('a Debian for one container', /^smoke\/booted-(debian|guard)$/, hasContainers, () => debianRoot('host')),
+  row('a Debian for a fleet', /^smoke\/booted-fleet$/, hasContainers, () => debianRoot('fleet')),
+  row(
+    'the package of the last release',
+    /^(machines\/debian-|smoke\/booted-fleet)/,
+    hasGuests || hasContainers,
+    olderPackage,
+  ),
+  row('the disk of Debian 12', /^machines\/debian-12$/, hasGuests, () => imageOf(debian12)),
+  row('the disk of Debian 13', /^machines\/debian-13$/, hasGuests, () => imageOf(debian13)),
+  row('the disk like RHEL', /^machines\/like-rhel$/, hasGuests, () => imageOf(likeRhel)),
+];
+
+/** Resolves with the problems. The files run in any case, so that one failed download hides no other result. */
+export async function downloadFor(files: readonly string[]): Promise<string[]> {
+  const problems: string[] = [];
+  for (const { fetch, files: pattern, isUsable, what } of downloads) {
+    if (!isUsable || !files.some((file) => pattern.test(file))) continue;
+    console.log(`preparing ${what}`);
+    await fetch().catch((error: Error) => problems.push(`cannot prepare ${what}: ${error.message}`));
+  }
+  return problems;
+}
