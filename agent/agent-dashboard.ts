@@ -61,7 +61,7 @@ export function agentDashboard(options: AgentDashboardOptions): AgentDashboard {
     isWhole: () => registry.isWhole,
     cluster: coreSource(cluster),
     service: cluster,
-    accessFiles: registry.accessFiles,
+    access: registry.access,
     foreignLayouts: registry.foreignLayouts,
     datacenters: async () => (await registry.current('routing')).routing.datacenters,
   });

@@ -9,6 +9,7 @@ import { OpenSockets } from '../common/client/open-sockets.ts';
 import type { Pace } from '../common/client/pace.ts';
 import { serverFacts } from '../common/client/server-facts.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
+import { systemAddresses } from '../common/host/system-lookup.ts';
 import { ownCertificateEndMs } from '../common/metrics/certificate-metrics.ts';
 import { memoryInUse } from '../common/metrics/process-metrics.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
@@ -20,11 +21,13 @@ import { readClientTls } from '../common/tls/client-tls.ts';
 import { productVersion } from '../common/version.ts';
 import { registryDefaults } from '../registry/catalog/registry-options.ts';
 import type { HostIntentions } from '../registry/intentions/host-intentions.ts';
+import { fetchKeys } from '../registry/login/fetch-keys.ts';
 import type { ProblemList } from '../registry/model/problem-list.ts';
 import type { JoinedAccess } from '../registry/start-roles.ts';
 import { type PreparedRole, startRoles } from '../registry/start-roles.ts';
 import { registerDiskMetrics, registerProbeMetrics } from './agent-metrics.ts';
 import { type AgentSettings, readSettings } from './agent-settings.ts';
+import { realProbes } from './checks/create-probe.ts';
 import { endOrphans, isRunning, ownProcess } from './checks/end-orphans.ts';
 import { LateProbes } from './checks/late-probes.ts';
 import { ProbeGate } from './checks/probe-gate.ts';
@@ -128,7 +131,13 @@ async function serve(setup: Setup): Promise<RunningRole> {
     const stopServices = (handsOver: boolean): Promise<void> => (stopping ??= opened.stop({ handsOver }));
     closers.add(() => stopServices(expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate));
     await setup.acls?.logins.start();
-    const api = serveApi({ ...setup, agent: opened.agent, listeners, deregister: () => stopServices(false) });
+    const api = serveApi({
+      ...setup,
+      agent: opened.agent,
+      listeners,
+      fetchKeys,
+      deregister: () => stopServices(false),
+    });
     closers.add(() => api.close({ hasSuccessor: expectsRestart() && listeners.every(({ isKept }) => isKept) }));
     await followFiles(setup, opened);
     // With other roles, startRoles does it when the last has started.
@@ -200,7 +209,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     hasFiles: values.configDir !== '',
     runsScripts: values.enableLocalScriptChecks,
     programGate: new ProbeGate({ clock, ...programLimits }),
-    lookup: probeLookup(clock),
+    probeFor: realProbes(probeLookup(clock, systemAddresses)),
     onUndecided: (reason) => late.undecided(reason),
     readHealth: healthReader({
       node,

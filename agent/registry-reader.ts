@@ -24,7 +24,7 @@ export class RegistryReader implements RegistryView {
   readonly catalog: Catalog;
   readonly resolver: Resolver;
   readonly usage: HostRegistry['usage'];
-  readonly accessFiles: HostRegistry['accessFiles'];
+  readonly access: HostRegistry['access'];
   readonly foreignLayouts: HostRegistry['foreignLayouts'];
   readonly #registry: HostRegistry;
   /** The changes of this agent; undefined until it registers. */
@@ -35,7 +35,7 @@ export class RegistryReader implements RegistryView {
     this.#registry = registry;
     this.resolver = registry.resolver;
     this.usage = registry.usage;
-    this.accessFiles = registry.accessFiles;
+    this.access = registry.access;
     this.foreignLayouts = registry.foreignLayouts;
     this.catalog = registry.resolver.status.catalog;
   }

@@ -8,9 +8,12 @@ import { constants } from 'node:os';
 import { addressDecided } from '../common/client/host-address.ts';
 import type { OptionValues } from '../common/config/option.ts';
 import { type Mark, signalMarked } from '../common/host/marked-processes.ts';
+import { systemAddresses } from '../common/host/system-lookup.ts';
 import type { Timer } from '../common/runtime/clock.ts';
 import { randomMark } from '../common/runtime/random.ts';
 import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
+import { realProbes } from './checks/create-probe.ts';
+import { probeLookup } from './checks/probe-lookup.ts';
 import { type Child, ChildStartError, startChild } from './exec/child.ts';
 import { endLeftovers } from './exec/end-leftovers.ts';
 import { anyPortRange, type ListeningSocket, listeningSockets } from './exec/listening-sockets.ts';
@@ -136,6 +139,7 @@ async function superviseChild(supervised: Supervised, signals: SignalRelay): Pro
   const wanted = Number(process.env.PORT);
   const sockets = (): readonly ListeningSocket[] => listeningSockets(child.pid, mark);
   const service = new WrappedService({
+    probeFor: realProbes(probeLookup(environment.clock, systemAddresses)),
     publish: target.publish,
     environment,
     hostAddress: target.hostAddress,

@@ -17,6 +17,7 @@ import { UnreadSockets } from '../common/wire/unread-output.ts';
 import type { HostAcls } from '../registry/acl/host-acls.ts';
 import { audienceOf } from '../registry/acl/operations-sight.ts';
 import { sweepOnHost } from '../registry/kv/kept-sweep.ts';
+import type { FetchKeys } from '../registry/login/fetch-keys.ts';
 import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { type ListedAddress, listAddresses } from '../registry/virtual/listed-addresses.ts';
 import { readSetup } from '../registry/virtual/network-tools.ts';
@@ -65,6 +66,7 @@ export interface ApiParts extends RoleEnvironment, AgentSettings {
   readonly metrics: MetricsRegistry;
   readonly figures: ConsulFigures;
   readonly listeners: readonly HttpListener[];
+  readonly fetchKeys: FetchKeys;
   /** Removes the registrations of this host, which cannot be taken back. Never rejects. */
   readonly deregister: () => Promise<void>;
   /** See `SharedParts`. */

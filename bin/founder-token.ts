@@ -2,10 +2,11 @@
 // node writes for it (server/join/own-host.ts).
 
 import { clientOptions } from '../common/config/client-options.ts';
+import type { JoinEnvironment } from '../common/join/join-exchange.ts';
 import { readTokenText } from '../common/join/join-options.ts';
 import { MachineFiles } from '../common/join/machine-files.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
-import { type RoleEnvironment, StartError } from '../common/runtime/role.ts';
+import { StartError } from '../common/runtime/role.ts';
 import { sleep } from '../common/runtime/wait.ts';
 import type { HostValues } from './host-options.ts';
 
@@ -14,7 +15,7 @@ const patienceMs = 60_000;
 const lookEveryMs = 200;
 
 /** The same values, unless the host needs that token. Rejects with a StartError if none appears. */
-export async function withFounderToken(values: HostValues, environment: RoleEnvironment): Promise<HostValues> {
+export async function withFounderToken(values: HostValues, environment: JoinEnvironment): Promise<HostValues> {
   const { dataDir, discoverySrv, endpoints, init, join, joinFile, ownHostToken: path } = values;
   // With --init on existing data, the host goes on with the settings that it has.
   const hasCluster = join + joinFile + discoverySrv !== '' || endpoints.join() !== clientOptions.endpoints.default;

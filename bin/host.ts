@@ -3,6 +3,7 @@
 
 import * as agent from '../agent/main.ts';
 import type { Origin } from '../common/config/assignment.ts';
+import { exchange } from '../common/join/join-exchange.ts';
 import { checkJoinValues } from '../common/join/join-options.ts';
 import type { Closers } from '../common/runtime/closers.ts';
 import type { StopSignal } from '../common/runtime/role.ts';
@@ -122,7 +123,8 @@ export async function start(
   const callers = await resolveCallers(parseCallers(given.callers));
   const handover = given.proxy ? await Handover.open(environment) : undefined;
   const node = valuesOf('agent', given).node || ownNodeName();
-  const joined = await JoinedHost.open({ ...environment, values: await withFounderToken(given, environment), node });
+  const joining = { ...environment, exchange };
+  const joined = await JoinedHost.open({ ...joining, values: await withFounderToken(given, joining), node });
   const values = { ...given, ...joined?.settings };
   // The agent, which has the dashboard, starts before the responder.
   let neighbor: DnsNeighbor | undefined;

@@ -1,15 +1,21 @@
-// The parts of the process that client verbs use: the standard streams, name lookups, an HTTP
-// request, signals.
+// The parts of the process that client verbs use: the standard streams, the network,
+// signals.
 
 import { uptime } from 'node:os';
 import { onProcessSignals } from '../agent/exec/process-signals.ts';
 import { openLocalAgent } from '../cli/local-agent.ts';
 import { findMachineSettings } from '../cli/own-machine.ts';
 import type { SessionEnvironment } from '../cli/session.ts';
+import { networkClient } from '../common/client/network-client.ts';
 import { lookupSrv } from '../common/client/srv-lookup.ts';
 import { readUserText } from '../common/files/user-file.ts';
+import { lookUpHost } from '../common/host/look-up-host.ts';
 import { fetchText } from '../common/http/send-request.ts';
+import { exchange } from '../common/join/join-exchange.ts';
 import { silentLogger } from '../common/log.ts';
+import { tcpReach } from '../registry/keeper/tcp-reach.ts';
+import { fetchKeys } from '../registry/login/fetch-keys.ts';
+import { remoteAccess } from '../registry/sites/remote-access.ts';
 import type { RunContext } from './run-role.ts';
 
 /** Returns to the start of the line and erases it. */
@@ -43,6 +49,12 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
     },
     uptimeMs: () => uptime() * 1000,
     lookupSrv,
+    lookUpHost,
+    openClient: networkClient,
+    remoteAccess,
+    reach: tcpReach,
+    fetchKeys,
+    exchange,
     readFile: readUserText,
     findMachine: findMachineSettings,
     openAgent: () => openLocalAgent(context.shell.env),

@@ -2,12 +2,13 @@
 // and calls with the command's deadline. One session serves one command.
 
 import type { Readable } from 'node:stream';
-import { type ClusterClient, createClient } from '../common/client/cluster-client.ts';
+import type { ClusterClient, OpenClient } from '../common/client/cluster-client.ts';
 import type { EndpointDiscovery } from '../common/client/cluster-tracker.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import { discoverEndpoints, discoveredServerName, type LookupSrv } from '../common/client/srv-endpoints.ts';
 import type { Credentials } from '../common/client/token-keeper.ts';
 import type { Responder } from '../common/config/forwarding-rules.ts';
+import type { JoinEnvironment } from '../common/join/join-exchange.ts';
 import { type Logger, silentLogger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
@@ -15,8 +16,12 @@ import { UsageError } from '../common/runtime/role.ts';
 import type { RestoreSnapshot } from '../common/snapshot/restore.ts';
 import { type ClientTls, readClientTls } from '../common/tls/client-tls.ts';
 import type { Call } from '../common/wire/api/call.ts';
+import type { Reach } from '../registry/keeper/tcp-reach.ts';
+import type { FetchKeys } from '../registry/login/fetch-keys.ts';
+import type { DatacenterRecord } from '../registry/model/datacenter-record.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { manualWords, scriptWords, type Wording } from '../registry/model/wording.ts';
+import type { AccessFiles, RemoteAccess } from '../registry/sites/remote-access.ts';
 import { createDebugLog } from './debug-log.ts';
 import type { GlobalValues } from './global-options.ts';
 import type { FindMachine } from './host-settings.ts';
@@ -47,6 +52,15 @@ export interface SessionEnvironment {
   /** Like the clock's monotonic time, but it also advances while the machine is suspended. */
   readonly uptimeMs: () => number;
   readonly lookupSrv: LookupSrv;
+  /** The addresses of a host name; none if it does not exist. Rejects if the resolver fails. */
+  readonly lookUpHost: (host: string) => Promise<readonly string[]>;
+  readonly openClient: OpenClient;
+  /** The way into another datacenter. Throws a UsageError. */
+  readonly remoteAccess: (record: DatacenterRecord, files: AccessFiles) => RemoteAccess;
+  /** Tries whether a port accepts connections. Never rejects. */
+  readonly reach: (host: string, port: number) => Promise<Reach>;
+  readonly fetchKeys: FetchKeys;
+  readonly exchange: JoinEnvironment['exchange'];
   /** Reads a text file. Throws the system's error. */
   readonly readFile: (path: string) => string;
   /** Absent: this machine has not joined a cluster. */
@@ -125,7 +139,7 @@ export function createSession(
     other?: OtherCluster,
     connectTimeoutMs = global.dialTimeout,
   ): ClusterClient => {
-    const client = createClient({
+    const client = environment.openClient({
       endpoints: to,
       follow: true,
       ...(global.discoverySrv === '' || to !== endpoints ? {} : { discovery: discoveryOf(global, environment) }),

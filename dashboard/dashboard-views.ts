@@ -14,7 +14,7 @@ import { visibleRegistry } from '../registry/acl/visible-registry.ts';
 import type { DatacenterRecord } from '../registry/model/datacenter-record.ts';
 import type { KeyLayout } from '../registry/model/key-layout.ts';
 import { OnDemandRegistry, type OnDemandRegistryOptions } from '../registry/on-demand-registry.ts';
-import { type AccessFiles, type RemoteAccess, remoteAccess } from '../registry/sites/remote-access.ts';
+import type { AccessTo, RemoteAccess } from '../registry/sites/remote-access.ts';
 import { Dashboard, type DashboardOptions } from './dashboard.ts';
 
 /** Each reads and follows a registry. */
@@ -27,7 +27,7 @@ export interface DashboardViewsOptions extends DashboardOptions {
   readonly foreignLayouts: readonly KeyLayout[];
   /** The other datacenters. Rejects if they are not known. */
   datacenters(): Promise<ReadonlyMap<string, DatacenterRecord>>;
-  readonly accessFiles: AccessFiles;
+  readonly access: AccessTo;
 }
 
 export interface WantedView {
@@ -71,7 +71,7 @@ export class DashboardViews {
     const record = datacenter === '' ? undefined : await this.#recordOf(datacenter);
     if (this.#isClosed) throw apiError('stopped');
     const key = `${datacenter} ${rights?.digest}`;
-    const access = record && orRefusal(() => remoteAccess(record, this.#options.accessFiles));
+    const access = record && orRefusal(() => this.#options.access(record));
     if (this.#views.get(key)?.fingerprint !== access?.fingerprint) this.#end(key);
     const view = this.#views.get(key) ?? this.#open({ access, holder, record, rights });
     this.#views.set(key, view);

@@ -6,6 +6,7 @@ import { hostname } from 'node:os';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { parseEndpoints } from '../common/client/endpoint-address.ts';
 import { formatHostPort, type HostPort } from '../common/config/host-port.ts';
+import { lookUpHost } from '../common/host/look-up-host.ts';
 import { hasInherited, keepForNext } from '../common/port/listener/kept-sockets.ts';
 import { setJsonBody } from '../common/port/routes/json-answer.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
@@ -27,6 +28,7 @@ import type { ProxyValues } from './options.ts';
 import { createProxyMetrics } from './proxy-metrics.ts';
 import { createProxyService } from './proxy-service.ts';
 import { readonlyService } from './readonly-service.ts';
+import { FrozenProbes } from './routes/frozen-probes.ts';
 import type { Inheritance } from './service-ports.ts';
 import { hasServicePorts, openServicePorts, readRoutes, type ServicePorts } from './service-ports.ts';
 import { UpstreamProbe } from './upstream-probe.ts';
@@ -154,7 +156,10 @@ async function serve(
   try {
     const reached = hasInherited() ? probe.reach(reachMaxMs) : undefined;
     // These do not need the cluster: there may be a copy of the registry.
-    if (usesRegistry) servicePorts = await openServicePorts({ ...parts, ...inheritance }, values, environment);
+    if (usesRegistry) {
+      const network = { lookUpHost, frozenProbes: new FrozenProbes(environment.clock) };
+      servicePorts = await openServicePorts({ ...parts, ...inheritance }, values, { ...environment, ...network });
+    }
     await reached;
     const served = await serveService({
       service,

@@ -8,7 +8,7 @@ import { listenFailure } from '../common/port/listener/listen-failure.ts';
 import type { ClientPort } from '../common/port/serve/client-port.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
 import type { ExposedPort } from '../common/port/serve/exposure.ts';
-import { type RoleEnvironment, StartError, UsageError } from '../common/runtime/role.ts';
+import { StartError, UsageError } from '../common/runtime/role.ts';
 import { relayMachine } from '../registry/intentions/guard/guard-files.ts';
 import { RelayGate } from '../registry/intentions/relay-gate.ts';
 import type { SharedParts } from '../registry/start-roles.ts';
@@ -21,7 +21,7 @@ import { BulkTurns } from './routes/bulk-turns.ts';
 import { parseRoute, type Route, repeatedAddress } from './routes/route.ts';
 import { RouteTable } from './routes/route-table.ts';
 import { RoutesFile } from './routes/routes-file.ts';
-import { followServices } from './routes/services.ts';
+import { followServices, type ServicesEnvironment } from './routes/services.ts';
 import { SocketShares } from './routes/socket-shares.ts';
 import { registerServiceMetrics, statusReport } from './routes/status-report.ts';
 import { untilQuiet } from './routes/until-quiet.ts';
@@ -63,7 +63,7 @@ export function hasServicePorts({ httpListen, route, routesFile }: ProxyValues):
 export async function openServicePorts(
   { handover, intentions, metrics, onAttached, registry, virtual: addresses }: SharedParts & Inheritance,
   values: ProxyValues,
-  environment: RoleEnvironment,
+  environment: ServicesEnvironment,
 ): Promise<ServicePorts> {
   const { clock, limitList, log } = environment;
   const fixed = readRoutes(values.route);

@@ -13,8 +13,7 @@ import { ListLabels } from './keeper/list-labels.ts';
 import { ListNames } from './keeper/list-names.ts';
 import type { Probes } from './keeper/probe-queue.ts';
 import { ProbeRation } from './keeper/probe-ration.ts';
-import { failsCheck } from './keeper/repeat-check.ts';
-import { type ProbePort, probePort, reachOf } from './keeper/tcp-reach.ts';
+import { type ProbePort, reachOf } from './keeper/tcp-reach.ts';
 import { ListVacancies, type VacancyListener } from './usage/list-vacancies.ts';
 import { TroubleEntries } from './usage/trouble-entries.ts';
 import { TroubleFeed } from './usage/trouble-feed.ts';
@@ -28,7 +27,7 @@ export interface RawProbes extends Pick<Probes, 'failsCheck'> {
 
 export function createKeeper(
   options: Omit<KeeperOptions, 'duties'> & Pick<VacancyListener, 'onVacant'>,
-  raw: RawProbes = { reach: probePort, failsCheck: (address, check) => failsCheck(address, check, options.clock) },
+  raw: RawProbes,
 ): Keeper {
   // One ration for all holds, all terms and the time without a keeper.
   const ration = new ProbeRation(raw.reach, options.clock);

@@ -3,13 +3,12 @@
 // so in one process they share it, and cannot disagree.
 
 import { Pace } from '../common/client/pace.ts';
-import { readUserText } from '../common/files/user-file.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import { type Changes, toldTo, waitUntil } from '../common/runtime/wait.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { FullStore } from './catalog/keeper-patience.ts';
 import { layoutsOf, type RegistryValues, withSlash } from './catalog/registry-options.ts';
-import { createKeeper } from './create-keeper.ts';
+import { createKeeper, type RawProbes } from './create-keeper.ts';
 import { Datacenter } from './follow/datacenter.ts';
 import { Datacenters } from './follow/datacenters.ts';
 import { OwnInstances, type OwnRecords } from './follow/own-instances.ts';
@@ -19,15 +18,12 @@ import {
   openRegistryCopy,
   type RegistryCopyOptions,
 } from './follow/registry-copy.ts';
-import type { RemoteLinkOptions } from './follow/remote-link.ts';
 import type { Keeper } from './keeper/keeper.ts';
-import type { Probes } from './keeper/probe-queue.ts';
 import { labelOfService } from './model/dns-label.ts';
 import type { KeyLayout } from './model/key-layout.ts';
 import { type Reporter, reporterName } from './model/usage-keys.ts';
 import { Resolver } from './resolve/resolver.ts';
-import type { AccessFiles } from './sites/remote-access.ts';
-import { remoteAccess } from './sites/remote-access.ts';
+import type { AccessTo } from './sites/remote-access.ts';
 import { homeOf } from './sites/site-options.ts';
 import { type Answering, StatusReport } from './status-report.ts';
 import type { HostUsage } from './usage/host-usage.ts';
@@ -38,10 +34,9 @@ export interface HostRegistryOptions extends RoleEnvironment {
   readonly service: Service & CopySource;
   readonly values: RegistryValues & RegistryCopyOptions['values'];
   readonly reporter: Reporter;
-  /** Default: over the network, with the files in --datacenter-dir. */
-  readonly access?: RemoteLinkOptions['access'];
-  /** For the keeper. Default: over the network. */
-  readonly probes?: Probes;
+  readonly access: AccessTo;
+  /** For the keeper. */
+  readonly probes: RawProbes;
   /** For the saved copies. Default: the disk. */
   readonly medium?: CopyMedium;
 }
@@ -53,7 +48,7 @@ export class HostRegistry {
   /** For all bulk work of this process in its own cluster. */
   readonly pace: Pace;
   readonly datacenters: Datacenters;
-  readonly accessFiles: AccessFiles;
+  readonly access: AccessTo;
   readonly foreignLayouts: readonly KeyLayout[];
   /** Resolves with whether there may be a saved copy. */
   readonly hasCopy: Promise<boolean>;
@@ -83,10 +78,9 @@ export class HostRegistry {
     const copy = openRegistryCopy(options, options.medium);
     const onChange = (): void => this.#changed();
     const isCandidate = (): boolean => this.#keeper.isCandidate;
-    const files = { directory: values.datacenterDir, readFile: readUserText };
     const { follow, staleFor: staleForMs } = values;
     this.#options = options;
-    this.accessFiles = files;
+    this.access = options.access;
     this.foreignLayouts = layouts.slice(1);
     this.pace = new Pace(options);
     this.hasCopy = copy.then((opened) => opened !== undefined);
@@ -102,7 +96,7 @@ export class HostRegistry {
       onChange,
       pace: this.pace,
     });
-    this.datacenters = new Datacenters(this.home, { access: (it) => remoteAccess(it, files), ...options, onChange });
+    this.datacenters = new Datacenters(this.home, { ...options, onChange });
     this.resolver = new Resolver({
       ...options,
       sources: this.datacenters,
@@ -115,8 +109,9 @@ export class HostRegistry {
     const onVacant = (names: readonly string[]): void => {
       this.vacant = names;
     };
-    const named = { ...options, name: reporterName(options.reporter), prefix };
-    this.#keeper = createKeeper({ ...named, onVacant }, options.probes);
+    const { probes, ...rest } = options;
+    const named = { ...rest, name: reporterName(options.reporter), prefix };
+    this.#keeper = createKeeper({ ...named, onVacant }, probes);
     this.status = new StatusReport({ ...named, home: this.home, datacenters: this.datacenters });
     this.#reporter = values.reportUsage
       ? new UsageReporter({ ...options, prefix, datacenter: name, jitterMs: () => this.jitterMs })

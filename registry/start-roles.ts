@@ -5,6 +5,7 @@
 import type { ClientOptions, ClusterClient } from '../common/client/cluster-client.ts';
 import { MemberNews } from '../common/client/member-news.ts';
 import { createRoleClient, type RoleClientValues } from '../common/client/role-client.ts';
+import { readUserText } from '../common/files/user-file.ts';
 import { registerLimitMetric } from '../common/metrics/limit-metrics.ts';
 import { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { memoryInUse, registerProcessMetrics } from '../common/metrics/process-metrics.ts';
@@ -20,13 +21,17 @@ import { type AclValues, readDefaultSecrets } from './acl/acl-options.ts';
 import { HostAcls } from './acl/host-acls.ts';
 import { audienceOf } from './acl/operations-sight.ts';
 import { type RegistryValues, withSlash } from './catalog/registry-options.ts';
+import type { RawProbes } from './create-keeper.ts';
 import { HostRegistry } from './host-registry.ts';
 import type { HostIntentions } from './intentions/host-intentions.ts';
+import { failsCheck } from './keeper/repeat-check.ts';
+import { probePort } from './keeper/tcp-reach.ts';
 import { MemberAnnouncements } from './member-announcements.ts';
 import { withFormatGuard } from './model/format-guard.ts';
 import type { Reporter } from './model/usage-keys.ts';
 import { registerRegistryMetrics } from './resolve/registry-metrics.ts';
 import { registerSiteMetrics } from './resolve/site-metrics.ts';
+import { type AccessTo, remoteAccess } from './sites/remote-access.ts';
 import { homeOf } from './sites/site-options.ts';
 import { registerVacancyMetric } from './usage/vacancy-metric.ts';
 import {
@@ -186,7 +191,9 @@ export async function startRoles({
       await acls.rules.start();
     }
     const client = enforcesAcls ? acls!.rules.before(guarded) : guarded;
-    const registry = closers.own(new HostRegistry({ ...options, reporter, service: client }));
+    const access: AccessTo = (it) => remoteAccess(it, { directory: values.datacenterDir, readFile: readUserText });
+    const probes: RawProbes = { reach: probePort, failsCheck: (address, check) => failsCheck(address, check, clock) };
+    const registry = closers.own(new HostRegistry({ ...options, reporter, service: client, access, probes }));
     const intentions = closers.own(await openIntentions?.(client, registry));
     const metrics = new MetricsRegistry();
     if (acls) metrics.audience = audienceOf(acls, () => registry.home.catalog);

@@ -2,6 +2,7 @@
 // them; open-store.ts opens the node's files, first-start.ts or join/ finds the cluster, and
 // peer-links.ts connects to the other members.
 
+import { exchange } from '../common/join/join-exchange.ts';
 import type { Logger } from '../common/log.ts';
 import { registerLimitMetric } from '../common/metrics/limit-metrics.ts';
 import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
@@ -20,6 +21,7 @@ import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 import type { ServerTls } from '../common/tls/server-tls.ts';
 import { apiVersion, productVersion } from '../common/version.ts';
 import { apiError } from '../common/wire/api/errors.ts';
+import { remoteAccess } from '../registry/sites/remote-access.ts';
 import { LoginLanes } from './auth/login-lanes.ts';
 import { passwordThread } from './auth/password-thread.ts';
 import { bcryptCosts, Passwords } from './auth/passwords.ts';
@@ -34,6 +36,7 @@ import { hadNotStarted } from './join/core-entry.ts';
 import { type EnteredCluster, enterCluster } from './join/enter-cluster.ts';
 import { HostConnections } from './join/host-connections.ts';
 import { type JoinedNode, openJoinedNode } from './join/joined-node.ts';
+import { leftPortReach } from './join/left-port-probe.ts';
 import type { RunningMember } from './join/rejoining.ts';
 import { rejoining } from './join/rejoining.ts';
 import { listenAddress, metricsAddress } from './listen-address.ts';
@@ -98,7 +101,9 @@ async function startMember(
   environment: RoleEnvironment,
   lostId: string | undefined,
 ): Promise<RunningMember> {
-  const entered = await enterCluster(values, environment, lostId).catch((error) => Promise.reject(startError(error)));
+  const entered = await enterCluster(values, { ...environment, exchange }, lostId).catch((error) =>
+    Promise.reject(startError(error)),
+  );
   const config = entered?.config ?? serverConfig(values);
   const connections = new HostConnections();
   const signingKeys = config.authToken.kind === 'jwt' ? readSigningKeys(config.authToken) : undefined;
@@ -168,6 +173,7 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
       lanes,
       audit: setup.audit.forNode,
       sessionTtlMs: config.dashboard.sessionTtlMs,
+      access: (record) => remoteAccess(record, { directory: '', readFile: () => '' }),
     },
     environment,
   );
@@ -177,6 +183,8 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
     openJoinedNode({
       ...entered,
       ...environment,
+      exchange,
+      probeLeftPort: leftPortReach,
       node,
       connections,
       lanes,

@@ -6,6 +6,7 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createRoleClient } from '../common/client/role-client.ts';
 import { formatHostPort, parseHostPort } from '../common/config/host-port.ts';
+import { exchange } from '../common/join/join-exchange.ts';
 import { checkJoinValues, readJoinToken } from '../common/join/join-options.ts';
 import { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { registerProcessMetrics } from '../common/metrics/process-metrics.ts';
@@ -115,7 +116,12 @@ async function joinCluster(
   }
   const dataDir = await mkdtemp(join(tmpdir(), 'rollcall-sync-'));
   closers.add(() => rm(dataDir, { recursive: true, force: true }));
-  return JoinedHost.open({ ...environment, values: { ...values, dataDir }, node: syncNode(values.clusterName) });
+  return JoinedHost.open({
+    ...environment,
+    exchange,
+    values: { ...values, dataDir },
+    node: syncNode(values.clusterName),
+  });
 }
 
 function operationsOf(

@@ -331,6 +331,138 @@ test('sockets, files, processes and threads are touched only by adapters and com
   t.deepEqual(wrong, []);
 });
 
+/** The exports that connect, send datagrams or look names up, by the file that has them. */
+const networkAdapters: Readonly<Record<string, string>> = {
+  'agent/checks/create-probe.ts': 'realProbes',
+  'agent/checks/grpc-probe.ts': 'grpcProbe',
+  'agent/checks/h2-ping-probe.ts': 'h2PingProbe',
+  'agent/checks/http-probe.ts': 'httpProbe',
+  'agent/checks/probe-socket.ts': 'openProbeSocket',
+  'agent/checks/tcp-probe.ts': 'tcpProbe',
+  'agent/checks/udp-probe.ts': 'udpProbe',
+  'agent/docker/engine-socket.ts': 'engineAt',
+  'agent/exec/local-agent.ts': 'localAgent',
+  'agent/forward/consul-upstream.ts': 'ConsulUpstream',
+  'agent/webhooks/post-json.ts': 'postJson',
+  'cli/local-agent.ts': 'openLocalAgent',
+  'cli/resolver/real-system.ts': 'realSystem',
+  'cli/virtual/way-test.ts': 'testWay',
+  'common/client/dial.ts': 'tcpDial',
+  'common/client/network-client.ts': 'networkClient',
+  'common/client/role-client.ts': 'createRoleClient',
+  'common/client/server-facts.ts': 'serverFacts serverMetrics',
+  'common/client/srv-lookup.ts': 'lookupSrv',
+  'common/consul/consul-client.ts': 'ConsulClient',
+  'common/host/host-network.ts': 'hostNetwork',
+  'common/host/look-up-host.ts': 'lookUpHost',
+  'common/host/system-lookup.ts': 'systemLookup systemAddresses',
+  'common/http/send-request.ts': 'sendRequest sendPatiently fetchText',
+  'common/join/join-exchange.ts': 'exchange',
+  'common/kubernetes/api-client.ts': 'ApiClient',
+  'common/tls/client-tls.ts': 'connectTls',
+  'dns/recursion/exchange.ts': 'exchange',
+  'proxy/routes/frozen-probes.ts': 'FrozenProbes',
+  'proxy/routes/open-instance.ts': 'openInstance',
+  'proxy/v2-forwarding.ts': 'addV2ForwardingRoutes',
+  'registry/keeper/quiet-socket.ts': 'quietSockets',
+  'registry/keeper/repeat-check.ts': 'failsCheck',
+  'registry/keeper/tcp-reach.ts': 'probePort tcpReach',
+  'registry/login/fetch-keys.ts': 'fetchKeys',
+  'registry/sites/remote-access.ts': 'remoteAccess',
+  'server/bootstrap/node-http.ts': 'nodeHttp',
+  'server/bootstrap/node-names.ts': 'systemNames serverNames',
+  'server/join/left-port-probe.ts': 'leftPortReach',
+  'server/options/discovery-client.ts': 'createDiscoveryClient',
+  'server/peer/web-socket.ts': 'webSocketDial',
+};
+
+/** Further files that choose real adapters: each puts a process together, or a part of one. */
+const networkRoots = [
+  'agent/agent-settings.ts',
+  'agent/docker/docker-options.ts',
+  'agent/run.ts',
+  'agent/run-target.ts',
+  'registry/start-roles.ts',
+  'server/first-start.ts',
+  'server/join/enter-cluster.ts',
+  'server/join/joined-node.ts',
+  'server/peer-links.ts',
+  'server/proxy-mode/proxy-instead.ts',
+  'sync/consul/main.ts',
+  'sync/kubernetes/main.ts',
+];
+
+/** Files that call an adapter themselves, so that a test cannot replace it. Add none: take an argument. */
+const hardwired: Readonly<Record<string, string>> = {
+  'cli/access/links.ts': 'serverFacts',
+  'cli/acl/import.ts': 'ConsulClient',
+  'cli/consul/mode.ts': 'ConsulClient',
+  'cli/coredns/coredns.ts': 'ApiClient',
+  'cli/join/prepare-tokens.ts': 'ApiClient',
+  'cli/releases.ts': 'serverFacts',
+  'cli/resolver/setup.ts': 'realSystem',
+  'cli/service/own-admission.ts': 'hostNetwork',
+  'cli/service/register.ts': 'hostNetwork',
+  'cli/verbs/doctor.ts': 'serverFacts serverMetrics testWay',
+  'proxy/http/http-sides.ts': 'hostNetwork',
+  'proxy/http/http2-upstream.ts': 'openInstance',
+  'proxy/http/upstream-connection.ts': 'openInstance',
+  'proxy/routes/tunnel.ts': 'openInstance',
+  'registry/intentions/guard/open-connections.ts': 'hostNetwork',
+  'server/snapshot-file/restore-snapshot.ts': 'systemNames',
+};
+
+/** The network adapters that a file imports as values, with the names that they have there. */
+function networkImports({ path, text }: Source): { name: string; local: string }[] {
+  const statement = /import (?:\{([^}]*)\}|\* as (\w+)) from '(\.[^']+)'|\bimport\('(\.[^']+)'\)/g;
+  return [...text.matchAll(statement)].flatMap(([, list, whole = 'import', from, late]) => {
+    const names = networkAdapters[join(dirname(path), from ?? late!)]?.split(' ') ?? [];
+    if (list === undefined) return names.map((name) => ({ name, local: `${whole}.${name}` }));
+    const entries = list.split(',').map((entry) => entry.trim().split(' as '));
+    return entries.flatMap(([name, local]) => (names.includes(name!) ? [{ name: name!, local: local ?? name! }] : []));
+  });
+}
+
+test('every network adapter that is named still exists', (t) => {
+  const missing = Object.entries(networkAdapters).flatMap(([path, names]) => {
+    const code = product.find((file) => file.path === path)?.code ?? '';
+    return names.split(' ').filter((name) => !new RegExp(`^export [a-z ]+ ${name}\\b`, 'm').test(code));
+  });
+  t.deepEqual(missing, []);
+});
+
+test('only adapters and composition roots import a network adapter', (t) => {
+  const importers = outsideAdapters()
+    .filter(({ path }) => !(path in networkAdapters) && !networkRoots.includes(path))
+    .map((file) => [
+      file.path,
+      networkImports(file)
+        .map(({ name }) => name)
+        .sort()
+        .join(' '),
+    ]);
+  t.deepEqual(Object.fromEntries(importers.filter(([, names]) => names !== '')), hardwired);
+});
+
+test('no network adapter is a default, not even in an adapter or a composition root', (t) => {
+  const wrong = product.flatMap((file) => {
+    const ofNode = [...file.text.matchAll(/import \{([^}]*)\} from 'node:(?:net|tls|dgram|dns|dns\/promises)'/g)]
+      .flatMap(([, list]) => list!.split(',').map((entry) => entry.trim().split(' ').at(-1)!))
+      .filter((name) => /^(connect|createSocket)|lookup$/i.test(name));
+    const own = networkAdapters[file.path]?.split(' ') ?? [];
+    const names = [...networkImports(file).map(({ local }) => local), ...own, ...ofNode];
+    // After `??` or `||`, or after the `=` of a parameter or a pattern, which starts no statement.
+    const operator = String.raw`(?:\?\?=?|\|\|=?|[(,{]\s*\w+(?:: [\w.<>\[\]' |]+)? =(?![=>]))`;
+    // Also as the start of a call, of an arrow function, or of a member of an object.
+    const before = String.raw`\s*(?:\{[^{};]*?\w+:\s*)?\(?(?:(?:async )?\([^()]*\) =>\s*)?(?:new )?`;
+    const defaults = names.flatMap((name) => [
+      ...file.code.matchAll(new RegExp(`${operator}${before}${name}\\b`, 'g')),
+    ]);
+    return defaults.map(([text]) => `${file.path}: ${text}`);
+  });
+  t.deepEqual(wrong, []);
+});
+
 /** Exports that only tests use, with the reason why the product keeps them. */
 const exportsForTests: ReadonlyMap<string, string> = new Map([
   ['noFreelist', 'a value that files of other programs contain'],

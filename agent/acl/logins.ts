@@ -13,6 +13,7 @@ import type { Stored } from '../../registry/acl/acl-table.ts';
 import type { HostAcls } from '../../registry/acl/host-acls.ts';
 import { loginsMax } from '../../registry/acl/host-logins.ts';
 import type { BoundLinks } from '../../registry/login/binding.ts';
+import type { FetchKeys } from '../../registry/login/fetch-keys.ts';
 import { LoginJudge } from '../../registry/login/judge-login.ts';
 import { jwtCharsMax } from '../../registry/login/jwt-verifier.ts';
 import type { LoginRefusal } from '../../registry/login/login-refusal.ts';
@@ -40,6 +41,7 @@ export interface LoginsOptions extends RoleEnvironment {
   readonly datacenter: string;
   readonly upstream?: ConsulUpstream | undefined;
   readonly problems: ProblemList;
+  readonly fetchKeys: FetchKeys;
 }
 
 /** Its methods reject with a Refusal or a FieldProblem. */

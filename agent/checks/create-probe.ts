@@ -21,21 +21,26 @@ export type ProbeTarget = Exclude<CheckTarget, { kind: 'ttl' }>;
 export interface ProbeDependencies extends Restricted {
   readonly clock: Clock;
   readonly random: Random;
-  /** Resolves the host names of checks; shared by the whole process. */
-  readonly lookup?: LookupFunction;
   /** For alias checks. */
   readonly readHealth?: ReadHealth;
   /** Checks may run programs; default: true. */
   readonly runsScripts?: boolean;
 }
 
+export type ProbeFor = (target: ProbeTarget, dependencies: ProbeDependencies) => Probe;
+
 /** Without evidence, a check keeps its status. */
 function idle(reason: string): Probe {
   return async () => ({ ...probeResult('critical', reason), undecided: true });
 }
 
-export function createProbe(defined: ProbeTarget, dependencies: ProbeDependencies): Probe {
-  const { clock, lookup, random, readHealth, refusalAt, runsScripts = true } = dependencies;
+/** The probes of one process, which share `lookup` for the host names of checks. */
+export function realProbes(lookup: LookupFunction): ProbeFor {
+  return (target, dependencies) => createProbe(target, dependencies, lookup);
+}
+
+function createProbe(defined: ProbeTarget, dependencies: ProbeDependencies, lookup: LookupFunction): Probe {
+  const { clock, random, readHealth, refusalAt, runsScripts = true } = dependencies;
   const target = { ...defined, refusalAt };
   switch (target.kind) {
     case 'http':

@@ -17,7 +17,7 @@ export interface GrpcTarget extends SocketTarget {
 const responseBytesMax = 1024;
 
 /** Without `lookup`, the system resolves host names. */
-export function grpcProbe(target: GrpcTarget, clock: Clock, lookup?: LookupFunction): Probe {
+export function grpcProbe(target: GrpcTarget, clock: Clock, lookup: LookupFunction): Probe {
   const { service, tls } = target;
   const address = shownTarget(target);
   const head = `gRPC check ${address}${service === '' ? '' : `/${service}`}`;

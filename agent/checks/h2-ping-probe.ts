@@ -8,7 +8,7 @@ import { openProbeSocket, type SocketTarget, shownTarget } from './probe-socket.
 /** In MB; a PING needs almost none. */
 const sessionMemoryMax = 1;
 
-export function h2PingProbe(target: SocketTarget, lookup?: LookupFunction): Probe {
+export function h2PingProbe(target: SocketTarget, lookup: LookupFunction): Probe {
   const { connect } = lateLibraries.http2();
   const name = shownTarget(target);
   return (signal) =>

@@ -30,7 +30,7 @@ export interface HttpTarget {
 }
 
 /** Without `lookup`, the system resolves host names. */
-export function httpProbe(target: HttpTarget & Restricted, lookup?: LookupFunction): Probe {
+export function httpProbe(target: HttpTarget & Restricted, lookup: LookupFunction): Probe {
   const wording = new SteadyWording();
   return async (signal, progress = {}) => {
     const first = new URL(target.url);

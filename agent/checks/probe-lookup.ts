@@ -7,7 +7,6 @@
 
 import type { LookupAddress } from 'node:dns';
 import type { LookupFunction } from 'node:net';
-import { systemAddresses } from '../../common/host/system-lookup.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { ProbeGate } from './probe-gate.ts';
@@ -35,7 +34,7 @@ const loopback: Addresses = [
   { address: '::1', family: 6 },
 ];
 
-export function probeLookup(clock: Clock, resolveName: ResolveName = systemAddresses): LookupFunction {
+export function probeLookup(clock: Clock, resolveName: ResolveName): LookupFunction {
   const names = new Map<string, Name>();
   const gate = new ProbeGate({ clock, startingMax: 1, runningMax: 1, reservedForPreferred: 0 });
 

@@ -30,11 +30,8 @@ export function readyEvent({ tls }: SocketTarget): 'connect' | 'secureConnect' {
   return tls === undefined ? 'connect' : 'secureConnect';
 }
 
-/**
- * Returns a connection that is still being opened. Without `lookup`, the system resolves host
- * names.
- */
-export function openProbeSocket(target: SocketTarget, lookup?: LookupFunction, protocols?: string[]): Socket {
+/** Returns a connection that is still being opened. */
+export function openProbeSocket(target: SocketTarget, lookup: LookupFunction, protocols?: string[]): Socket {
   const socket = dial(target, lookup, protocols);
   const vet = (host: string): void => {
     const refusal = target.refusalAt?.({ host, port: target.port });
@@ -44,9 +41,9 @@ export function openProbeSocket(target: SocketTarget, lookup?: LookupFunction, p
   return socket.on('lookup', (error, address) => error ?? vet(address));
 }
 
-function dial(target: SocketTarget, lookup: LookupFunction | undefined, protocols: string[] | undefined): Socket {
+function dial(target: SocketTarget, lookup: LookupFunction, protocols: string[] | undefined): Socket {
   const { host, port, tls } = target;
-  const place = { host, port, autoSelectFamily: true, ...(lookup === undefined ? {} : { lookup }) };
+  const place = { host, port, autoSelectFamily: true, lookup };
   if (tls === undefined) return connect(place);
   return connectTls({
     ...place,

@@ -3,8 +3,7 @@
 import type { CheckDefinition } from './check-definition.ts';
 import type { CheckMemory } from './check-memory.ts';
 import { CheckRunner, type CheckState } from './check-runner.ts';
-import { createProbe, type ProbeDependencies, type ProbeTarget, startsProgram } from './create-probe.ts';
-import type { Probe } from './probe.ts';
+import { type ProbeDependencies, type ProbeFor, startsProgram } from './create-probe.ts';
 import type { ProbeGate } from './probe-gate.ts';
 import { TtlCheck } from './ttl-check.ts';
 
@@ -38,8 +37,7 @@ export interface CheckDependencies extends ProbeDependencies {
   readonly programGate?: ProbeGate;
   /** A probe could not run, because this host has nothing left for it. */
   readonly onUndecided?: (reason: string) => void;
-  /** Replaces the sockets in tests. */
-  readonly probeFor?: (target: ProbeTarget) => Probe;
+  readonly probeFor: ProbeFor;
 }
 
 export interface CheckEvents {
@@ -73,7 +71,7 @@ class StartedCheck implements RunningCheck {
     events: CheckEvents,
   ) {
     const { schedule, target } = definition;
-    const { clock, probeFor = (probed) => createProbe(probed, dependencies), random } = dependencies;
+    const { clock, probeFor, random } = dependencies;
     this.definition = definition;
     this.#since = past?.since ?? clock.wallMs();
     this.#changes = past?.changes ?? 0;
@@ -96,7 +94,7 @@ class StartedCheck implements RunningCheck {
     this.#check = new CheckRunner({
       schedule,
       past,
-      probe: probeFor(target),
+      probe: probeFor(target, dependencies),
       gate,
       clock,
       random,

@@ -6,7 +6,7 @@ import { describeFailure, type Probe, type ProbeResult, probeFailure, probeResul
 import { openProbeSocket, readyEvent, type SocketTarget, shownTarget } from './probe-socket.ts';
 
 /** Without `lookup`, the system resolves host names. */
-export function tcpProbe(target: SocketTarget, lookup?: LookupFunction): Probe {
+export function tcpProbe(target: SocketTarget, lookup: LookupFunction): Probe {
   const name = shownTarget(target);
   return (signal) =>
     new Promise<ProbeResult>((resolve) => {

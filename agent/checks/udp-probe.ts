@@ -3,7 +3,6 @@
 // a datagram that they do not understand.
 
 import { createSocket } from 'node:dgram';
-import { lookup as systemLookup } from 'node:dns';
 import { isIPv6, type LookupFunction } from 'node:net';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { type Probe, type ProbeResult, probeFailure, probeResult } from './probe.ts';
@@ -13,8 +12,7 @@ import { type SocketTarget, shownTarget } from './probe-socket.ts';
 const silenceMs = 1000;
 const datagram = Buffer.from('rollcall check\n');
 
-/** Without `lookup`, the system resolves host names. */
-export function udpProbe(target: SocketTarget, clock: Clock, lookup: LookupFunction = systemLookup): Probe {
+export function udpProbe(target: SocketTarget, clock: Clock, lookup: LookupFunction): Probe {
   const name = shownTarget(target);
   return async (signal, progress = {}) => {
     let address: string;

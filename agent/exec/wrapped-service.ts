@@ -7,8 +7,8 @@ import { silentLogger } from '../../common/log.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { ProbeFor } from '../checks/create-probe.ts';
 import { ProbeGate } from '../checks/probe-gate.ts';
-import { probeLookup } from '../checks/probe-lookup.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';
 import type { LocalService } from '../state/local-service.ts';
 import { ServiceTable } from '../state/service-table.ts';
@@ -24,6 +24,7 @@ const clusterPatienceMs = 2000;
 export interface WrappedServiceOptions extends Pick<FollowPortOptions, 'sockets' | 'anyPortRange'> {
   readonly publish: (parts: PublicationParts) => Publication;
   readonly environment: RoleEnvironment;
+  readonly probeFor: ProbeFor;
   readonly hostAddress: HostAddress;
   readonly node: string;
   /** The user chose the address, so it is right whatever the process listens on. */
@@ -61,7 +62,7 @@ export class WrappedService {
       log: silentLogger,
       node,
       gate: new ProbeGate({ clock }),
-      lookup: probeLookup(clock),
+      probeFor: options.probeFor,
       hostAddress: () => hostAddress.current,
       store: noRegistrationStore(),
       onChange: () => this.#publish(),

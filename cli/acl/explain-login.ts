@@ -19,7 +19,7 @@ export async function explainLogin(
 ): Promise<number> {
   const jwt = readTokenFile('--jwt-file', jwtFile) ?? '';
   const [table, datacenter = defaultDatacenter] = await Promise.all([readTable(session), ownDatacenter(session)]);
-  const judgement = await new LoginJudge({ table: () => table, datacenter, clock: session.clock }).judge(method, jwt);
+  const judgement = await new LoginJudge({ ...session, table: () => table, datacenter }).judge(method, jwt);
   const refusal = 'refusal' in judgement ? judgement.refusal : undefined;
   const bound = 'links' in judgement ? linkNames(table, judgement.links) : undefined;
   const mode = table.mode ?? 'off';

@@ -79,7 +79,7 @@ async function explainOne(session: Session, service: string, id: string | undefi
     policy !== undefined && placed.tiers.some((tier) => tier.instances.length > 0 || tier.problem === othersHidden);
   const isFound = isElsewhere || explanation.instances.length + explanation.gone.length + unreadable.length > 0;
   const explained = explanation.instances.map(({ instance }) => instance);
-  const { probed } = await probePorts(explained, probesMax);
+  const { probed } = await probePorts(session, explained, probesMax);
   const refusing = new Set(probed.filter(({ isListening }) => !isListening).map(({ instance }) => instance));
   const troubles = (await readTroubles(session, explained)).filter(
     (trouble) =>

@@ -1,8 +1,8 @@
 // Tries whether the instances that clients get accept connections, as seen from this host.
 
 import { runBounded } from '../../common/runtime/run-bounded.ts';
-import { tcpReach } from '../../registry/keeper/tcp-reach.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
+import type { Session } from '../session.ts';
 
 const probesRunningMax = 64;
 /** To look up such an address would make this host a caller of that service. */
@@ -20,13 +20,17 @@ export interface PortProbes {
 }
 
 /** Tries at most `probesMax`. A guard would report the probe as a caller, so guarded instances are skipped. */
-export async function probePorts(instances: readonly Instance[], probesMax: number): Promise<PortProbes> {
+export async function probePorts(
+  session: Session,
+  instances: readonly Instance[],
+  probesMax: number,
+): Promise<PortProbes> {
   const withPort = instances.filter(
     (instance) => isServing(instance) && instance.port !== 0 && instance.protocol !== 'udp',
   );
   const probed: ProbedInstance[] = [];
   const probe = (instance: Instance) => async (): Promise<void> => {
-    const reach = await tcpReach(instance.address, instance.port);
+    const reach = await session.reach(instance.address, instance.port);
     if (reach !== 'unknown') probed.push({ instance, isListening: reach === 'alive' });
   };
   await runBounded(

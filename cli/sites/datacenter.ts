@@ -179,7 +179,7 @@ async function link(
   if (cluster === undefined)
     throw refusal('--join: only a cluster that was started with --init can renew a link; see docs/datacenters.md');
   if (cluster === token.cluster) throw refusal('--join: the token is of this cluster, not of another one');
-  const environment = { clock: session.clock, random: session.random, log: silentLogger };
+  const environment = { clock: session.clock, random: session.random, log: silentLogger, exchange: session.exchange };
   const check = async (record: DatacenterRecord): Promise<void> => void (await identify(session, record));
   return orExit(addLink(store, { datacenter, own: { cluster, datacenter: own }, token, check }, environment));
 }

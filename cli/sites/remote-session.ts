@@ -6,7 +6,6 @@ import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { DatacenterRecord } from '../../registry/model/datacenter-record.ts';
 import { withFormatGuard } from '../../registry/model/format-guard.ts';
 import { keeperKey } from '../../registry/model/key-kinds.ts';
-import { remoteAccess } from '../../registry/sites/remote-access.ts';
 import type { Session } from '../session.ts';
 
 /** A command that can do without a datacenter does not wait longer for it. */
@@ -18,7 +17,7 @@ export interface OpenSession extends Session {
 
 /** Throws if the files of this host are wrong. */
 export function openRemote(session: Session, record: DatacenterRecord): OpenSession {
-  const { agent, clock, global, random, readFile } = session;
+  const { agent, clock, global, random, readFile, remoteAccess } = session;
   const environment = { clock, random, log: silentLogger };
   const client =
     agent?.client(record.name) ?? remoteAccess(record, { directory: global.datacenterDir, readFile }).open(environment);

@@ -4,7 +4,6 @@
 import { isIP } from 'node:net';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { serverFacts, serverMetrics } from '../../common/client/server-facts.ts';
-import { lookUpHost } from '../../common/host/look-up-host.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
@@ -310,8 +309,8 @@ async function registryFindings(
       ...(await rulesFindings(session, { instances: all, readers })),
       ...(await intentionFindings(session, { instances: all, nodes })),
       ...(await keeperFindings(session, refusesKeeper)),
-      ...portFindings(await probePorts(serving, probesMax), session.words),
-      ...(await resolverCheck(nodes, resolvable, domain)),
+      ...portFindings(await probePorts(session, serving, probesMax), session.words),
+      ...(await resolverCheck(session, nodes, resolvable, domain)),
     ];
   } catch (error) {
     const advice =
@@ -380,11 +379,16 @@ async function keeperFindings(session: Session, isRefused: boolean): Promise<Fin
  * Looks up a name as every program on this host would. It is that of a node, or else that of an address, because
  * the lookup of a service would make this host its caller.
  */
-async function resolverCheck(nodes: readonly Node[], serving: readonly Instance[], domain: string): Promise<Finding[]> {
+async function resolverCheck(
+  session: Session,
+  nodes: readonly Node[],
+  serving: readonly Instance[],
+  domain: string,
+): Promise<Finding[]> {
   if (serving.length === 0 && Object.keys(await readFiles()).length === 0) return [];
   const named = nodes.filter(({ address, name }) => isIP(address) !== 0 && dnsLabel(name) === name.toLowerCase());
   const node = named.find(({ name }) => name === ownNodeName()) ?? named[0];
   const name = node === undefined ? `7f000001.addr.${domain}` : `${dnsLabel(node.name)}.node.${domain}`;
-  const found = await lookUpHost(name).catch((error: unknown) => new Error(messageOf(error)));
+  const found = await session.lookUpHost(name).catch((error: unknown) => new Error(messageOf(error)));
   return resolverFindings({ name, expected: [node?.address ?? '127.0.0.1'], found });
 }

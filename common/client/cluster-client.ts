@@ -16,7 +16,7 @@ import { proxyPathName } from '../wire/api/proxy-path.ts';
 import { authenticatedCalls } from './authenticated-calls.ts';
 import { ClusterGuard } from './cluster-guard.ts';
 import { type ClusterMemory, ClusterTracker, type EndpointDiscovery } from './cluster-tracker.ts';
-import { type Dial, tcpDial } from './dial.ts';
+import type { Dial } from './dial.ts';
 import type { EndpointState } from './endpoint.ts';
 import { parseEndpoint, parseEndpoints } from './endpoint-address.ts';
 import { EndpointPool } from './endpoint-pool.ts';
@@ -31,9 +31,7 @@ import { afterFailure, UnaryAttempts } from './unary-attempts.ts';
 import { UpstreamStream, type UpstreamStreamOptions } from './upstream-stream.ts';
 import { WatchConnections, type WatchProof } from './watch-connections.ts';
 
-const connectTimeoutDefaultMs = 2_000;
-const keepAliveDefaultMs = 10_000;
-const keepAliveTimeoutDefaultMs = 5_000;
+export const connectTimeoutDefaultMs = 2_000;
 const failureWaitDefaultMs = 5_000;
 /** Long enough to leave a silent member. */
 const proofMsMax = 3_000;
@@ -70,8 +68,6 @@ export interface ClientOptions extends TaskEnvironment {
   readonly proxyName?: string;
   /** For https endpoints; default: public CAs, no certificate. */
   readonly tls?: ClientTls;
-  /** Opens a connection; default: TCP. */
-  readonly dial?: Dial;
   /** Read further endpoints from the cluster's member list while the client is open; default no. */
   readonly follow?: boolean;
   /** Finds the endpoints at the start and whenever none of them answers; only with `follow`. */
@@ -86,11 +82,11 @@ export interface ClientOptions extends TaskEnvironment {
   readonly writesToLeader?: boolean;
   /** Called when a unary call has ended, after all its attempts. */
   readonly onCallEnd?: ((hasFailed: boolean) => void) | undefined;
-  /** Tracks every socket that the default `dial` opens. */
+  /** Tracks every socket that `networkClient` opens. */
   readonly sockets?: OpenSockets;
   /** With `follow`: keeps an idle connection to a second member, so that the loss of the first costs no handshake. */
   readonly keepsStandby?: boolean;
-  /** While it returns a reason, the default `dial` fails with that, and opens no socket. */
+  /** While it returns a reason, `networkClient` fails with that, and opens no socket. */
   readonly whyNotConnect?: (() => string | undefined) | undefined;
 }
 
@@ -125,28 +121,17 @@ export interface ClusterClient extends Service, Partial<WatchProof> {
 }
 
 /** Throws UsageError for a bad endpoint list. Connects on the first call. */
-export function createClient(options: ClientOptions): ClusterClient {
+export type OpenClient = (options: ClientOptions) => ClusterClient;
+
+/** Throws UsageError for a bad endpoint list. Connects on the first call. */
+export function createClient(options: ClientOptions & { readonly dial: Dial }): ClusterClient {
   const tls = options.tls ?? defaultClientTls;
   const bareScheme = tls.isAsked ? 'https' : 'http';
   const isFound = options.discovery !== undefined && options.endpoints.length === 0;
   const addresses = isFound ? [] : parseEndpoints(options.endpoints, bareScheme);
   const connectTimeoutMs = options.connectTimeoutMs ?? connectTimeoutDefaultMs;
-  const dial =
-    options.dial ??
-    tcpDial({
-      keepsStandby: options.keepsStandby,
-      clock: options.clock,
-      tls,
-      connectTimeoutMs,
-      whyNotConnect: options.whyNotConnect,
-      keepAliveMs: options.keepAliveMs ?? keepAliveDefaultMs,
-      keepAliveTimeoutMs: options.keepAliveTimeoutMs ?? keepAliveTimeoutDefaultMs,
-      ...(options.requestBytesMax === undefined ? {} : { requestBytesMax: options.requestBytesMax }),
-      ...(options.responseBytesMax === undefined ? {} : { responseBytesMax: options.responseBytesMax }),
-      ...(options.sockets === undefined ? {} : { sockets: options.sockets }),
-    });
   const poolOptions = {
-    dial,
+    dial: options.dial,
     clock: options.clock,
     random: options.random,
     log: options.log,

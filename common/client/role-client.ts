@@ -5,7 +5,8 @@ import { clientOptions } from '../config/client-options.ts';
 import type { OptionValues } from '../config/option.ts';
 import type { RoleEnvironment } from '../runtime/role.ts';
 import { readClientTls } from '../tls/client-tls.ts';
-import { type ClientOptions, type ClusterClient, createClient } from './cluster-client.ts';
+import type { ClientOptions, ClusterClient } from './cluster-client.ts';
+import { networkClient } from './network-client.ts';
 import { readCredentials } from './read-credentials.ts';
 import { discoverEndpoints, discoveredServerName } from './srv-endpoints.ts';
 import { lookupSrv } from './srv-lookup.ts';
@@ -24,7 +25,7 @@ export function createRoleClient(
   const isDefault = endpoints.join() === clientOptions.endpoints.default;
   const wanted = { ...values, endpoints: isDefault ? [] : endpoints };
   const complain = (line: string): void => log.info(line);
-  return createClient({
+  return networkClient({
     endpoints: isDiscovered ? [] : endpoints,
     ...(isDiscovered
       ? {

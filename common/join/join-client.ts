@@ -9,8 +9,7 @@ import { StartError } from '../runtime/role.ts';
 import { formatDuration } from '../runtime/units.ts';
 import { sleep } from '../runtime/wait.ts';
 import { digestsIn, provedBy } from './authority.ts';
-import type { JoinEnvironment } from './join-exchange.ts';
-import { exchange, type Reply } from './join-exchange.ts';
+import type { JoinEnvironment, Reply } from './join-exchange.ts';
 import {
   type AuthoritiesAnswer,
   JoinDelayed,
@@ -110,7 +109,7 @@ async function askCore(endpoint: string, question: Question, environment: JoinEn
   const { alsoTrusted, body, failures = 0, key, path, trust } = question;
   const place = { endpoint, connectMs: Math.min(connectMsMax, connectMsMin * 2 ** failures) };
   const post = async (trusted: string): Promise<object> =>
-    answerIn(await (environment.exchange ?? exchange)({ ...place, path, post: { body, key, trusted } }));
+    answerIn(await environment.exchange({ ...place, path, post: { body, key, trusted } }));
   const postAfterProof = async (known: readonly string[]): Promise<object> => {
     const { trusted, nowMs } = await claimsOf(place, known, environment);
     const clocks = clockProblem(environment.clock.wallMs() - nowMs);
@@ -144,7 +143,7 @@ export async function claimsOf(
   known: readonly string[],
   environment: JoinEnvironment,
 ): Promise<{ trusted: string; nowMs: number }> {
-  const { body, status } = await (environment.exchange ?? exchange)({
+  const { body, status } = await environment.exchange({
     endpoint,
     path: joinPaths.authorities,
     connectMs,

@@ -31,8 +31,7 @@ export interface Reply {
 }
 
 export interface JoinEnvironment extends RoleEnvironment {
-  /** Default: `exchange`. */
-  readonly exchange?: (exchange: Exchange) => Promise<Reply>;
+  readonly exchange: (exchange: Exchange) => Promise<Reply>;
 }
 
 const answerMs = 20_000;

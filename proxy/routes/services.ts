@@ -1,7 +1,6 @@
 // The services of the registry, for TCP routes and the HTTP port: the balancer on top of the
 // catalog of this process. If the cluster is away, the last known state is used.
 
-import { lookUpHost } from '../../common/host/look-up-host.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
@@ -11,7 +10,7 @@ import type { Instance } from '../../registry/model/instance.ts';
 import { HostAddresses } from '../../registry/resolve/host-addresses.ts';
 import { Balancer } from './balancer.ts';
 import { Complaints } from './complaints.ts';
-import { FrozenProbes } from './frozen-probes.ts';
+import type { FrozenProbes } from './frozen-probes.ts';
 import { registerInstanceMetrics } from './instance-metrics.ts';
 import { ServiceConnections } from './service-connections.ts';
 import { Vacancies } from './vacancies.ts';
@@ -24,13 +23,20 @@ export interface Services {
   close(): void;
 }
 
+export interface ServicesEnvironment extends RoleEnvironment {
+  /** The addresses of a host name; none if it does not exist. */
+  readonly lookUpHost: (host: string) => Promise<readonly string[]>;
+  /** They are closed with the services. */
+  readonly frozenProbes: Pick<FrozenProbes, 'thawed' | 'close'>;
+}
+
 /** The changes within this time share one review of the balancer. */
 const reviewMs = 100;
 
 /** Starts reading the registry, and does not wait for it. */
 export function followServices(
   registry: HostRegistry,
-  { clock, limitList, random, log }: RoleEnvironment,
+  { clock, frozenProbes: probes, limitList, log, lookUpHost, random }: ServicesEnvironment,
   metrics?: MetricsRegistry,
   isHandingOver: () => boolean = () => false,
 ): Services {
@@ -47,7 +53,6 @@ export function followServices(
     });
   });
   hosts.follow(resolver.hostNames);
-  const probes = new FrozenProbes(clock);
   const isAvailable = (instance: Instance): boolean => /^(passing|warning)$/.test(balancer.statusOf(instance) ?? '');
   const complaints =
     usage &&

@@ -28,6 +28,8 @@ interface Fetching {
   readonly deadlineMs: number;
 }
 
+export type FetchKeys = typeof fetchKeys;
+
 /** Rejects with an error that says what is wrong. Leaves out keys that cannot verify a signature. */
 export async function fetchKeys({ ca, kind, url }: IssuerPlace, clock: Clock): Promise<readonly IssuerKey[]> {
   const fetching = { clock, tls: ca === '' ? publicTls : pemTls({ ca }), deadlineMs: clock.monotonicMs() + timeoutMs };

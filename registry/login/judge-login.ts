@@ -6,6 +6,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { AuthMethod } from '../acl/acl-records.ts';
 import type { AclTable } from '../acl/acl-table.ts';
 import { applyRules, type BoundLinks, linksOf, type MappedClaims, mapClaims, type RuleOutcome } from './binding.ts';
+import type { FetchKeys } from './fetch-keys.ts';
 import { readJwtSettings } from './jwt-settings.ts';
 import { JwtVerifier } from './jwt-verifier.ts';
 import { LoginRefusal, shownClaim } from './login-refusal.ts';
@@ -27,6 +28,7 @@ export interface LoginJudgeOptions {
   readonly table: () => AclTable;
   readonly datacenter: string;
   readonly clock: Clock;
+  readonly fetchKeys: FetchKeys;
 }
 
 export class LoginJudge {
@@ -64,12 +66,12 @@ export class LoginJudge {
   }
 
   #verifierOf(method: AuthMethod): JwtVerifier {
-    const { clock, table } = this.#options;
+    const { clock, fetchKeys, table } = this.#options;
     const [known, config] = [this.#verifiers.get(method.id), JSON.stringify(method.config)];
     if (known?.config === config) return known.verifier;
     for (const id of this.#verifiers.keys()) if (table().get('methods', id) === undefined) this.#verifiers.delete(id);
     try {
-      const verifier = new JwtVerifier(readJwtSettings(method.config), clock);
+      const verifier = new JwtVerifier(readJwtSettings(method.config), clock, fetchKeys);
       this.#verifiers.set(method.id, { config, verifier });
       return verifier;
     } catch (error) {

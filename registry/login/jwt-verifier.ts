@@ -7,7 +7,7 @@ import { compactVerify } from 'jose/jws/compact/verify';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import { type Claims, checkClaims } from './check-claims.ts';
-import { fetchKeys } from './fetch-keys.ts';
+import type { FetchKeys } from './fetch-keys.ts';
 import { firstResult, IssuerKeys } from './issuer-keys.ts';
 import { attempt, type JwtSettings } from './jwt-settings.ts';
 import { LoginRefusal, shownClaim } from './login-refusal.ts';
@@ -19,7 +19,7 @@ export class JwtVerifier {
   readonly #clock: Clock;
   readonly #keys: IssuerKeys | readonly KeyObject[];
 
-  constructor(settings: JwtSettings, clock: Clock) {
+  constructor(settings: JwtSettings, clock: Clock, fetchKeys: FetchKeys) {
     const { source } = settings;
     this.settings = settings;
     this.#clock = clock;

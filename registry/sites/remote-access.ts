@@ -4,8 +4,9 @@
 // by a CA, or by URLs.
 
 import { join } from 'node:path';
-import { type ClientOptions, type ClusterClient, createClient } from '../../common/client/cluster-client.ts';
+import type { ClientOptions, ClusterClient } from '../../common/client/cluster-client.ts';
 import { parseEndpoints } from '../../common/client/endpoint-address.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { readCredentials } from '../../common/client/read-credentials.ts';
 import { clientOptions } from '../../common/config/client-options.ts';
 import { loadOptions } from '../../common/config/load-options.ts';
@@ -32,6 +33,9 @@ export interface RemoteAccess<Client = ClusterClient> {
   /** Throws a UsageError. */
   open(options: Pick<ClientOptions, 'clock' | 'random' | 'log'> & Partial<ClientOptions>): Client;
 }
+
+/** The way into another datacenter. Throws a UsageError. */
+export type AccessTo = (record: DatacenterRecord) => RemoteAccess;
 
 export interface AccessFiles {
   readonly directory: string;
@@ -89,9 +93,9 @@ function linkedAccess(record: DatacenterRecord, { certificate, secret, trusted }
 
 function connect({ clusterId, urls }: DatacenterRecord, options: Omit<ClientOptions, 'endpoints'>): ClusterClient {
   const settings = { ...keepAlive, endpoints: urls, ...options };
-  if (clusterId === '') return createClient(settings);
+  if (clusterId === '') return networkClient(settings);
   const onlyCluster = BigInt(`0x${clusterId}`);
-  return withCheckedReads(createClient({ ...settings, onlyCluster }), onlyCluster);
+  return withCheckedReads(networkClient({ ...settings, onlyCluster }), onlyCluster);
 }
 
 /** etcd tells only known users which cluster it is, so the client may have let another one pass. */

@@ -15,8 +15,7 @@ const answerBytesMax = 4 * 1024 * 1024;
 
 export interface NodeHttpOptions {
   readonly clock: Clock;
-  /** Resolves host names; default: the system's resolver. */
-  readonly names?: NameResolver;
+  readonly names: NameResolver;
   /** `http://host:port` or `host:port` of a proxy for all requests. */
   readonly proxy?: string;
   /** For https; default: public CAs, no certificate. */
@@ -27,7 +26,7 @@ export interface NodeHttpOptions {
 export function nodeHttp(options: NodeHttpOptions): HttpExchange {
   const proxy = options.proxy === undefined || options.proxy === '' ? undefined : parseProxy(options.proxy);
   const { clock, names, tls = defaultClientTls } = options;
-  const lookup = names && { lookup: socketLookup(names) };
+  const lookup = { lookup: socketLookup(names) };
   /** Where to connect, and for a plain request to a proxy, the whole URL (RFC 9112 section 3.2.2). */
   const route = async (request: OutgoingRequest): Promise<Pick<OutgoingRequest, 'place' | 'target'>> => {
     const { url } = request;

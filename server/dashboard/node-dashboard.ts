@@ -17,6 +17,7 @@ import { type DatacenterRecord, parseDatacenter } from '../../registry/model/dat
 import { datacentersPrefix } from '../../registry/model/key-kinds.ts';
 import type { KeyLayout } from '../../registry/model/key-layout.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
+import type { AccessTo } from '../../registry/sites/remote-access.ts';
 import type { AuditOptions } from '../audit/audited-service.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
 import type { CoreNode } from '../node/core-node.ts';
@@ -42,11 +43,12 @@ export interface NodeDashboardOptions {
   readonly audit?: AuditOptions | undefined;
   readonly lanes: LoginLanes;
   readonly sessionTtlMs: number;
+  readonly access: AccessTo;
 }
 
 export function nodeDashboard(
   node: CoreNode,
-  { audit, name, needsCertificate, foreignLayouts = [], lanes, sessionTtlMs }: NodeDashboardOptions,
+  { access, audit, name, needsCertificate, foreignLayouts = [], lanes, sessionTtlMs }: NodeDashboardOptions,
   environment: RoleEnvironment,
 ): NodeDashboard {
   const service = withOwnCalls(node.service);
@@ -72,7 +74,7 @@ export function nodeDashboard(
     service,
     foreignLayouts,
     datacenters: () => readDatacenters(service),
-    accessFiles: { directory: '', readFile: () => '' },
+    access,
     ...environment,
   });
   const sessions = new Sessions({ ...environment, node, lanes, ttlMs: sessionTtlMs });

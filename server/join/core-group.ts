@@ -6,11 +6,9 @@ import { createPublicKey, type KeyObject } from 'node:crypto';
 import { signed, signerOf, trustedPem } from '../../common/join/authority.ts';
 import { claimsOf } from '../../common/join/join-client.ts';
 import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
-import { exchange } from '../../common/join/join-exchange.ts';
 import { joinPaths } from '../../common/join/join-routes.ts';
 import type { JoinToken } from '../../common/join/join-token.ts';
 import { pemOf } from '../../common/join/machine-files.ts';
-import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import type { ListenUrl } from '../options/server-config.ts';
 import type { GivenAuthority } from './first-secrets.ts';
@@ -19,7 +17,7 @@ import { type WaitingCertificate, whileWaiting } from './waiting-port.ts';
 const askEveryMs = 500;
 const connectMs = 3_000;
 
-export interface CoreGroup extends RoleEnvironment {
+export interface CoreGroup extends JoinEnvironment {
   /** `host:port` of the other nodes of --core-nodes. */
   readonly others: readonly string[];
   readonly isFirst: boolean;
@@ -58,7 +56,7 @@ export function awaitGroup(group: CoreGroup, key: KeyObject): Promise<'found' | 
   });
 }
 
-function isWaiting(endpoint: string, { own }: CoreGroup, key: KeyObject): Promise<boolean> {
+function isWaiting(endpoint: string, { exchange, own }: CoreGroup, key: KeyObject): Promise<boolean> {
   const post = { body: {}, trusted: trustedPem(own.authority), key };
   return exchange({ endpoint, path: joinPaths.waiting, connectMs, post }).then(
     ({ status }) => status === 200,

@@ -6,6 +6,7 @@ import type { KeyObject } from 'node:crypto';
 import { findAddress } from '../../common/host/find-address.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { digestOf, newGeneration } from '../../common/join/authority.ts';
+import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
 import { readJoinToken, refuseOtherCluster } from '../../common/join/join-options.ts';
 import type { JoinToken } from '../../common/join/join-token.ts';
 import { endpointsOf, endpointUrl, MachineFiles } from '../../common/join/machine-files.ts';
@@ -49,7 +50,7 @@ export interface EnteredCluster extends Pick<UpkeepParts, 'identity' | 'firstTok
   readonly endpoint: string;
 }
 
-interface Start extends RoleEnvironment {
+interface Start extends JoinEnvironment {
   readonly given: ServerValues;
   readonly config: ServerConfig;
   readonly files: MachineFiles<CoreState>;
@@ -65,7 +66,7 @@ interface Start extends RoleEnvironment {
  */
 export async function enterCluster(
   given: ServerValues,
-  environment: RoleEnvironment,
+  environment: JoinEnvironment,
   lostId?: string,
 ): Promise<EnteredCluster | undefined> {
   const dataDir = dataDirOf(given);

@@ -5,6 +5,7 @@ import type { TLSSocket } from 'node:tls';
 import { serverFacts } from '../../common/client/server-facts.ts';
 import { formatHostPort } from '../../common/config/host-port.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
+import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
 import { joinPaths } from '../../common/join/join-routes.ts';
 import { endpointUrl } from '../../common/join/machine-files.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
@@ -14,7 +15,6 @@ import { Routes } from '../../common/port/routes/routes.ts';
 import { smallBodyBytesMax } from '../../common/port/serve/small-sides.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
-import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/task.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
 import type { JoinStore } from '../../registry/join/join-store.ts';
@@ -32,10 +32,11 @@ import { machinePaths } from './entrance.ts';
 import { GuestAccess } from './guest-access.ts';
 import type { HostConnections } from './host-connections.ts';
 import { startKeeperThread } from './keeper-thread.ts';
-import { leftPortReach } from './left-port-probe.ts';
+import type { leftPortReach } from './left-port-probe.ts';
 import { offerToOwnHost } from './own-host.ts';
 
-export interface JoinedNodeOptions extends EnteredCluster, RoleEnvironment {
+export interface JoinedNodeOptions extends EnteredCluster, JoinEnvironment {
+  readonly probeLeftPort: typeof leftPortReach;
   readonly node: CoreNode;
   readonly connections: HostConnections;
   readonly lanes: LoginLanes;
@@ -84,7 +85,7 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
     onRecords: () => guests.changed(),
     onFailure,
   });
-  const reach = asCoreNode(leftPortReach, { advertisedUrl, clock, network: hostNetwork });
+  const reach = asCoreNode(options.probeLeftPort, { advertisedUrl, clock, network: hostNetwork });
   let silences: Silences = new Map();
   const leftPlaces = new Task(options, {
     name: 'test the guarded ports of removed hosts',

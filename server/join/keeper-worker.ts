@@ -2,9 +2,9 @@
 // its own member like any other, so its work cannot delay Raft.
 
 import { parentPort, workerData } from 'node:worker_threads';
-import { createClient } from '../../common/client/cluster-client.ts';
 import { followKeys } from '../../common/client/follow-keys.ts';
 import { MemberNews } from '../../common/client/member-news.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { type LogFields, type Logger, type LogLevel, silentLogger } from '../../common/log.ts';
 import { realClock as clock } from '../../common/runtime/real-clock.ts';
@@ -31,7 +31,7 @@ const { advertisedUrl, endpoint, files, name } = workerData as KeeperSettings;
 const log = forwardingLog({ role: 'keeper' });
 const tls = readClientTls({ ...files, insecureSkipTlsVerify: false });
 // The member reports its own state, and that of its certificates.
-const client = createClient({ endpoints: [endpoint], tls, clock, random, log: silentLogger });
+const client = networkClient({ endpoints: [endpoint], tls, clock, random, log: silentLogger });
 const service = withFormatGuard(client, { clock, log });
 const tasks = new TaskList();
 tasks.onChange(() => parentPort!.postMessage(tasks.all().filter(({ failure }) => failure?.isLasting)));

@@ -1,7 +1,8 @@
 // How a node without a cluster connects to the cluster that serves discovery (v3 protocol), with
 // etcd's --discovery-* flags.
 
-import { type ClusterClient, createClient } from '../../common/client/cluster-client.ts';
+import type { ClusterClient } from '../../common/client/cluster-client.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { readCredentials } from '../../common/client/read-credentials.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { type ClientTlsValues, readClientTls } from '../../common/tls/client-tls.ts';
@@ -40,7 +41,7 @@ export function createDiscoveryClient(
   { clock, random, log }: RoleEnvironment,
 ): ClusterClient {
   const prefix = 'discovery-';
-  return createClient({
+  return networkClient({
     endpoints,
     tls: readClientTls(tls, { isAsked: prefersTls, prefix }),
     credentials: readCredentials({ user, password, passwordFile: '' }, prefix),

@@ -28,8 +28,8 @@ export function webSocketOptions({ frameBytes, messageBytesMax }: PeerLimits) {
 
 export interface WebSocketDialOptions {
   readonly limits: PeerLimits;
-  /** Resolves the hosts of peer URLs; without it, the system does. */
-  readonly lookup?: LookupFunction;
+  /** Resolves the hosts of peer URLs. */
+  readonly lookup: LookupFunction;
   /** For https URLs; default: public CAs, no certificate. */
   readonly tls?: ClientTls;
 }
@@ -93,13 +93,13 @@ export function webSocketDial({ limits, lookup, tls = defaultClientTls }: WebSoc
   };
 }
 
-function placeOf(url: string, socketPath: string | undefined, lookup: LookupFunction | undefined) {
+function placeOf(url: string, socketPath: string | undefined, lookup: LookupFunction) {
   const { hostname, port, protocol } = new URL(url);
   const host = hostname.replace(/^\[|\]$/g, '');
   if (socketPath !== undefined) return { host, place: { path: socketPath } };
   // A URL omits the default port.
   const number = port === '' ? (protocol === 'https:' ? 443 : 80) : Number(port);
-  return { host, place: { host, port: number, noDelay: true, ...(lookup === undefined ? {} : { lookup }) } };
+  return { host, place: { host, port: number, noDelay: true, lookup } };
 }
 
 /**

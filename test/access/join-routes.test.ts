@@ -9,6 +9,7 @@ import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { newGeneration } from '../../common/join/authority.ts';
 import { askCluster } from '../../common/join/join-client.ts';
+import { exchange } from '../../common/join/join-exchange.ts';
 import { type CoreAnswer, type HostAnswer, joinPaths, type RightsAnswer } from '../../common/join/join-routes.ts';
 import { type JoinToken, parseToken } from '../../common/join/join-token.ts';
 import { silentLogger } from '../../common/log.ts';
@@ -21,7 +22,7 @@ import { nextEvent } from '../harness/next-event.ts';
 import { startRole } from './start-role.ts';
 import { checkPage, declarationTable } from './table.ts';
 
-const environment = { clock: realClock, random: systemRandom, log: silentLogger };
+const environment = { clock: realClock, random: systemRandom, log: silentLogger, exchange };
 const newKey = (): KeyObject => generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
 
 async function startCluster(t: ExecutionContext) {

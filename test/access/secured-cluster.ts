@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { decodeJwt, type JWTPayload, SignJWT } from 'jose';
-import { createClient } from '../../common/client/cluster-client.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
@@ -57,7 +57,7 @@ export async function startSecuredCluster(t: ExecutionContext): Promise<SecuredC
   ]);
   const server = `127.0.0.1:${client}`;
   await startRollcall(t, ['proxy', `--endpoints=http://${server}`, `--listen-addr=127.0.0.1:${proxy}`]);
-  const service = createClient({
+  const service = networkClient({
     endpoints: `http://${server}`,
     clock: realClock,
     random: systemRandom,

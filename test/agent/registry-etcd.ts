@@ -1,6 +1,7 @@
 // A real etcd and what an agent has registered there.
 
-import { type ClusterClient, createClient } from '../../common/client/cluster-client.ts';
+import type { ClusterClient } from '../../common/client/cluster-client.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
@@ -25,7 +26,7 @@ export class RegistryEtcd extends Etcd {
 
   constructor(t: Scope, ports: readonly number[]) {
     super(t, ports);
-    this.client = createClient({
+    this.client = networkClient({
       endpoints: this.endpoint,
       clock: realClock,
       random: systemRandom,

@@ -3,7 +3,7 @@
 // 3.6, and the case is in printers.test.ts.
 
 import type { ExecutionContext } from 'ava';
-import { createClient } from '../../common/client/cluster-client.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
@@ -216,7 +216,7 @@ withEtcd('alarms are shown, disarmed, and make an endpoint unhealthy', async (t)
   const twins = await startTwins(t);
   const alarm = AlarmType.NOSPACE;
   for (const endpoint of [twins.etcdctl, twins.rollcall]) {
-    const client = createClient({
+    const client = networkClient({
       endpoints: endpoint,
       clock: realClock,
       random: systemRandom,

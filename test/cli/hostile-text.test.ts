@@ -2,7 +2,7 @@
 // form that a terminal would obey.
 
 import test from 'ava';
-import { createClient } from '../../common/client/cluster-client.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
@@ -21,7 +21,7 @@ const obeyed = /[^\n\t -~\x80-\xff]|\xc2[\x80-\x9f]|\xe2\x80[\xa8-\xae]/;
 
 test('no verb prints terminal escapes or forged lines from the registry', async (t) => {
   const endpoint = await startCoreNode(t);
-  const client = createClient({ endpoints: [endpoint], clock: realClock, random: systemRandom, log: silentLogger });
+  const client = networkClient({ endpoints: [endpoint], clock: realClock, random: systemRandom, log: silentLogger });
   t.teardown(() => client.close());
   const put = (key: string, value: unknown) => {
     const text = typeof value === 'string' ? value : JSON.stringify(value);

@@ -9,11 +9,16 @@ import { hostSettingsPath } from '../../cli/host-settings.ts';
 import { openLocalAgent } from '../../cli/local-agent.ts';
 import { runVerb } from '../../cli/main.ts';
 import type { SessionEnvironment } from '../../cli/session.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { readUserText } from '../../common/files/user-file.ts';
+import { exchange } from '../../common/join/join-exchange.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
+import { fetchKeys } from '../../registry/login/fetch-keys.ts';
+import { remoteAccess } from '../../registry/sites/remote-access.ts';
 import { restoreSnapshot } from '../../server/snapshot-file/restore-snapshot.ts';
+import { loopbackReach, noNetwork } from '../harness/no-network.ts';
 import { rollcallBin } from '../harness/rollcall.ts';
 
 export interface VerbOptions {
@@ -54,6 +59,13 @@ export function recordedEnvironment(options: VerbOptions = {}, input = new PassT
       progress: () => {},
     },
     lookupSrv: () => Promise.reject(new Error('there is no DNS here')),
+    lookUpHost: noNetwork.lookUpHost,
+    reach: loopbackReach,
+    // These contact only the servers that the test names.
+    openClient: networkClient,
+    remoteAccess,
+    fetchKeys,
+    exchange,
     readFile: (path) => {
       if (path !== hostSettingsPath) return readUserText(path);
       if (options.hostSettings !== undefined) return options.hostSettings();

@@ -2,8 +2,8 @@
 // proxy. One member is stopped during each change, so it learns of it later than the others.
 
 import test, { type ExecutionContext } from 'ava';
-import { createClient } from '../../common/client/cluster-client.ts';
 import { createMirror } from '../../common/client/mirror.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { consumeStream } from '../../common/client/service-stream.ts';
 import { silentLogger } from '../../common/log.ts';
@@ -22,7 +22,7 @@ const pauseMs = 10;
 /** Writes, follows its writes and renews a lease, all the time. */
 function startClient(t: ExecutionContext, endpoint: string) {
   const shared = { clock: realClock, random: systemRandom, log: silentLogger };
-  const client = createClient({ endpoints: endpoint, credentials, ...shared });
+  const client = networkClient({ endpoints: endpoint, credentials, ...shared });
   const counts = { written: 0, followed: 0, renewed: 0 };
   const problems: string[] = [];
   let isOver = false;
@@ -91,7 +91,7 @@ test('no call with a user fails while authentication is switched on and off', as
   const clients = [...cluster.endpoints, await proxy.readyUrl()].map((endpoint) => startClient(t, endpoint));
   const goOn = () => Promise.all(clients.map((client) => client.goesOn()));
   await goOn();
-  const root = createClient({
+  const root = networkClient({
     ...{ endpoints: cluster.endpoints, credentials, clock: realClock, random: systemRandom, log: silentLogger },
   });
   t.teardown(() => root.close());

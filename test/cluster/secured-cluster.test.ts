@@ -3,7 +3,8 @@
 
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { type ClusterClient, createClient } from '../../common/client/cluster-client.ts';
+import type { ClusterClient } from '../../common/client/cluster-client.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
@@ -52,7 +53,7 @@ function clientOf(t: ExecutionContext, endpoints: readonly string[], certificate
     key: file('key.pem'),
     insecureSkipTlsVerify: false,
   });
-  const client = createClient({
+  const client = networkClient({
     endpoints,
     tls,
     clock: realClock,
@@ -189,7 +190,7 @@ test.serial('with --auto-tls and --peer-auto-tls, a cluster encrypts everything 
   await Promise.all(cluster.members.map((member) => startSecure(t, cluster, member, flags)));
   const tls = readClientTls({ cacert: '', cert: '', key: '', insecureSkipTlsVerify: true });
   const endpoints = cluster.endpoints.map(secure);
-  const client = createClient({
+  const client = networkClient({
     endpoints,
     tls,
     clock: realClock,

@@ -1,7 +1,7 @@
 // Every call, made by clients with and without permission, at a core node and at Debian's etcd: who
 // may do what is the same, except for what is listed here.
 
-import { createClient } from '../../common/client/cluster-client.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
@@ -35,7 +35,7 @@ const omitted = new Set<string>([
 type UnaryCall = (request: unknown, call: ReturnType<typeof outgoingCall>) => Promise<unknown>;
 
 function clientOf(t: Scope, address: string): Service {
-  const client = createClient({
+  const client = networkClient({
     endpoints: `http://${address}`,
     clock: realClock,
     random: systemRandom,

@@ -1,7 +1,7 @@
 // Calls with grpc-js, a third-party client, and with our own client.
 
 import grpc from '@grpc/grpc-js';
-import { createClient } from '../../common/client/cluster-client.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
@@ -55,7 +55,7 @@ export function grpcWire(address: string): Wire {
 
 /** `common/client` as a wire: the interface that the server implements, over the network. */
 export function clientWire(address: string): Wire {
-  const client = createClient({
+  const client = networkClient({
     endpoints: `http://${address}`,
     clock: realClock,
     random: systemRandom,

@@ -8,6 +8,7 @@ import { DashboardViews, viewIdleMs, viewsMax } from '../../dashboard/dashboard-
 import { Rights } from '../../registry/acl/rights.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
+import { noNetwork } from '../harness/no-network.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 import { rule } from '../registry/acl/records.ts';
 
@@ -27,7 +28,7 @@ test('tokens with equal rules share a view, and a view that nobody asks for make
     hello: { version: '0.0.0', role: 'agent', name: 'host-a', showsAllKeys: false },
     registry: new OnDemandRegistry(parts),
     cluster: undefined,
-    accessFiles: { directory: '', readFile: (path) => t.fail(`${path} is read`) },
+    access: noNetwork.access,
     foreignLayouts: [],
     datacenters: async () => new Map(),
   });

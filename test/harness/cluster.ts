@@ -1,7 +1,7 @@
 // Three or more core nodes as separate processes, on ports that they keep over restarts.
 
 import { join } from 'node:path';
-import { createClient } from '../../common/client/cluster-client.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
@@ -115,9 +115,9 @@ export class TestCluster {
   }
 
   /** A client of the whole cluster, closed with the test. */
-  client(endpoints: readonly string[] = this.endpoints): ReturnType<typeof createClient> {
+  client(endpoints: readonly string[] = this.endpoints): ReturnType<typeof networkClient> {
     if (this.over) throw new Error('the test is over');
-    const client = createClient({
+    const client = networkClient({
       endpoints,
       clock: realClock,
       random: systemRandom,

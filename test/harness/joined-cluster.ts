@@ -3,7 +3,8 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ClusterClient, createClient } from '../../common/client/cluster-client.ts';
+import type { ClusterClient } from '../../common/client/cluster-client.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
 import { silentLogger } from '../../common/log.ts';
@@ -116,7 +117,7 @@ export class Machine {
     const files = { cacert: path('ca.pem'), cert: path(`${prefix}cert.pem`), key: path(`${prefix}key.pem`) };
     const tls = readClientTls({ ...files, insecureSkipTlsVerify: false });
     const parts = { clock: realClock, random: systemRandom, log: silentLogger };
-    const client = createClient({ ...parts, endpoints, tls, follow: true, connectTimeoutMs: 10_000 });
+    const client = networkClient({ ...parts, endpoints, tls, follow: true, connectTimeoutMs: 10_000 });
     this.#scope.teardown(() => client.close());
     return client;
   }

@@ -3,7 +3,8 @@
 // three. Rollcall's server and etcd take the same flags.
 
 import { join } from 'node:path';
-import { type ClusterClient, createClient } from '../../common/client/cluster-client.ts';
+import type { ClusterClient } from '../../common/client/cluster-client.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
@@ -136,7 +137,7 @@ export class MovingCluster {
 
 /** Closed with the test. */
 export function clientOf(scope: Scope, endpoints: readonly string[]): ClusterClient {
-  const client = createClient({
+  const client = networkClient({
     endpoints,
     clock: realClock,
     random: systemRandom,

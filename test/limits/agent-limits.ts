@@ -25,6 +25,7 @@ import { readPaths } from '../../registry/acl/command-reads.ts';
 import { HostAcls } from '../../registry/acl/host-acls.ts';
 import { QueryTable } from '../../registry/catalog/query-table.ts';
 import { registryDefaults } from '../../registry/catalog/registry-options.ts';
+import { fetchKeys } from '../../registry/login/fetch-keys.ts';
 import { nodeSessionsPrefix } from '../../registry/model/kv-layout.ts';
 import { formatQuery, readPreparedQuery } from '../../registry/model/prepared-query.ts';
 import { ProblemList } from '../../registry/model/problem-list.ts';
@@ -59,7 +60,7 @@ function loginsWith(limitList: LimitList, config: object) {
     acls.rules.table.apply(row.key, { ...row, createRevision: 1, modRevision: 1 });
   }
   const store = new AclStore({ ...parts, rules: acls.rules });
-  const logins = new Logins({ ...parts, acls, store, problems: new ProblemList(undefined) });
+  const logins = new Logins({ ...parts, acls, store, fetchKeys, problems: new ProblemList(undefined) });
   const iat = Math.floor(parts.clock.wallMs() / 1000);
   const jwts = { first: sign(key, { iat, sub: 'first' }), second: sign(key, { iat, sub: 'second' }) };
   const ask = async (who: Who) => logins.logIn({ AuthMethod: 'ci', BearerToken: await jwts[who] }, '', ['']);

@@ -2,7 +2,7 @@
 // of filling the proxy's memory.
 
 import test from 'ava';
-import { createClient } from '../../common/client/cluster-client.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { consumeStream } from '../../common/client/service-stream.ts';
 import { defaultValues } from '../../common/config/load-options.ts';
 import { silentLogger } from '../../common/log.ts';
@@ -49,7 +49,7 @@ test('a snapshot that its reader does not take stops at the source, and complete
   const listenAddr = { host: '127.0.0.1', port: 0 };
   const role = await start({ ...defaultValues(options), endpoints, listenAddr, dialTimeout: 30_000 }, environment);
   t.teardown(() => role.stop());
-  const client = createClient({ ...environment, endpoints: role.addresses[0]!.replace('clients ', '') });
+  const client = networkClient({ ...environment, endpoints: role.addresses[0]!.replace('clients ', '') });
   t.teardown(() => client.close());
 
   let received = 0;

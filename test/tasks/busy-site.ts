@@ -32,6 +32,7 @@ import { Registrar } from '../../registry/publish/registrar.ts';
 import { KubernetesSource } from '../../sync/kubernetes/kubernetes-source.ts';
 import { SyncCopy } from '../../sync/sync-copy.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
+import { noNetwork } from '../harness/no-network.ts';
 import { RecordingLogger } from '../harness/recording-logger.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 import { SimDisk } from '../simulation/edge/disk.ts';
@@ -85,6 +86,7 @@ export class BusySite {
     // The model notices that leases have expired only during a call.
     const expiry = clock.every(1_000, () => etcd.delete('nothing'));
     const registry = new HostRegistry({
+      ...noNetwork,
       ...parts,
       probes,
       reporter: { role: 'host', node },
@@ -93,6 +95,7 @@ export class BusySite {
     });
     const data = await clock.outcome(openDataDirectory('/data', { node, address }, parts));
     const opened = openAgent({
+      ...noNetwork,
       ...parts,
       node,
       data,

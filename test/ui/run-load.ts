@@ -6,7 +6,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Page } from 'playwright-core';
-import { createClient } from '../../common/client/cluster-client.ts';
+import { networkClient } from '../../common/client/network-client.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
@@ -48,7 +48,7 @@ async function startBusyAgent(): Promise<{ readonly agent: Running; readonly url
   const [client, peer, http] = (await freePorts(3)) as [number, number, number];
   const endpoint = `http://127.0.0.1:${client}`;
   await startRollcall(scope, serverArgs(memoryDirectory(scope), { client, peer }));
-  const cluster = createClient({ endpoints: [endpoint], clock: realClock, random: systemRandom, log: silentLogger });
+  const cluster = networkClient({ endpoints: [endpoint], clock: realClock, random: systemRandom, log: silentLogger });
   scope.teardown(() => cluster.close());
   const registry = new BusyRegistry({
     client: cluster,

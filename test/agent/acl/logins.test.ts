@@ -13,6 +13,7 @@ import { aclKey } from '../../../registry/acl/acl-records.ts';
 import { HostAcls } from '../../../registry/acl/host-acls.ts';
 import { ProblemList } from '../../../registry/model/problem-list.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
+import { noNetwork } from '../../harness/no-network.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { modeRow, tokenRow } from '../../registry/acl/records.ts';
@@ -38,6 +39,7 @@ test('a full disk refuses a login, and is a problem of the host until a login is
     acls.rules.table.apply(row.key, { ...row, createRevision: 1, modRevision: 1 });
   }
   const logins = new Logins({
+    ...noNetwork,
     ...parts,
     acls,
     problems,

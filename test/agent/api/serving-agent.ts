@@ -29,6 +29,7 @@ import { publicTls } from '../../../common/tls/client-tls.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
 import { Registrar } from '../../../registry/publish/registrar.ts';
+import { noNetwork } from '../../harness/no-network.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { DistantCluster } from '../publish/distant-cluster.ts';
@@ -85,6 +86,7 @@ export async function serving(
   await clock.runFor(100);
   const registry = new RegistryReader(
     new HostRegistry({
+      ...noNetwork,
       service: cluster.service,
       clock,
       random,

@@ -6,6 +6,7 @@ import { h2PingProbe } from '../../../agent/checks/h2-ping-probe.ts';
 import { httpProbe } from '../../../agent/checks/http-probe.ts';
 import { tcpProbe } from '../../../agent/checks/tcp-probe.ts';
 import { certificates } from '../../harness/certificates.ts';
+import { loopbackLookup } from '../../harness/no-network.ts';
 import { withOpenssl } from '../../harness/tools.ts';
 
 withOpenssl('checks with TLS trust what the host trusts, also when that changes', async (t) => {
@@ -23,7 +24,11 @@ withOpenssl('checks with TLS trust what the host trusts, also when that changes'
   const { port } = server.address() as AddressInfo;
   const target = { host: '127.0.0.1', port, tls: { serverName: '', skipVerify: false } };
   const http = { method: 'GET', headers: {}, body: '', tlsSkipVerify: false, followRedirects: true };
-  const probes = [tcpProbe(target), h2PingProbe(target), httpProbe({ ...http, url: `https://127.0.0.1:${port}/` })];
+  const probes = [
+    tcpProbe(target, loopbackLookup),
+    h2PingProbe(target, loopbackLookup),
+    httpProbe({ ...http, url: `https://127.0.0.1:${port}/` }, loopbackLookup),
+  ];
   const statuses = async (): Promise<string> => {
     const results = await Promise.all(probes.map((probe) => probe(new AbortController().signal)));
     return [...new Set(results.map(({ status }) => status))].join();

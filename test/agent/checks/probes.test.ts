@@ -6,6 +6,7 @@ import { type ProbeProgress, type ProbeResult, probeResult } from '../../../agen
 import { tcpProbe } from '../../../agent/checks/tcp-probe.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
+import { loopbackLookup } from '../../harness/no-network.ts';
 
 async function httpServer(t: ExecutionContext, listener: RequestListener): Promise<string> {
   const server = createServer(listener);
@@ -23,7 +24,7 @@ function probe(
   signal = new AbortController().signal,
 ): Promise<ProbeResult> {
   const plain = { method: 'GET', headers: {}, body: '', tlsSkipVerify: false, followRedirects: true };
-  return httpProbe({ url, ...plain, ...target })(signal);
+  return httpProbe({ url, ...plain, ...target }, loopbackLookup)(signal);
 }
 
 test('2xx is passing, 429 is warning, everything else is critical', (t) => {
@@ -114,7 +115,7 @@ test('numbers and ids in the body do not change the summary; after a success, it
     response.writeHead(code, { 'content-type': 'application/json' }).end(JSON.stringify(body));
   });
   const plain = { method: 'GET', headers: {}, body: '', tlsSkipVerify: false, followRedirects: true };
-  const check = httpProbe({ url, ...plain });
+  const check = httpProbe({ url, ...plain }, loopbackLookup);
   const summary = async (): Promise<string> => (await check(new AbortController().signal)).summary;
   t.is(await summary(), '503 Service Unavailable: request r-1: no database for 17 ms');
   const later = '503 Service Unavailable: request …: no database for … ms';
@@ -134,7 +135,7 @@ test('a response without an end counts by its code when the time is up, as does 
   const plain = { method: 'GET', headers: {}, body: '', tlsSkipVerify: false, followRedirects: true };
   const progress: ProbeProgress = {};
   const time = new AbortController();
-  const answer = httpProbe({ url: `${url}/events`, ...plain })(time.signal, progress);
+  const answer = httpProbe({ url: `${url}/events`, ...plain }, loopbackLookup)(time.signal, progress);
   const late = await eventually('the first part', () => {
     const result = progress.atTimeout?.(probeResult('critical', 'no answer'));
     return result?.output.endsWith('first') ? result : undefined;
@@ -208,24 +209,24 @@ test('a TCP probe passes when the connection is accepted, and names the address 
   t.teardown(() => server.close());
   const { port } = server.address() as AddressInfo;
   const { signal } = new AbortController();
-  t.deepEqual(await tcpProbe({ host: '127.0.0.1', port })(signal), {
+  t.deepEqual(await tcpProbe({ host: '127.0.0.1', port }, loopbackLookup)(signal), {
     status: 'passing',
     summary: `TCP connect 127.0.0.1:${port}: Success`,
     output: `TCP connect 127.0.0.1:${port}: Success`,
   });
-  t.is((await tcpProbe({ host: 'localhost', port })(signal)).status, 'passing');
+  t.is((await tcpProbe({ host: 'localhost', port }, loopbackLookup)(signal)).status, 'passing');
   const closed = await freePort();
-  const refused = await tcpProbe({ host: '127.0.0.1', port: closed })(signal);
+  const refused = await tcpProbe({ host: '127.0.0.1', port: closed }, loopbackLookup)(signal);
   t.is(refused.summary, `TCP connect 127.0.0.1:${closed}: ECONNREFUSED`);
 });
 
 test('an aborted TCP probe settles at once', async (t) => {
   const controller = new AbortController();
-  // RFC 5737: an address that nobody answers at.
-  const result = tcpProbe({ host: '192.0.2.1', port: 9 })(controller.signal);
+  const probe = tcpProbe({ host: 'silent.example', port: 9 }, () => {});
+  const result = probe(controller.signal);
   controller.abort();
   t.is((await result).status, 'critical');
-  t.is((await tcpProbe({ host: '192.0.2.1', port: 9 })(AbortSignal.abort())).status, 'critical');
+  t.is((await probe(AbortSignal.abort())).status, 'critical');
 });
 
 test('no secret of a check is in its result, whatever the server repeats', async (t) => {

@@ -18,6 +18,7 @@ import { realClock } from '../../../common/runtime/real-clock.ts';
 import type { Codec } from '../../../common/wire/protobuf/codec.ts';
 import { issueCertificate } from '../../../common/x509/issue-certificate.ts';
 import { failsCheck } from '../../../registry/keeper/repeat-check.ts';
+import { loopbackLookup } from '../../harness/no-network.ts';
 
 const host = '127.0.0.1';
 const { certificate: cert, key } = issueCertificate({
@@ -41,19 +42,19 @@ test('a UDP probe passes on an answer and on silence, and fails if nobody listen
   });
   await new Promise<void>((resolve) => server.bind(0, host, resolve));
   const { port } = server.address();
-  t.deepEqual(await run(udpProbe({ host, port }, realClock)), {
+  t.deepEqual(await run(udpProbe({ host, port }, realClock, loopbackLookup)), {
     ...{ status: 'passing', summary: `UDP ${host}:${port}: Success`, output: `UDP ${host}:${port}: Success` },
   });
   silent = true;
-  t.is((await run(udpProbe({ host, port }, realClock))).summary, `UDP ${host}:${port}: no error`);
+  t.is((await run(udpProbe({ host, port }, realClock, loopbackLookup))).summary, `UDP ${host}:${port}: no error`);
   const progress: ProbeProgress = {};
-  await udpProbe({ host, port }, realClock)(new AbortController().signal, progress);
+  await udpProbe({ host, port }, realClock, loopbackLookup)(new AbortController().signal, progress);
   t.is(progress.atTimeout?.(probeResult('critical', 'no answer')).status, 'passing', 'with a short timeout');
   await new Promise<void>((resolve) => server.close(resolve));
-  const refused = await run(udpProbe({ host, port }, realClock));
+  const refused = await run(udpProbe({ host, port }, realClock, loopbackLookup));
   t.is(refused.status, 'critical');
   t.regex(refused.summary, /ECONNREFUSED/);
-  t.is((await run(udpProbe({ host: 'nowhere.invalid', port }, realClock))).status, 'critical');
+  t.is((await run(udpProbe({ host: 'nowhere.invalid', port }, realClock, loopbackLookup))).status, 'critical');
 });
 
 /** grpc-js as the server: every service has its status, unknown ones are refused. */
@@ -89,7 +90,7 @@ async function healthServer(t: ExecutionContext, statuses: Readonly<Record<strin
 test('a gRPC probe asks for the server or for one of its services', async (t) => {
   const port = await healthServer(t, { '': 1, orders: 2 });
   const ask = async (service: string) => {
-    const { status, summary } = await run(grpcProbe({ host, port, service }, realClock));
+    const { status, summary } = await run(grpcProbe({ host, port, service }, realClock, loopbackLookup));
     return `${status} ${summary}`;
   };
   t.is(await ask(''), `passing gRPC check ${host}:${port}: success`);
@@ -106,13 +107,13 @@ test('the keeper repeats a gRPC check of a held instance', async (t) => {
 test('an H2PING probe needs a server that speaks HTTP/2 and a valid certificate', async (t) => {
   const port = await listening(t, createSecureServer({ cert, key }));
   const ping = async (serverName: string, skipVerify: boolean) =>
-    (await run(h2PingProbe({ host, port, tls: { serverName, skipVerify } }))).summary;
+    (await run(h2PingProbe({ host, port, tls: { serverName, skipVerify } }, loopbackLookup))).summary;
   t.is(await ping('', true), `HTTP/2 PING ${host}:${port}: Success`);
   t.regex(await ping('web.example', false), /self.signed/);
   const plain = await listening(t, createHttp2Server());
-  t.is((await run(h2PingProbe({ host, port: plain }))).status, 'passing');
+  t.is((await run(h2PingProbe({ host, port: plain }, loopbackLookup))).status, 'passing');
   const ssh = createTcpServer((socket) => void socket.on('error', () => {}).end('SSH-2.0-OpenSSH_9.2\r\n'));
-  t.is((await run(h2PingProbe({ host, port: await listening(t, ssh) }))).status, 'critical');
+  t.is((await run(h2PingProbe({ host, port: await listening(t, ssh) }, loopbackLookup))).status, 'critical');
 });
 
 test('probes over TLS ask for the server name of the check', async (t) => {
@@ -124,13 +125,16 @@ test('probes over TLS ask for the server name of the check', async (t) => {
   const server = createHttpsServer({ cert, key, SNICallback }, (_, response) => response.end());
   const port = await listening(t, server);
   const tls = { serverName: 'web.example', skipVerify: true };
-  t.is((await run(tcpProbe({ host, port, tls }))).status, 'passing');
-  t.is((await run(tcpProbe({ host, port, tls: { ...tls, skipVerify: false } }))).status, 'critical');
+  t.is((await run(tcpProbe({ host, port, tls }, loopbackLookup))).status, 'passing');
+  t.is((await run(tcpProbe({ host, port, tls: { ...tls, skipVerify: false } }, loopbackLookup))).status, 'critical');
   const http = { method: 'GET', headers: { Host: ['other.example'] }, body: '', followRedirects: true };
   const url = `https://${host}:${port}/`;
-  t.is((await run(httpProbe({ ...http, url, tlsSkipVerify: true, tlsServerName: 'api.example' }))).summary, '200 OK');
-  t.is((await run(httpProbe({ ...http, url, tlsSkipVerify: true }))).summary, '200 OK');
-  t.regex((await run(httpProbe({ ...http, url, tlsSkipVerify: false }))).summary, /self.signed/);
+  t.is(
+    (await run(httpProbe({ ...http, url, tlsSkipVerify: true, tlsServerName: 'api.example' }, loopbackLookup))).summary,
+    '200 OK',
+  );
+  t.is((await run(httpProbe({ ...http, url, tlsSkipVerify: true }, loopbackLookup))).summary, '200 OK');
+  t.regex((await run(httpProbe({ ...http, url, tlsSkipVerify: false }, loopbackLookup))).summary, /self.signed/);
   t.deepEqual(names, ['web.example', 'web.example', 'api.example']);
 });
 
@@ -139,9 +143,12 @@ test('every probe settles when it is aborted, whatever the target does', async (
   const port = await listening(t, silent);
   const tls = { serverName: '', skipVerify: true };
   const probes = {
-    ...{ tls: tcpProbe({ host, port, tls }), h2ping: h2PingProbe({ host, port, tls }) },
-    ...{ h2c: h2PingProbe({ host, port }), grpc: grpcProbe({ host, port, service: '' }, realClock) },
-    udp: udpProbe({ host, port }, realClock),
+    ...{ tls: tcpProbe({ host, port, tls }, loopbackLookup), h2ping: h2PingProbe({ host, port, tls }, loopbackLookup) },
+    ...{
+      h2c: h2PingProbe({ host, port }, loopbackLookup),
+      grpc: grpcProbe({ host, port, service: '' }, realClock, loopbackLookup),
+    },
+    udp: udpProbe({ host, port }, realClock, loopbackLookup),
   };
   for (const [name, probe] of Object.entries(probes)) {
     const controller = new AbortController();

@@ -6,6 +6,7 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import { clientOptions } from '../../../common/config/client-options.ts';
 import { defaultValues } from '../../../common/config/load-options.ts';
 import { type Authority, digestOf } from '../../../common/join/authority.ts';
+import { exchange } from '../../../common/join/join-exchange.ts';
 import type { MachineDisk } from '../../../common/join/machine-disk.ts';
 import { newKey, pemOf } from '../../../common/join/machine-files.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
@@ -33,7 +34,13 @@ export class LightIdentity {
 
   static async join(identity: Identity, token: string, onProblem: (text: string) => void): Promise<LightIdentity> {
     const values = { ...defaults, join: token };
-    const options = { ...environment, disk: diskWith(pemOf(newKey())), values, node: nodeName(identity.host) };
+    const options = {
+      ...environment,
+      exchange,
+      disk: diskWith(pemOf(newKey())),
+      values,
+      node: nodeName(identity.host),
+    };
     const host = await repeat('join', () => HostIdentity.open(options), onProblem);
     return new LightIdentity(host!, identity.own.map(serviceName), onProblem);
   }

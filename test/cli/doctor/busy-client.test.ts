@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { loadFindings } from '../../../cli/doctor/load-findings.ts';
-import { createClient } from '../../../common/client/cluster-client.ts';
+import { networkClient } from '../../../common/client/network-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
@@ -26,7 +26,7 @@ test('a client is named only if it causes much work, and with a warning only if 
 
 test('doctor names the client that floods a member, and none of its writes is refused', async (t) => {
   const url = `http://${await rollcallEndpoint(t)}`;
-  const client = createClient({ endpoints: [url], clock: realClock, random: systemRandom, log: silentLogger });
+  const client = networkClient({ endpoints: [url], clock: realClock, random: systemRandom, log: silentLogger });
   t.teardown(() => client.close());
   const success = Array.from({ length: 100 }, (_, at) =>
     m.RequestOp.create({ requestPut: m.PutRequest.create({ key: Buffer.from(`/app/${at}`) }) }),

@@ -3,7 +3,8 @@
 
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
-import { type ClusterClient, createClient } from '../../../common/client/cluster-client.ts';
+import type { ClusterClient } from '../../../common/client/cluster-client.ts';
+import { networkClient } from '../../../common/client/network-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { silentLogger } from '../../../common/log.ts';
@@ -31,7 +32,7 @@ export class BackedUpCluster {
   constructor(t: ExecutionContext, endpoint: string) {
     this.endpoint = endpoint;
     this.file = join(memoryDirectory(t), 'backup.db');
-    this.client = createClient({ ...calls, endpoints: [endpoint], log: silentLogger, connectTimeoutMs: 20_000 });
+    this.client = networkClient({ ...calls, endpoints: [endpoint], log: silentLogger, connectTimeoutMs: 20_000 });
     t.teardown(() => this.client.close());
   }
 

@@ -2,6 +2,7 @@
 
 import test from 'ava';
 import { mayWrite } from '../../../common/client/may-write.ts';
+import { exchange } from '../../../common/join/join-exchange.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
@@ -82,7 +83,7 @@ test.serial('a sync may change queries for as long as its newest token allows it
       passwordFile: '',
       dataDir: memoryDirectory(t),
     };
-    const environment = { clock: realClock, random: systemRandom, log: silentLogger };
+    const environment = { clock: realClock, random: systemRandom, log: silentLogger, exchange };
     await HostIdentity.open({ ...environment, node: 'consul.sync', values } as unknown as JoinedHostOptions);
     return core.run('role', 'get', 'rollcall-agent-consul.sync');
   };

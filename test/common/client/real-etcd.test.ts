@@ -1,8 +1,9 @@
 // The client with a real etcd.
 
-import { type ClientOptions, createClient } from '../../../common/client/cluster-client.ts';
+import type { ClientOptions } from '../../../common/client/cluster-client.ts';
 import { createLeaseKeeper } from '../../../common/client/lease-keeper.ts';
 import { createMirror } from '../../../common/client/mirror.ts';
+import { networkClient } from '../../../common/client/network-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { consumeStream } from '../../../common/client/service-stream.ts';
 import { createWatcher } from '../../../common/client/watcher.ts';
@@ -32,7 +33,7 @@ function clientTo(
   endpoints: string,
   options: Partial<ClientOptions> = {},
 ) {
-  const client = createClient({ ...world, endpoints, inOrder: true, ...options });
+  const client = networkClient({ ...world, endpoints, inOrder: true, ...options });
   t.teardown(() => client.close());
   const put = (key: string, value: string) =>
     client.put(

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import type { TLSSocket } from 'node:tls';
 import type { ExecutionContext } from 'ava';
-import { createClient } from '../../../common/client/cluster-client.ts';
+import { networkClient } from '../../../common/client/network-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
@@ -43,7 +43,7 @@ async function namedPort(t: ExecutionContext, asksForCertificates: boolean): Pro
 async function callByGrpc({ port, ca, client }: NamedPort): Promise<void> {
   const tls = readClientTls({ cacert: ca, cert: client.cert, key: client.key, insecureSkipTlsVerify: false });
   const endpoints = `https://127.0.0.1:${port}`;
-  const grpc = createClient({ endpoints, tls, clock: realClock, random: systemRandom, log: silentLogger });
+  const grpc = networkClient({ endpoints, tls, clock: realClock, random: systemRandom, log: silentLogger });
   await grpc.range(RangeRequest.create({ key: Buffer.from('a') }), outgoingCall({ timeoutMs: 10_000, peer: '' }));
   await grpc.close();
 }

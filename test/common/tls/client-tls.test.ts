@@ -4,7 +4,8 @@
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:tls';
 import type { ExecutionContext } from 'ava';
-import { type ClusterClient, createClient } from '../../../common/client/cluster-client.ts';
+import type { ClusterClient } from '../../../common/client/cluster-client.ts';
+import { networkClient } from '../../../common/client/network-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
@@ -26,7 +27,7 @@ function client(
   values: Partial<ClientTlsValues> = {},
   wishes: ClientTlsWishes = {},
 ): ClusterClient {
-  const ours = createClient({
+  const ours = networkClient({
     endpoints: endpoint,
     tls: readClientTls({ ...nothing, ...values }, wishes),
     clock: realClock,

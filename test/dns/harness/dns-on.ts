@@ -6,9 +6,16 @@ import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { type RunningDns, serve } from '../../../dns/main.ts';
 import type { DnsValues } from '../../../dns/options.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
+import { noNetwork } from '../../harness/no-network.ts';
 
 export async function startOn(service: Service, values: DnsValues, environment: RoleEnvironment): Promise<RunningDns> {
-  const registry = new HostRegistry({ ...environment, service, values, reporter: { role: 'dns', node: 'test' } });
+  const registry = new HostRegistry({
+    ...noNetwork,
+    ...environment,
+    service,
+    values,
+    reporter: { role: 'dns', node: 'test' },
+  });
   const parts = { client: service, registry, metrics: new MetricsRegistry(), isStarting: () => false };
   const role = await serve(parts, values, environment).catch((error: unknown) =>
     registry.close().then(() => Promise.reject(error)),

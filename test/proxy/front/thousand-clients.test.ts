@@ -3,7 +3,7 @@
 // and again.
 
 import test, { type ExecutionContext } from 'ava';
-import { createClient } from '../../../common/client/cluster-client.ts';
+import { networkClient } from '../../../common/client/network-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
@@ -45,7 +45,7 @@ test('a thousand clients cost our server one watch, one keepalive stream and a f
 async function measure(t: ExecutionContext, endpoint: string): Promise<void> {
   t.timeout(240_000);
   const common = { clock: realClock, random: systemRandom, log: silentLogger };
-  const upstream = createClient({ ...common, endpoints: endpoint });
+  const upstream = networkClient({ ...common, endpoints: endpoint });
   t.teardown(() => upstream.close());
   const metrics = createProxyMetrics(() => []);
   const service = createProxyService({ ...common, name: 'proxy:1/a', upstream, metrics });

@@ -10,6 +10,7 @@ import { HostRegistry } from '../../../registry/host-registry.ts';
 import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
 import { settled } from '../../../registry/resolve/resolution.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
+import { noNetwork } from '../../harness/no-network.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 export const minuteMs = 60_000;
@@ -65,6 +66,7 @@ export class World {
     const values = { ...registryDefaults, follow, followServices, endpoints: [], discoverySrv: '' };
     const reporter = { role: 'dns', node };
     const registry = new HostRegistry({
+      ...noNetwork,
       service,
       values,
       reporter,

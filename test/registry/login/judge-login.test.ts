@@ -5,6 +5,7 @@ import test, { type ExecutionContext } from 'ava';
 import { aclKey, noLinks } from '../../../registry/acl/acl-records.ts';
 import { AclTable } from '../../../registry/acl/acl-table.ts';
 import { mayBind, ruleProblem } from '../../../registry/login/binding.ts';
+import { fetchKeys } from '../../../registry/login/fetch-keys.ts';
 import { LoginJudge } from '../../../registry/login/judge-login.ts';
 import { readJwtSettings } from '../../../registry/login/jwt-settings.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
@@ -29,7 +30,7 @@ function judging(config: object) {
     put('bindings', name, { method: name, selector: '', bindType: 'service', bindName: variable('app') });
   };
   method('ci', config);
-  const judge = new LoginJudge({ table: () => table, datacenter: 'dc1', clock });
+  const judge = new LoginJudge({ table: () => table, datacenter: 'dc1', clock, fetchKeys });
   const claims = (more: object = {}) => ({ app: 'Web', iat: Math.floor(clock.wallMs() / 1000), ...more });
   /** The check that fails, or the names and ids that are bound. */
   const outcome = async (jwt: string | Promise<string>, name = 'ci') => {

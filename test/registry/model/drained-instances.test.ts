@@ -9,6 +9,7 @@ import type { OpenTraffic } from '../../../registry/model/reader-record.ts';
 import { parseReaderRecord } from '../../../registry/model/reader-record.ts';
 import { confirmationSpreadMs } from '../../../registry/presence/drain-progress.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
+import { noNetwork } from '../../harness/no-network.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 const web = '/rollcall/services/web/web-1';
@@ -19,7 +20,7 @@ function reading(openTraffic: () => OpenTraffic[] = () => []) {
   const etcd = new ModelEtcd(clock);
   const options = { service: etcd.service, clock, random: seededRandom(1), log: silentLogger };
   const values = { ...registryDefaults, endpoints: [], discoverySrv: '' };
-  const registry = new HostRegistry({ ...options, values, reporter: { role: 'dns', node: 'a' } });
+  const registry = new HostRegistry({ ...noNetwork, ...options, values, reporter: { role: 'dns', node: 'a' } });
   const { catalog } = registry.home;
   const statuses = () => [...(catalog.service('web')?.whole().members() ?? [])].map(({ instance }) => instance.status);
   const start = async () => {

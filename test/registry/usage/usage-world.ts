@@ -20,6 +20,7 @@ import { proxyingHosts, readClusterUsage } from '../../../registry/usage/cluster
 import { hostComplaints, troublesOf } from '../../../registry/usage/troubles.ts';
 import { buildQuery } from '../../dns/harness/build-query.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
+import { noNetwork } from '../../harness/no-network.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 export const minute = 60_000;
@@ -77,12 +78,13 @@ export class UsageWorld {
     const parts = { ...this.parts(), service: withCalls(etcd.service, calls as never) };
     const unreachable = Object.assign(new ModelEtcd(clock), { down: new TransportError('connection refused', true) });
     const registry = new HostRegistry({
+      ...noNetwork,
       ...parts,
       reporter: { role: 'host', node },
       access: () => ({ fingerprint: '', open: () => ({ ...unreachable.service, close: async () => {} }) as never }),
       values: { ...registryDefaults, endpoints: [], discoverySrv: '', ...values },
     });
-    const { balancer, close } = followServices(registry, parts);
+    const { balancer, close } = followServices(registry, { ...noNetwork, ...parts });
     const { resolver, usage } = registry;
     const hosts = { version: 0, octets: () => undefined };
     const view = { zone, resolver, usage, hosts, bootstrap: new BootstrapNames([]), freshness: 'live' as const };

@@ -2,7 +2,7 @@
 // protocols, and as the members that bootstrap through our cluster.
 
 import type { ExecutionContext } from 'ava';
-import { createClient } from '../../../common/client/cluster-client.ts';
+import { networkClient } from '../../../common/client/network-client.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { MetricsRegistry } from '../../../common/metrics/metrics.ts';
 import { serveService } from '../../../common/port/serve/serve-service.ts';
@@ -18,6 +18,7 @@ import type { BootstrapPlan } from '../../../server/bootstrap/planned-members.ts
 import { Etcd, etcdctl } from '../../harness/etcd.ts';
 import { eventually, Hopeless } from '../../harness/eventually.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
+import { loopbackNames } from '../../harness/no-network.ts';
 import { withEtcd } from '../../harness/tools.ts';
 import { refusal } from './world.ts';
 
@@ -27,7 +28,7 @@ function startAlone(t: ExecutionContext): Promise<Etcd> {
 }
 
 function clientOf(t: ExecutionContext, endpoint: string): Service {
-  const client = createClient({ endpoints: endpoint, clock: realClock, random: systemRandom, log: silentLogger });
+  const client = networkClient({ endpoints: endpoint, clock: realClock, random: systemRandom, log: silentLogger });
   t.teardown(() => client.close());
   return client;
 }
@@ -47,9 +48,9 @@ function plan(flags: Partial<Parameters<typeof bootstrapConfig>[0]>, n: number):
     ...{ clock: realClock, random: systemRandom, log: silentLogger, names: systemNames() },
     // No server runs at these members' addresses.
     http: () => Promise.reject(new Error('unreachable')),
-    httpThrough: (proxy) => nodeHttp({ clock: realClock, proxy }),
+    httpThrough: (proxy) => nodeHttp({ clock: realClock, names: loopbackNames, proxy }),
     connect: (endpoints) => {
-      const client = createClient({ endpoints, clock: realClock, random: systemRandom, log: silentLogger });
+      const client = networkClient({ endpoints, clock: realClock, random: systemRandom, log: silentLogger });
       return { service: client, close: () => client.close() };
     },
   });

@@ -11,6 +11,7 @@ import { realClock } from '../../../common/runtime/real-clock.ts';
 import { readClientTls } from '../../../common/tls/client-tls.ts';
 import type { HttpExchange } from '../../../server/bootstrap/http-exchange.ts';
 import { nodeHttp } from '../../../server/bootstrap/node-http.ts';
+import { loopbackNames } from '../../harness/no-network.ts';
 import { withOpenssl } from '../../harness/tools.ts';
 import { refusal } from './world.ts';
 
@@ -37,7 +38,7 @@ const get = async (http: HttpExchange, url: string): Promise<string> =>
 
 test('a request is sent with its body and host, and the response is read completely', async (t) => {
   const address = await listen(t, createServer(echo));
-  const http = nodeHttp({ clock: realClock });
+  const http = nodeHttp({ clock: realClock, names: loopbackNames });
   const answer = await http({ method: 'PUT', url: `http://${address}/a?b=c`, body: 'value=é', timeoutMs: 30_000 });
   t.is(answer.status, 200);
   t.is(answer.body, `PUT /a?b=c of ${address}: value=é`);
@@ -45,13 +46,13 @@ test('a request is sent with its body and host, and the response is read complet
 
 test('a request to a proxy has the complete URL', async (t) => {
   const proxy = await listen(t, createServer(echo));
-  const http = nodeHttp({ clock: realClock, proxy });
+  const http = nodeHttp({ clock: realClock, names: loopbackNames, proxy });
   t.is(await get(http, 'http://discovery.example/token'), 'GET http://discovery.example/token of discovery.example: ');
 });
 
 test('an invalid proxy address is refused', async (t) => {
   t.is(
-    await refusal(() => nodeHttp({ clock: realClock, proxy: 'socks5://h:1' })),
+    await refusal(() => nodeHttp({ clock: realClock, names: loopbackNames, proxy: 'socks5://h:1' })),
     'UsageError: --discovery-proxy: invalid proxy address "socks5://h:1": expected http://HOST:PORT',
   );
 });
@@ -82,11 +83,11 @@ withOpenssl('https goes through a tunnel, and its certificate is checked against
   });
   const proxy = await listen(t, proxyServer);
   const tls = readClientTls({ cacert: cert, cert: '', key: '', insecureSkipTlsVerify: false });
-  const trusting = nodeHttp({ clock: realClock, proxy, tls });
+  const trusting = nodeHttp({ clock: realClock, names: loopbackNames, proxy, tls });
   t.is(await get(trusting, 'https://discovery.example/token'), 'GET /token of discovery.example: ');
   t.deepEqual(asked, ['discovery.example:443']);
   t.regex(
-    await refusal(() => get(nodeHttp({ clock: realClock, proxy }), 'https://discovery.example/')),
+    await refusal(() => get(nodeHttp({ clock: realClock, names: loopbackNames, proxy }), 'https://discovery.example/')),
     /certificate is not trusted: self-signed certificate/,
   );
   t.regex(
@@ -105,7 +106,7 @@ test('a cancelled request ends at once', async (t) => {
     createServer(() => {}),
   );
   const controller = new AbortController();
-  const exchange = nodeHttp({ clock: realClock })(
+  const exchange = nodeHttp({ clock: realClock, names: loopbackNames })(
     { method: 'GET', url: `http://${address}/`, timeoutMs: 60_000 },
     controller.signal,
   );
@@ -126,7 +127,7 @@ test('an endless response is cut off', async (t) => {
     }),
   );
   t.regex(
-    await refusal(() => get(nodeHttp({ clock: realClock }), `http://${address}/`)),
+    await refusal(() => get(nodeHttp({ clock: realClock, names: loopbackNames }), `http://${address}/`)),
     /answered more than 4194304 bytes/,
   );
 });

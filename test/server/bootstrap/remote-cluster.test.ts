@@ -12,6 +12,7 @@ import {
 } from '../../../server/bootstrap/remote-cluster.ts';
 import { parseUrlsMap } from '../../../server/bootstrap/urls-map.ts';
 import { membersJson } from '../../../server/peer/peer-port.ts';
+import { loopbackNames } from '../../harness/no-network.ts';
 import { refusal, World } from './world.ts';
 
 function member(id: bigint, n: number, rest: Partial<RemoteMember> = {}): RemoteMember {
@@ -159,7 +160,7 @@ test('over real HTTP, a complete response arrives, and a late one is cancelled',
     server.close();
   });
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const http = nodeHttp({ clock: realClock });
+  const http = nodeHttp({ clock: realClock, names: loopbackNames });
   const world = new World();
   const { members } = await fetchRemoteCluster([url], {
     ...world,

@@ -8,6 +8,7 @@ import { defaultPeerLimits } from '../../../server/peer/limits.ts';
 import { openPeerPort } from '../../../server/peer/peer-port.ts';
 import { PeerTransport } from '../../../server/peer/peer-transport.ts';
 import { webSocketDial } from '../../../server/peer/web-socket.ts';
+import { loopbackLookup } from '../../harness/no-network.ts';
 import { append1, heartbeat } from './peer-messages.ts';
 
 interface Member {
@@ -26,7 +27,7 @@ async function start(id: bigint): Promise<Member> {
     clock: realClock,
     random: systemRandom,
     log: silentLogger,
-    dial: webSocketDial({ limits: defaultPeerLimits }),
+    dial: webSocketDial({ lookup: loopbackLookup, limits: defaultPeerLimits }),
     handlers: {
       message: () => {
         received.count++;

@@ -10,6 +10,7 @@ import { webSocketDial } from '../../../server/peer/web-socket.ts';
 import type { Row } from '../../../server/storage/key-value-store.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { FaultLink } from '../../harness/fault-link.ts';
+import { loopbackLookup } from '../../harness/no-network.ts';
 import { append1, heartbeat } from './peer-messages.ts';
 import { TestMember, type TestMemberOptions } from './test-member.ts';
 
@@ -33,7 +34,7 @@ async function started(
     id,
     clusterId,
     clock: realClock,
-    dial: webSocketDial({ limits: { ...defaultPeerLimits, ...limits } }),
+    dial: webSocketDial({ lookup: loopbackLookup, limits: { ...defaultPeerLimits, ...limits } }),
     limits,
     ...change,
   });

@@ -1,7 +1,7 @@
 // Metrics of calls, for all protocols.
 
 import test from 'ava';
-import { createClient } from '../../../../common/client/cluster-client.ts';
+import { networkClient } from '../../../../common/client/network-client.ts';
 import { outgoingCall } from '../../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../../common/log.ts';
 import { MetricsRegistry } from '../../../../common/metrics/metrics.ts';
@@ -28,7 +28,7 @@ const labels = (type: string, service: string, method: string): string =>
 test('unary calls are counted by method and result, over gRPC and over JSON', async (t) => {
   const metrics = new MetricsRegistry();
   const server = await startServer(t, { metrics });
-  const client = createClient({
+  const client = networkClient({
     endpoints: [server.url],
     clock: realClock,
     random: systemRandom,
@@ -60,7 +60,7 @@ test('a stream counts as started until it ends, however it ends', async (t) => {
   const started = (): number => seriesValue(metrics, `grpc_server_started_total{${watch}}`)!;
   const handled = (code: string): number =>
     seriesValue(metrics, `grpc_server_handled_total{grpc_code="${code}",${watch}}`)!;
-  const client = createClient({
+  const client = networkClient({
     endpoints: [server.url],
     clock: realClock,
     random: systemRandom,

@@ -19,6 +19,7 @@ import { HostAcls } from '../../../../registry/acl/host-acls.ts';
 import { registryDefaults } from '../../../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../../../registry/host-registry.ts';
 import type { Probes } from '../../../../registry/keeper/probe-queue.ts';
+import { noNetwork } from '../../../harness/no-network.ts';
 import type { Life, Signal } from '../machine.ts';
 
 export interface HostSettings {
@@ -55,10 +56,11 @@ export async function startHost(parts: HostParts): Promise<(signal: Signal) => P
   });
   await acls.rules.start();
   const client = acls.rules.before(cluster);
-  const shared = new HostRegistry({ ...named, service: client, values, probes });
+  const shared = new HostRegistry({ ...noNetwork, ...named, service: client, values, probes });
   const registry = new RegistryReader(shared, clock);
   const metrics = new MetricsRegistry();
   const opened = openAgent({
+    ...noNetwork,
     ...life,
     data,
     node,
@@ -77,6 +79,7 @@ export async function startHost(parts: HostParts): Promise<(signal: Signal) => P
   const { agent } = opened;
   agent.publisher.onRecords = (records) => registry.setOwn(records);
   const api = serveApi({
+    ...noNetwork,
     ...life,
     ...settings,
     values,
