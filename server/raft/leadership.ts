@@ -203,6 +203,18 @@ export class Leadership {
   }
 
   /**
+   * Asks the active voter with the longest log to campaign now, if its disk has entries that the own
+   * one lacks. Unlike a transfer, this does not wait for it: if it fails, an ordinary election follows.
+   */
+  urgeSuccessor(): void {
+    const { members, outbox } = this.#options;
+    const voters = [...this.replication.all].filter(({ id }) => members.isVoter(id) && this.replication.isActive(id));
+    const [successor] = voters.sort((a, b) => b.matchIndex - a.matchIndex);
+    if (successor !== undefined && successor.matchIndex > this.#log.stableIndex)
+      outbox.send(successor.id, { kind: 'timeoutNow' });
+  }
+
+  /**
    * How many entries `member` lacks; undefined for a non-member. For this member: how many are not
    * durable yet.
    */

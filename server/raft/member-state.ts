@@ -136,7 +136,8 @@ export class MemberState {
 
   /**
    * Asks the voters whether they would elect this member; no member's term or vote changes (thesis
-   * 9.6).
+   * 9.6). The requests wait for earlier writes, so a member whose disk hangs cannot win, and enter
+   * one term after another in which it never asks for a vote.
    */
   becomePreCandidate(): void {
     assert(this.#currentRole !== 'leader', 'invalid transition: leader to pre-candidate');
@@ -144,7 +145,7 @@ export class MemberState {
     const { last, settled: commit } = this.log;
     this.#startBallot('preCandidate', candidateTerm);
     for (const voter of this.members.voters) {
-      if (voter !== this.id) this.outbox.send(voter, { kind: 'preVote', candidateTerm, last, commit });
+      if (voter !== this.id) this.outbox.sendAfterPersist(voter, { kind: 'preVote', candidateTerm, last, commit });
     }
     this.#countVote(this.id, true);
   }

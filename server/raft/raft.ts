@@ -164,7 +164,7 @@ export class Raft {
     for (const context of ownReads.takeOverdue(this.#ticks, this.#ticks + this.#electionTicks))
       outbox.send(leader, { kind: 'readRequest', context });
     if (this.#leadership !== null) {
-      if (!this.#leadership.tick(isPatient, graceTicks)) this.stepDown();
+      if (!this.#leadership.tick(isPatient, graceTicks)) this.#state.becomeFollower(this.#state.term, 0n);
       return;
     }
     if (isPatient) return;
@@ -189,10 +189,13 @@ export class Raft {
 
   /**
    * Gives up leadership. For a driver whose own disk has stalled for longer than an election
-   * timeout: another member may be able to write (etcd-io/etcd#13527, #15247).
+   * timeout: another member may be able to write (etcd-io/etcd#13527, #15247). A voter that has shown
+   * that is asked to campaign at once.
    */
   stepDown(): void {
-    if (this.#leadership !== null) this.#state.becomeFollower(this.#state.term, 0n);
+    if (this.#leadership === null) return;
+    this.#leadership.urgeSuccessor();
+    this.#state.becomeFollower(this.#state.term, 0n);
   }
 
   /**

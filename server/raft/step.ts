@@ -119,16 +119,17 @@ function stepInTerm(state: MemberState, message: Exclude<Message, PreVote | PreV
 }
 
 /**
- * Answers whether this member would vote for the sender in the requested term. The answer is not a
- * promise, so nothing is stored and it need not wait for the disk. While there is an active leader,
- * this member does not answer. Otherwise it answers even a candidate of an older term: without
- * that, two members could refuse each other forever (etcd-io/raft Step).
+ * Answers whether this member would vote for the sender in the requested term. Nothing is stored,
+ * but the answer waits for earlier writes, as in etcd-io/raft. A member whose disk hangs could not
+ * give the vote, and its term, which may not be durable, would end the sender's pre-vote. While there
+ * is an active leader, this member does not answer. Otherwise it answers even a candidate of an older
+ * term: without that, two members could refuse each other forever (etcd-io/raft Step).
  */
 function answerPreVote(state: MemberState, { from, candidateTerm, last, commit }: PreVote & Envelope): void {
   learnCommit(state, commit);
   if (state.hasFreshLeader) return;
   const granted = candidateTerm > state.term && isUpToDate(last, state.log.last);
-  state.outbox.send(from, { kind: 'preVoteAnswer', candidateTerm, granted, commit: state.log.settled });
+  state.outbox.sendAfterPersist(from, { kind: 'preVoteAnswer', candidateTerm, granted, commit: state.log.settled });
 }
 
 /**
