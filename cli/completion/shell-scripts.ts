@@ -1,5 +1,5 @@
-// Turns the command tree into completion scripts. Bash and zsh follow the typed words to the
-// current position; fish gets a condition for each position. No script calls rollcall.
+// Turns the command tree into completion scripts. Each follows the typed words to the current
+// position. No script calls rollcall.
 
 import type { CommandPlace, CommandTree } from './command-tree.ts';
 
@@ -74,22 +74,31 @@ if [[ $funcstack[1] == _rollcall ]]; then _rollcall; else compdef _rollcall roll
 `;
 }
 
-function fishScript({ places }: CommandTree): string {
-  const rows = places.flatMap(({ path, words, flags }) => [
-    ...(words.length > 0 ? [`complete -c rollcall -f -n '${fishWords(path, words)}' -a '${words.join(' ')}'`] : []),
-    ...flags.map((flag) => `complete -c rollcall -n '${fishPlace(path)}' -l ${flag.slice(2)}`),
-  ]);
-  return `# fish completion for rollcall: rollcall completion fish | source\n${rows.join('\n')}\n`;
-}
-
-function fishWords(path: string, words: readonly string[]): string {
-  return path === '' ? fishPlace(path) : `${fishPlace(path)}; and not __fish_seen_subcommand_from ${words.join(' ')}`;
-}
-
-function fishPlace(path: string): string {
-  if (path === '') return '__fish_use_subcommand';
-  return path
-    .split(' ')
-    .map((word) => `__fish_seen_subcommand_from ${word}`)
-    .join('; and ');
+/** One function answers for all positions, because fish needs a second to load a rule for each flag. */
+function fishScript({ places, valuedFlags }: CommandTree): string {
+  const rows = places.map(
+    ({ path, words, flags }) => `    case '${path}'; set verbs ${words.join(' ')}; set flags ${flags.join(' ')}`,
+  );
+  return `# fish completion for rollcall: rollcall completion fish | source
+function __rollcall_offers
+  set -l place; set -l skip; set -l verbs; set -l flags
+  for word in (commandline -opc)[2..-1]
+    if test -n "$skip"; set skip
+    else if contains -- $word ${valuedFlags.join(' ')}; set skip 1
+    else if not string match -q -- '-*' $word
+      set -l next $place $word
+      contains -- "$next" ${places.map(({ path }) => `'${path}'`).join(' ')}; or break
+      set place $next
+    end
+  end
+  switch "$place"
+${rows.join('\n')}
+  end
+  if string match -q -- '-*' (commandline -ct); string join \\n -- $flags
+  else if set -q verbs[1]; string join \\n -- $verbs
+  else; __fish_complete_path (commandline -ct)
+  end
+end
+complete -c rollcall -f -a '(__rollcall_offers)'
+`;
 }

@@ -1,27 +1,12 @@
-// Shell completion, tried out in bash itself. The scripts for other shells are parsed by those
-// shells where they are installed.
+// Shell completion, tried out in bash, zsh and fish themselves.
 
-import { execFile } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { verbs } from '../../cli/verbs.ts';
-import { pathOf } from '../harness/installed.ts';
+import { execute, temporaryDirectory } from '../harness/rollcall.ts';
+import { withTools } from '../harness/tools.ts';
 import { runToEnd } from './verb-run.ts';
-
-interface Ran {
-  readonly code: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-function shell(name: string, args: readonly string[]): Promise<Ran | undefined> {
-  const path = pathOf(name);
-  if (path === undefined) return Promise.resolve(undefined);
-  return new Promise((resolve) => {
-    execFile(path, args, { timeout: 10_000 }, (error, stdout, stderr) => {
-      resolve({ code: error === null ? 0 : Number(error.code ?? 1), stdout, stderr });
-    });
-  });
-}
 
 async function script(name: string): Promise<string> {
   const { exitCode, stdout } = await runToEnd(['completion', name]);
@@ -29,42 +14,57 @@ async function script(name: string): Promise<string> {
   return stdout;
 }
 
-/** Completions that bash offers for the last of these words. */
-async function offered(t: ExecutionContext, words: readonly string[]): Promise<readonly string[]> {
-  const typed = ['rollcall', ...words].map((word) => `'${word}'`).join(' ');
-  const program = `${await script('bash')}
-COMP_WORDS=(${typed}); COMP_CWORD=${words.length}; _rollcall; printf '%s\\n' "\${COMPREPLY[@]}"`;
-  const ran = await shell('bash', ['-c', program]);
-  if (ran === undefined) throw new Error('bash is not installed');
-  t.is(ran.stderr, '', words.join(' '));
-  return ran.stdout.split('\n').filter((line) => line !== '');
+const quoted = (words: readonly string[]) => ['rollcall', ...words].map((word) => `'${word}'`).join(' ');
+
+/** For each shell, the program that prints what the script offers for the last word. */
+const programs = {
+  bash: (text, words) => `${text}
+    COMP_WORDS=(${quoted(words)}); COMP_CWORD=${words.length}; _rollcall; printf '%s\\n' "\${COMPREPLY[@]}"`,
+  // The real compadd works only in the line editor of a terminal.
+  zsh: (text, words) => `compdef() {}; _files() {}; compadd() { shift; print -l -- \${(M)@:#$words[CURRENT]*} }
+    ${text}
+    words=(${quoted(words)}); CURRENT=${words.length + 1}; _rollcall`,
+  // Fish loads completions only for a command that exists.
+  fish: (text, words) => `function rollcall; end
+    ${text}
+    complete --do-complete 'rollcall ${words.join(' ')}' | string match -- '${words.at(-1)}*'`,
+} satisfies Record<string, (text: string, words: readonly string[]) => string>;
+
+async function offered(t: ExecutionContext, name: keyof typeof programs, line: string): Promise<string> {
+  const home = temporaryDirectory(t);
+  const file = join(home, 'program');
+  writeFileSync(file, programs[name](await script(name), line.split(' ')));
+  const { stderr, stdout } = await execute(name, [file], { env: { HOME: home } });
+  t.is(stderr, '', line);
+  return (stdout.match(/\S+/g) ?? []).sort().join(' ');
 }
 
-test('bash completes commands, the words of verbs, and their flags', async (t) => {
-  t.deepEqual(await offered(t, ['me']), ['member']);
-  t.deepEqual(await offered(t, ['se']), ['server', 'service']);
-  t.deepEqual(await offered(t, ['lease', '']), ['grant', 'revoke', 'timetolive', 'list', 'keep-alive']);
-  t.deepEqual(await offered(t, ['lease', 'timetolive', '--k']), [
-    '--keys',
-    '--keepalive-time',
-    '--keepalive-timeout',
-    '--key',
-    '--kratos-prefix',
-  ]);
-  t.deepEqual(await offered(t, ['-w', 'json', '--hex', 'role', 'g']), ['get', 'grant-permission']);
-  t.deepEqual(await offered(t, ['get', 'member', 'li']), []);
-  t.deepEqual(await offered(t, ['completion', '']), ['bash', 'zsh', 'fish']);
-});
+for (const name of ['bash', 'zsh', 'fish'] as const) {
+  (name === 'bash' ? test : withTools(name))(
+    `${name} completes commands, the words of verbs, and their flags`,
+    async (t) => {
+      for (const [line, words] of Object.entries({
+        me: 'member',
+        se: 'server service',
+        'lease ': 'grant keep-alive list revoke timetolive',
+        'lease timetolive --k': '--keepalive-time --keepalive-timeout --key --keys --kratos-prefix',
+        '-w json --hex role g': 'get grant-permission',
+        '--endpoints a:1 me': 'member',
+        'get member li': '',
+        'completion ': 'bash fish zsh',
+      })) {
+        t.is(await offered(t, name, line), words, line);
+      }
+    },
+  );
+}
 
 test('every verb is in every script', async (t) => {
-  for (const name of ['bash', 'zsh', 'fish']) {
+  for (const name of Object.keys(programs)) {
     const text = await script(name);
     for (const verb of verbs) {
       for (const word of verb.name.split(' ')) t.true(text.includes(word), `${name}: ${verb.name}`);
     }
-    const ran = name === 'fish' ? await shell('fish', ['-n', '-c', text]) : await shell(name, ['-n', '-c', text]);
-    if (ran === undefined) t.log(`${name} is not installed: its script is not tried out`);
-    else t.is(ran.code, 0, ran.stderr);
   }
 });
 
