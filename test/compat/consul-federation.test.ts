@@ -56,17 +56,14 @@ withTools('consul')('generated tokens see the same of each datacenter as in Cons
       .join('\n');
   const identities = (Local: boolean) => ({
     ServiceIdentities: pick([[], [], [], [{ ServiceName: 'db', Datacenters: Local ? [] : where() }]]),
-    // Consul has them since 1.8.1.
-    ...(first.minor > 8 && {
-      NodeIdentities: pick([[], [], [], [{ NodeName: 'vm', Datacenter: pick(['dc1', 'dc2']) }]]),
-    }),
+    NodeIdentities: pick([[], [], [], [{ NodeName: 'vm', Datacenter: pick(['dc1', 'dc2']) }]]),
   });
   const cases = [];
   for (let at = 0; at < tokenCount; at++) {
     const policies = [`p${at}`, `q${at}`].map((Name) => ({ Name, Rules: rules(), Datacenters: where() }));
     const role = { Name: `r${at}`, Policies: [{ Name: `q${at}` }], ...identities(false) };
-    // Consul 1.7 refuses a local token in other datacenters, and later ones take it for the anonymous token.
-    const Local = at % 6 === 5 && first.minor > 8;
+    // Other datacenters take a local token for the anonymous token.
+    const Local = at % 6 === 5;
     const token = {
       SecretID: randomUUID(),
       Local,

@@ -1,8 +1,7 @@
 // Generated methods, rules and JWTs must give the same logins and links as in Consul. consul-logins.json has
-// the results of Consul 1.16.3; with RECORD=1 and that Consul first on PATH, the second test writes it again.
+// the results of Consul 1.14.5; with RECORD=1 and that Consul first on PATH, the second test writes it again.
 // The other tests take methods over from a real Consul, and log a pod in.
 
-import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -11,15 +10,12 @@ import { freePorts } from '../harness/free-ports.ts';
 import { Kubernetes, missingKubernetes } from '../harness/kubernetes.ts';
 import { send, startRealConsul } from '../harness/real-consul.ts';
 import { execute, memoryDirectory, rollcallBin, type Scope, serverArgs, startRollcall } from '../harness/rollcall.ts';
-import { missingTools, testUnless } from '../harness/tools.ts';
+import { testUnless, withTools } from '../harness/tools.ts';
 import { ecKey, nowSeconds, pemOf, rsaKey, sign, startIssuer, variable } from '../registry/login/issuer.ts';
 import { comesTo, startBridgedSite } from '../sync/consul/bridged-site.ts';
 
 const recording = join(import.meta.dirname, '../../../test/compat/consul-logins.json');
-const isTooOld = () => /^Consul v1\.[0-7]\./.test(String(execFileSync('consul', ['version'])));
-const withLogins = testUnless(
-  missingTools('consul') ?? (isTooOld() ? 'not played: this Consul has no JWT logins' : undefined),
-);
+const withLogins = withTools('consul');
 const [rsa, ec, stranger] = [rsaKey(), ecKey(), rsaKey('stranger')];
 const methodCount = 40;
 const jwtsPerMethod = 8;
@@ -131,7 +127,7 @@ async function startHost(t: Scope) {
   return { core, ask };
 }
 
-test('generated logins get what Consul 1.16.3 has given them', async (t) => {
+test('generated logins get what Consul 1.14.5 has given them', async (t) => {
   const results = await generatedLogins(t, (await startHost(t)).ask);
   t.deepEqual(results, JSON.parse(readFileSync(recording, 'utf8')));
   t.true(results.filter((it) => !it.endsWith('refused')).length > 80);

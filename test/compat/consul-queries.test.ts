@@ -187,12 +187,10 @@ withConsul("a bridge copies queries, and they outlast it as Rollcall's own", asy
   await bridge.running.end('SIGKILL');
   const next = await site.bridge();
   await next.logs(/in sync/);
-  if (consul.version[1] >= 11) {
-    await site.setBridgeRules(bridgeRules.replace('query_prefix ""', 'query "new"'));
-    await create({ Name: 'new', Service: { Service: 'db' } });
-    await next.logs(/may not read all prepared queries/);
-    t.is((await change()).status, 409);
-  }
+  await site.setBridgeRules(bridgeRules.replace('query_prefix ""', 'query "new"'));
+  await create({ Name: 'new', Service: { Service: 'db' } });
+  await next.logs(/may not read all prepared queries/);
+  t.is((await change()).status, 409);
 
   const copied = await execute(rollcallBin, ['sync', 'consul', '--copy-keys', site.endpoints, ...management]);
   t.regex(copied.stdout, /prepared queries that are now Rollcall's own/, copied.stderr);

@@ -1,5 +1,5 @@
 // What Consul accepts in a registration, Rollcall accepts and returns in the same way, unless docs/consul.md
-// says why not. consul-registrations.json has the results of Consul 1.16.3; with RECORD=1 and that Consul
+// says why not. consul-registrations.json has the results of Consul 1.14.5; with RECORD=1 and that Consul
 // first on PATH, the second test writes it again.
 
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -84,7 +84,7 @@ async function outcomeAt(url: string, ownNode: string, { check, node, service, w
   return ['accepted', ...changes].join(' ');
 }
 
-test('generated registrations are accepted and returned as by Consul 1.16.3, or the manual says why not', async (t) => {
+test('generated registrations are accepted and returned as by Consul 1.14.5, or the manual says why not', async (t) => {
   t.timeout(180_000);
   const [client, peer, http] = (await freePorts(3)) as [number, number, number];
   await startRollcall(t, serverArgs(memoryDirectory(t), { client, peer }));

@@ -1,5 +1,5 @@
 // A real Consul server with its data in memory, and client agents that join it. It is the `consul`
-// that comes first on PATH, 1.7 or newer. Everything listens on loopback, and ends with the test.
+// that comes first on PATH, which must be 1.14. Everything listens on loopback, and ends with the test.
 
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -28,7 +28,6 @@ export interface RealConsul extends RealConsulAgent {
   readonly dnsPort: number;
   /** A management token. Without ACLs, Consul ignores it. */
   readonly rootToken: string;
-  readonly version: readonly [major: number, minor: number];
   /**
    * `path` may omit `/v1/`. Texts and bytes are sent as they are, other bodies as JSON. The default
    * token is the root token; '' sends none.
@@ -44,12 +43,10 @@ export interface RealConsul extends RealConsulAgent {
 export async function startRealConsul(t: Scope, { acls = false }: { acls?: boolean } = {}): Promise<RealConsul> {
   const directory = temporaryDirectory(t);
   const rootToken = randomUUID();
-  const version = await installedVersion();
-  const isAtLeast = (minor: number): boolean => version[0] > 1 || version[1] >= minor;
   const aclWith = (tokens: object): object => ({ enabled: acls, default_policy: acls ? 'deny' : 'allow', tokens });
   const agentToken = acls ? { agent: rootToken } : {};
-  const firstToken = acls ? { [isAtLeast(11) ? 'initial_management' : 'master']: rootToken } : {};
-  const offPorts = { grpc: -1, serf_wan: -1, ...(isAtLeast(14) && { grpc_tls: -1 }) };
+  const firstToken = acls ? { initial_management: rootToken } : {};
+  const offPorts = { serf_wan: -1 };
   const server = await spawnAgent(t, ['-dev'], offPorts, {
     node_name: consulServerNode,
     acl: aclWith({ ...agentToken, ...firstToken }),
@@ -73,7 +70,6 @@ export async function startRealConsul(t: Scope, { acls = false }: { acls?: boole
     url: server.url,
     dnsPort: server.dnsPort,
     rootToken,
-    version,
     call,
     stop: () => server.end('SIGKILL'),
     async tokenWith(rules) {
@@ -85,36 +81,34 @@ export async function startRealConsul(t: Scope, { acls = false }: { acls?: boole
       writeFileSync(path, `${secret}\n`, { mode: 0o600 });
       return path;
     },
-    joinAgent: (nodeName) =>
-      againAfterPanic(async () => {
-        const agent = await spawnAgent(t, [`-data-dir=${temporaryDirectory(t)}`], offPorts, {
-          node_name: nodeName,
-          acl: aclWith(agentToken),
-          retry_join: [`127.0.0.1:${server.serfPort}`],
-          retry_interval: '1s',
-          performance: { leave_drain_time: '1ms' },
-        });
-        // Consul 1.7 starts in a mode for older ACLs, and refuses this path until it has seen the server.
-        const path = acls ? 'acl/token/self' : 'status/leader';
-        const answers = async (): Promise<boolean> =>
-          (await send(`${agent.url}/v1/${path}`, { method: 'GET', token: rootToken })).status === 200;
-        await agent.until(async () => (await isAlive(nodeName)) && (await answers()));
-        return { url: agent.url, stop: () => agent.end('SIGTERM') };
-      }),
+    async joinAgent(nodeName) {
+      const agent = await spawnAgent(t, [`-data-dir=${temporaryDirectory(t)}`], offPorts, {
+        node_name: nodeName,
+        acl: aclWith(agentToken),
+        retry_join: [`127.0.0.1:${server.serfPort}`],
+        retry_interval: '1s',
+        performance: { leave_drain_time: '1ms' },
+      });
+      // The agent refuses these paths until it has seen the server.
+      const path = acls ? 'acl/token/self' : 'status/leader';
+      const answers = async (): Promise<boolean> =>
+        (await send(`${agent.url}/v1/${path}`, { method: 'GET', token: rootToken })).status === 200;
+      await agent.until(async () => (await isAlive(nodeName)) && (await answers()));
+      return { url: agent.url, stop: () => agent.end('SIGTERM') };
+    },
   };
 }
 
 /** The servers of dc1 and dc2, with ACLs that deny by default. dc2 gets its tokens from dc1. */
 export async function startFederation(t: Scope, rootToken: string) {
-  const [, minor] = await installedVersion();
   const wan = await freePorts(2);
   const start = async (at: number) => {
-    const first = at === 0 && { [minor >= 11 ? 'initial_management' : 'master']: rootToken };
+    const first = at === 0 && { initial_management: rootToken };
     const tokens = { agent: rootToken, replication: rootToken, ...first };
     const server = await spawnAgent(
       t,
       ['-dev'],
-      { grpc: -1, serf_wan: wan[at], ...(minor >= 14 && { grpc_tls: -1 }) },
+      { serf_wan: wan[at] },
       {
         node_name: consulServerNode,
         datacenter: `dc${at + 1}`,
@@ -128,32 +122,20 @@ export async function startFederation(t: Scope, rootToken: string) {
     await server.until(
       async () => (await send(`${server.url}/v1/acl/token/self`, { method: 'GET', token: rootToken })).status === 200,
     );
-    return { ...server, minor };
+    return server;
   };
   return [await start(0), await start(1)] as const;
 }
 
-/** A client agent of Consul 1.7 may ask for its servers before it has a list of them, and then panics. */
-function againAfterPanic(start: () => Promise<RealConsulAgent>): Promise<RealConsulAgent> {
-  return start().catch((error: Error) =>
-    /panic: .*getServerList/s.test(error.message) ? start() : Promise.reject(error),
-  );
-}
-
-async function installedVersion(): Promise<[major: number, minor: number]> {
-  const { stdout, stderr } = await execute('consul', ['version']);
-  const [, major, minor] = /^Consul v?(\d+)\.(\d+)/.exec(stdout) ?? [];
-  if (minor === undefined) throw new Error(`"consul version" names no version: ${stdout}${stderr}`);
-  return [Number(major), Number(minor)];
-}
-
 async function spawnAgent(t: Scope, flags: readonly string[], offPorts: object, settings: object) {
+  const { stdout } = await execute('consul', ['version']);
+  if (!stdout.startsWith('Consul v1.14.')) throw new Error(`run .ci/build-consul, because this is ${stdout}`);
   const [http, dns, serf, server] = await freePorts(4);
   const file = join(temporaryDirectory(t), 'consul.json');
   const common = {
     bind_addr: '127.0.0.1',
     client_addr: '127.0.0.1',
-    ports: { http, dns, server, serf_lan: serf, ...offPorts },
+    ports: { http, dns, server, serf_lan: serf, grpc: -1, grpc_tls: -1, ...offPorts },
     disable_update_check: true,
     log_level: 'warn',
   };

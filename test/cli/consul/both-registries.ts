@@ -22,7 +22,6 @@ export async function startBoth(t: ExecutionContext, { acls = false } = {}) {
     consul,
     endpoint,
     rollcall,
-    hasFilterHeader: consul.version[0] > 1 || consul.version[1] >= 11,
     async mode(...args: readonly string[]): Promise<VerbResult> {
       const { complaints, environment, written } = recordedEnvironment();
       const exitCode = await runConsulMode([...shared, ...token, ...args], environment, registeredRecords);

@@ -97,7 +97,7 @@ test('a lock on either side stops the copy, unless its session has ended', async
 });
 
 test('only a token that is certain to read all keys is believed', async (t) => {
-  const { consul, hasFilterHeader, mode, rollcall, tokenFlags } = await startBoth(t, { acls: true });
+  const { consul, mode, rollcall, tokenFlags } = await startBoth(t, { acls: true });
   await consul.call('PUT', 'kv/secret/a', 'x');
   const version = 'agent_prefix "" { policy = "read" }\n';
   const all = 'key_prefix "" { policy = "read" }\n';
@@ -108,7 +108,7 @@ test('only a token that is certain to read all keys is believed', async (t) => {
   });
   const restricted = ['--consul-token-file', consul.tokenFile((json as { SecretID: string }).SecretID)];
   const complaint = async (flags: readonly string[]) => (await mode('--copy-keys', ...flags)).stderr;
-  const hidden = hasFilterHeader ? /may not read all keys/ : /does not say when it hides.*global-management/;
+  const hidden = /may not read all keys/;
 
   t.regex(await complaint(['--consul-token-file=']), /needs a (valid )?token/);
   t.regex(await complaint(await tokenFlags(all)), /may not read Consul's version/);
@@ -116,7 +116,7 @@ test('only a token that is certain to read all keys is believed', async (t) => {
   t.regex(await complaint(restricted), hidden);
   t.is(await rollcall('get', marker), '');
 
-  t.is((await mode('--copy-keys', ...(await tokenFlags(version + all)))).exitCode, hasFilterHeader ? 0 : 1);
+  t.is((await mode('--copy-keys', ...(await tokenFlags(version + all)))).exitCode, 0);
   t.regex((await mode('--copy-keys')).stdout, /the same 1 key\n/);
 });
 

@@ -58,18 +58,15 @@ test('it removes only what this bridge wrote, and leaves no report of a lost syn
 
 test('it says what it could not remove from Consul, and still cleans Rollcall', async (t) => {
   const both = await startBoth(t, { acls: true });
-  const { consul, hasFilterHeader, mode, rollcall, tokenFlags } = both;
+  const { consul, mode, rollcall, tokenFlags } = both;
   await leaveBridge(both, 'Kubernetes 1234');
   t.regex((await mode('--remove')).stderr, /is a sync of Kubernetes/);
   t.regex(await rollcall('service', 'list'), /db/);
   await rollcall('del', records.syncStatusKey(node));
 
   const partial = await mode('--remove', '--force', ...(await tokenFlags('node "a-rollcall" { policy = "write" }')));
-  t.regex(
-    partial.stderr,
-    hasFilterHeader ? /may not read all exported nodes/ : /^Warning: nodes that the token may not/m,
-  );
-  t.is(partial.exitCode, hasFilterHeader ? 1 : 0);
+  t.regex(partial.stderr, /may not read all exported nodes/);
+  t.is(partial.exitCode, 1);
   const denied = await mode('--remove', '--force', ...(await tokenFlags('node_prefix "" { policy = "read" }')));
   t.regex(denied.stderr, /node b-rollcall: .*Permission denied/);
   t.is(denied.exitCode, 1);
@@ -112,7 +109,7 @@ test('it changes nothing while a service or an available instance is only in Con
 
 test("it names keys and queries that are newer than the copy, and needs only the bridge's token otherwise", async (t) => {
   const both = await startBoth(t, { acls: true });
-  const { consul, hasFilterHeader, mode, rollcall, tokenFlags } = both;
+  const { consul, mode, rollcall, tokenFlags } = both;
   const rules = ['service_prefix', 'node_prefix', 'query_prefix', 'agent_prefix'];
   const limited = await tokenFlags(rules.map((kind) => `${kind} "" { policy = "read" }`).join('\n'));
   for (const key of ['kept', 'dropped', 'changed']) await consul.call('PUT', `kv/${key}`, 'old');
@@ -135,7 +132,7 @@ test("it names keys and queries that are newer than the copy, and needs only the
 
   t.is((await mode('--copy-keys', '--overwrite')).exitCode, 0);
   await rollcall('del', '/rollcall-kv/data/dropped');
-  t.like(await mode('--remove', ...(hasFilterHeader ? limited : [])), { exitCode: 0, stderr: '' });
+  t.like(await mode('--remove', ...limited), { exitCode: 0, stderr: '' });
 });
 
 test('--copy-services writes what catalog/register does, and keeps hosts and newer records', async (t) => {

@@ -50,8 +50,6 @@ withTools('consul')('a move by the guide fails no lookup, ends no drain, and giv
   ];
   const management = tokenFlags(consul.rootToken);
   const ofBridge = tokenFlags(await consul.tokenWith(`${bridgeRules} agent_prefix "" { policy = "read" }`));
-  // Before 1.11, Consul does not tell a token that it has left something out.
-  const ofCommands = consul.version[0] > 1 || consul.version[1] >= 11 ? ofBridge : management;
   const run = async (code: number, ...args: string[]): Promise<string> => {
     const result = await execute(rollcallBin, [
       ...args,
@@ -146,7 +144,7 @@ withTools('consul')('a move by the guide fails no lookup, ends no drain, and giv
   bridge = await startBridge();
   const isLeading = () => comesTo(async () => /in sync/.test(bridge.output()), true);
   await isLeading();
-  await run(0, 'sync', 'consul', ...ofCommands, '--hand-over=host-a');
+  await run(0, 'sync', 'consul', ...ofBridge, '--hand-over=host-a');
   await bridge.end('SIGKILL');
   await agent.stop();
   bridge = await startBridge();
@@ -166,10 +164,10 @@ withTools('consul')('a move by the guide fails no lookup, ends no drain, and giv
 
   // 5. Stop Consul. The external service was forgotten.
   await bridge.end('SIGTERM');
-  t.regex(await run(1, 'sync', 'consul', ...ofCommands, '--remove'), /orders-db.*--copy-services/s);
-  await run(0, 'sync', 'consul', ...ofCommands, '--copy-services');
+  t.regex(await run(1, 'sync', 'consul', ...ofBridge, '--remove'), /orders-db.*--copy-services/s);
+  await run(0, 'sync', 'consul', ...ofBridge, '--copy-services');
   hasConsul = false;
-  await run(0, 'sync', 'consul', ...ofCommands, '--remove');
+  await run(0, 'sync', 'consul', ...ofBridge, '--remove');
   const removedAt = rounds;
   await comesTo(async () => rounds > removedAt + 10, true);
   isOver = true;
