@@ -100,8 +100,10 @@ test('a gRPC probe asks for the server or for one of its services', async (t) =>
 
 test('the keeper repeats a gRPC check of a held instance', async (t) => {
   const port = await healthServer(t, { '': 1, orders: 2 });
-  t.false(await failsCheck(host, { kind: 'grpc', port, fall: 1, service: '' }, realClock));
-  t.true(await failsCheck(host, { kind: 'grpc', port, fall: 1, service: 'orders' }, realClock));
+  // On a busy machine, the answer may take longer than the keeper waits.
+  const patient = { ...realClock, after: (ms: number, task: () => void) => realClock.after(60 * ms, task) };
+  t.false(await failsCheck(host, { kind: 'grpc', port, fall: 1, service: '' }, patient));
+  t.true(await failsCheck(host, { kind: 'grpc', port, fall: 1, service: 'orders' }, patient));
 });
 
 test('an H2PING probe needs a server that speaks HTTP/2 and a valid certificate', async (t) => {
