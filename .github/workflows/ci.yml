@@ -1,4 +1,4 @@
-# Runs .ci/run in shards. actionlint accepts this file, but it has not run on GitHub yet.
+# Runs the gate. actionlint accepts this file, but it has not run on GitHub yet.
 name: CI
 
 on:
@@ -14,14 +14,9 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  test:
-    name: shard ${{ matrix.shard }}
+  gate:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
-    strategy:
-      fail-fast: false
-      matrix:
-        shard: [1, 2, 3, 4]
     # .ci/run installs the packages of Debian 12. As root, its tests make namespaces, mounts and firewalls.
     container:
       image: node:20-bookworm
@@ -29,7 +24,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # A test reads files of an earlier release.
+          # Tests build earlier releases.
           fetch-depth: 0
           persist-credentials: false
       # The runner's user owns the checkout, and git refuses the repositories of other users.
@@ -40,5 +35,11 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.cache/rollcall
-          key: programs-${{ hashFiles('.ci/*') }}
-      - run: .ci/run --shard ${{ matrix.shard }}/${{ strategy.job-total }}
+          key: programs-${{ hashFiles('.ci/run', '.ci/build-*') }}
+      # The commit of the last nightly run that has passed.
+      - uses: actions/cache/restore@v4
+        with:
+          path: .ci/last-full-run
+          key: last-full-run-${{ github.sha }}
+          restore-keys: last-full-run-
+      - run: .ci/run

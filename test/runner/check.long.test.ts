@@ -11,14 +11,9 @@ const test = withTools('git').serial;
 /** Its last commit has changed only a page. */
 async function committed(t: ExecutionContext, files: Record<string, Attempts>) {
   const project = smallProject(t, files);
-  const git = 'git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false';
-  const commit = async (path: string) => {
-    project.write(path, String(Math.random()));
-    t.is((await project.inside(['sh', '-c', `git init -qb main; git add -A && ${git} commit -qm test`])).code, 0);
-  };
-  await commit('server/node.ts');
-  await commit('README.md');
-  return { ...project, commit };
+  await project.commit('server/node.ts');
+  await project.commit('README.md');
+  return project;
 }
 
 test('long files run if the change concerns them, whether it is committed or not', async (t) => {
@@ -48,22 +43,24 @@ test('a file that has failed runs until it passes, whatever has changed', async 
 });
 
 test('the first failure ends the check', async (t) => {
-  const files = { 'dns/a': [fails], 'dns/b': [hangs], 'cluster/a': [fails], 'cluster/b': [hangs] } as const;
-  const { check, directory, runsOf, write } = await committed(t, files);
+  const { check, directory, runsOf, write } = await committed(t, { 'dns/a': [fails], 'cluster/b': [hangs] });
   const manifest = readFileSync(join(directory, 'package.json'), 'utf8');
   write('server/node.ts', '');
   write('package.json', manifest.replace('"verify":"true"', '"verify":"false"'));
   t.deepEqual([(await check()).code, runsOf('dns/a')], [1, 0]);
 
   write('package.json', manifest);
-  const inMain = await check();
-  t.deepEqual([inMain.code, runsOf('cluster/a')], [1, 0]);
-  t.deepEqual(inMain.stdout.match(/^failed: .*/gm), ['failed: dist/test/dns/a.test.js: unsteady']);
+  const { code, stdout } = await check();
+  t.deepEqual([code, ...stdout.match(/^failed: .*/gm)!], [1, 'failed: dist/test/dns/a.test.js: unsteady']);
+  t.regex(stdout, /^left out, the most important first:\n {2}cluster\/b$/m);
+});
 
-  write('dist/test/dns/b.test.js.runs', 'x');
-  const inLong = await check();
-  t.deepEqual(inLong.stdout.match(/^failed: .*/gm), ['failed: dist/test/cluster/a.test.js: unsteady']);
-  t.regex(inLong.stdout, /^left out, the most important first:\n {2}cluster\/b$/m);
+test('when the time is short, a long file that concerns the change displaces a quick one that does not', async (t) => {
+  const { check, write } = await committed(t, { 'dns/a': [''], 'cluster/a': [''] });
+  write('test/files.tsv', 'file\ncluster/a\tlong\t50\t50\t-\tserver\ndns/a\tquick\t50\t50\t-\tdns');
+  write('server/node.ts', '');
+  t.regex((await check('--plan', '--minutes=2')).stdout, /^would run:\n {2}cluster\/a$/m);
+  t.regex((await check('--plan')).stdout, /^would run:\n {2}cluster\/a dns\/a$/m);
 });
 
 test('a file that takes longer than the table says is ended in time, and named', async (t) => {

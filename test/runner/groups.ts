@@ -2,7 +2,7 @@
 
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Duration, Row } from './table.ts';
+import { type Duration, isShort, type Row } from './table.ts';
 
 /** One process of ava. */
 export interface Job extends Duration {
@@ -59,13 +59,13 @@ interface Group {
 }
 
 /** Undefined for a file that stays alone. Those of the long suites do, so that CI can repeat one. */
-function kindOf(tests: string, { busySeconds, file, suites }: Row): keyof typeof groupMax | undefined {
-  if (suites[0] !== 'main') return undefined;
-  const texts = textsOf(tests, `${file}.test.js`, processHarness);
+function kindOf(tests: string, row: Row): keyof typeof groupMax | undefined {
+  if (!isShort(row)) return undefined;
+  const texts = textsOf(tests, `${row.file}.test.js`, processHarness);
   const has = (signs: readonly RegExp[]): boolean => texts.some((text) => signs.some((sign) => sign.test(text)));
   if (has(ownProcessSigns)) return undefined;
   if (!has(realSigns)) return 'computes';
-  return busySeconds <= realSecondsMax ? 'real' : undefined;
+  return row.busySeconds <= realSecondsMax ? 'real' : undefined;
 }
 
 /** The jobs for these files, which are compiled into `tests`. It writes a file for each group, which imports its members. */

@@ -15,12 +15,13 @@ export function isShortened(tests: string, file: string): boolean {
   return textsOf(tests, `${file}.test.js`, 'harness/tools.js').some((text) => quickSign.test(text));
 }
 
-/** A proposal: the main suite, and as areas the directory that the file mirrors and those that it imports. */
+/** A proposal: the quick suite, and as areas the directory that the file mirrors and those that it imports. */
 export function newRow(tests: string, file: string): Row {
   const path = `test/${file}.test.ts`;
   const imported = importsOf(path, readFileSync(path, 'utf8')).filter((name) => !name.startsWith('test/'));
   const areas = [...new Set([file, ...imported].map(dirname))].filter((area) => area !== '.' && existsSync(area));
-  return { file, suites: isShortened(tests, file) ? ['main', 'rest'] : ['main'], seconds: 1, busySeconds: 1, areas };
+  const row = { file, suites: ['quick'], seconds: 1, busySeconds: 1, areas };
+  return isShortened(tests, file) ? { ...row, suites: ['quick', 'rest'], shortSeconds: 1 } : row;
 }
 
 /** The rows with the durations of the jobs that have passed. The files of a group share its time evenly. */
@@ -33,8 +34,10 @@ export function withDurations(
     const job = jobs.find((each) => each.rows.includes(row));
     const outcome = files.get(job?.path ?? '');
     if (!job || !outcome?.duration || outcome.problems.length > 0) return row;
-    if (isQuick && row.suites.includes('rest')) return row;
-    const { seconds, busySeconds } = outcome.duration;
-    return { ...row, seconds: seconds / job.rows.length, busySeconds: busySeconds / job.rows.length };
+    const seconds = outcome.duration.seconds / job.rows.length;
+    const busySeconds = outcome.duration.busySeconds / job.rows.length;
+    if (isQuick && row.suites.includes('rest')) return { ...row, shortSeconds: busySeconds };
+    // A file that has skipped all its tests has not shown what it costs.
+    return outcome.passed === 0 ? row : { ...row, seconds, busySeconds };
   });
 }

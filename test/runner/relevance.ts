@@ -50,7 +50,8 @@ function relevanceOf({ areas, file }: Row, changed: string, reached: ReadonlyMap
   if (!changed.endsWith('.ts') && changed.startsWith(`test/${dirname(file)}/`)) best = 0.3;
   for (const [index, area] of areas.entries()) {
     for (const [path, closeness] of reached) {
-      const share = path === area ? 1 : dirname(path) === area ? 0.5 : path.startsWith(`${area}/`) ? 0.3 : 0;
+      const isBelow = area === '.' || path.startsWith(`${area}/`);
+      const share = path === area ? 1 : !isBelow ? 0 : path.includes('/', area.length + 1) ? 0.3 : 0.5;
       best = Math.max(best, (share * closeness) / (1 + index / 6));
     }
   }

@@ -51,7 +51,7 @@ test.serial('nothing is repeated unless it is asked for', async (t) => {
   t.is(runsOf('cluster/a'), 1);
 });
 
-test.serial('a file of the main suite is not repeated, and fails the run', async (t) => {
+test.serial('a short file is not repeated, and fails the run', async (t) => {
   const { run, runsOf } = smallProject(t, { 'dns/a': [fails], 'cluster/b': [fails] });
   t.is((await run(repeats)).code, 1);
   t.deepEqual(['dns/a', 'cluster/b'].map(runsOf), [1, 1]);

@@ -1,11 +1,12 @@
 // Runs test files, and decides which of them count as failed. It repeats a failed file of the long
 // suites where that is asked for, and tells results.ts about each file as soon as it has ended.
 
-import { readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { downloadFor } from './downloads.ts';
 import { type Job, pathWith } from './groups.ts';
-import { notePassed, noteResult } from './results.ts';
+import { hasPassedIn, notePassed, noteResult } from './results.ts';
 import { type AvaOptions, type FileOutcome, runAva } from './run-ava.ts';
+import { isShort, type Row, shardOf } from './table.ts';
 
 export interface RunOptions extends Pick<AvaOptions, 'withinMs' | 'failsFast'> {
   /** Short loops, and no other products. */
@@ -34,8 +35,8 @@ function take(name: string): string | undefined {
 }
 
 /** run.ts describes these variables. */
-export const settings = { countsFile: take('COUNTS'), stage: take('STAGE'), shard: take('SHARD') };
-const [skipsFile, repeatSeconds] = [take('SKIPS'), take('REPEAT_SECONDS')];
+export const settings = { stage: take('STAGE'), shard: take('SHARD'), records: take('RECORD') !== undefined };
+const [countsFile, skipsFile, repeatSeconds] = [take('COUNTS'), take('SKIPS'), take('REPEAT_SECONDS')];
 /** Where the tests are compiled to. */
 export const tests = `${process.env.ROLLCALL_DIST ?? 'dist'}/test`;
 
@@ -48,6 +49,15 @@ const isExpected = (skip: string): boolean => expectedSkips.some((pattern) => pa
 
 function failuresOf({ problems, skips }: FileOutcome): string[] {
   return [...problems, ...skips.filter((title) => !isExpected(title)).map((title) => `unexpected skip: ${title}`)];
+}
+
+/** The rows of this shard that have not passed in this stage. */
+export function openRows(all: readonly Row[]): Row[] {
+  const own = settings.shard ? shardOf(all, settings.shard) : all;
+  const hasPassed = settings.stage ? hasPassedIn(settings.stage) : () => false;
+  const open = all.filter((row) => own.includes(row) && !hasPassed(row.file));
+  if (open.length < own.length) console.log(`${own.length - open.length} files have passed before, and are left out`);
+  return open;
 }
 
 /** Starts the jobs in this order. */
@@ -70,10 +80,18 @@ export async function runJobs(jobs: readonly Job[], options: RunOptions = {}): P
       if (!hasFailed && settings.stage) notePassed(settings.stage, file);
     }
   };
+  const begunMs = performance.now();
   const unprepared = await downloadFor(isQuick ? [] : jobs.flatMap(({ rows }) => rows.map(({ file }) => file)));
+  const withinMs = options.withinMs && Math.max(1, options.withinMs - (performance.now() - begunMs));
   const paths = jobs.map(({ path }) => path);
   const fileCount = avaArgs.length === 0 ? jobs.length : undefined;
-  const { files, problems, notes } = await runAva([...avaArgs, ...paths], { ...options, env, fileCount, onOutcome });
+  const { files, problems, notes } = await runAva([...avaArgs, ...paths], {
+    ...options,
+    env,
+    fileCount,
+    onOutcome,
+    withinMs,
+  });
   problems.push(...unprepared);
   if (repeatSeconds && problems.length === 0) notes.push(...(await repeatFailed(jobs, files, { env, onOutcome })));
   const outcomes = [...files.values()];
@@ -101,7 +119,7 @@ async function repeatFailed(
 ): Promise<string[]> {
   const failing = [...files].filter(([, outcome]) => failuresOf(outcome).length > 0);
   const mayRepeat = ([path, { skips }]: [string, FileOutcome]): boolean =>
-    skips.every(isExpected) && jobs.some((job) => job.path === path && job.rows[0]?.suites[0] !== 'main');
+    skips.every(isExpected) && jobs.some((job) => job.path === path && !job.rows.some(isShort));
   const inShort = (texts: readonly string[]): string => texts.join('; ').slice(0, 300);
   const notes: string[] = [];
   let refusal: string | undefined;
@@ -130,11 +148,18 @@ async function repeatFailed(
   return notes;
 }
 
-/** The failures and notes again, because what CI keeps of a long output may begin after them. */
-export function summaryOf({ failures, notes }: Pick<Verdict, 'failures' | 'notes'>): string[] {
-  return [...failures.map((failure) => `failed: ${failure}`), ...notes];
-}
-
-export function countsOf({ passed, failures, skips }: Pick<Verdict, 'passed' | 'failures' | 'skips'>): string {
-  return `${passed} passed, ${failures.length} failed${skips.length > 0 ? `, ${skips.length} skipped` : ''}`;
+/** Ends the output with the failures and notes again, because what CI keeps of a long output may begin after them. */
+export function conclude({ failures, notes, passed, skips }: Omit<Verdict, 'files'>): void {
+  const summary = [...failures.map((failure) => `failed: ${failure}`), ...new Set(notes)].flatMap((it) =>
+    it.split('\n'),
+  );
+  if (countsFile) {
+    appendFileSync(
+      countsFile,
+      `${[`${passed} ${failures.length}`, ...summary.map((line) => `0 0 ${line}`)].join('\n')}\n`,
+    );
+  }
+  const counts = `${passed} passed, ${failures.length} failed${skips.length > 0 ? `, ${skips.length} skipped` : ''}`;
+  console.log([...summary, counts].join('\n'));
+  process.exitCode = failures.length > 0 ? 1 : 0;
 }

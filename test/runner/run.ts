@@ -1,6 +1,6 @@
 // Chooses the test files of a run, prints the ten slowest, and ends with the line `N passed, N failed`.
 //
-//     run.mjs                    the main suite, with short loops and without other products
+//     run.mjs                    the quick suite, with short loops and without other products
 //     run.mjs --full[=SUITE,…]   the suites of test/files.tsv but `machines`, or these, with nothing left out
 //     run.mjs FILE… [OPTION…]    these files, as source or compiled, with ava's options (--match)
 //     run.mjs --record …         the same, and writes the durations and new files into the table
@@ -12,24 +12,14 @@
 //     ROLLCALL_TEST_REPEAT_SECONDS   failed long files run once more, for this long in all
 //     ROLLCALL_TEST_STAGE            files that have passed under this name are left out
 //     ROLLCALL_TEST_SHARD            only this part of the files runs, such as 2/4
+//     ROLLCALL_TEST_RECORD           the durations are written into the table
 
-import { appendFileSync, existsSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
 import { type Job, jobOf, jobsOf } from './groups.ts';
 import { newRow, withDurations } from './record.ts';
-import { hasPassedIn } from './results.ts';
-import { countsOf, runJobs, settings, summaryOf, tests, type Verdict } from './run-jobs.ts';
-import {
-  checkRows,
-  longestFirst,
-  type Row,
-  readTable,
-  rowsOf,
-  shardOf,
-  suites,
-  testFiles,
-  writeTable,
-} from './table.ts';
+import { conclude, openRows, runJobs, settings, tests, type Verdict } from './run-jobs.ts';
+import { checkRows, longestFirst, type Row, readTable, rowsOf, suites, testFiles, writeTable } from './table.ts';
 
 // When `| head` has seen enough, the tests go on: they end the processes that they have started.
 process.stdout.on('error', () => {});
@@ -47,15 +37,8 @@ function fileOf(argument: string): string | undefined {
 
 function suiteJobs(table: readonly Row[]): Job[] {
   checkRows(table, testFiles());
-  const all = rowsOf(
-    table,
-    isQuick ? ['main'] : (full![1]?.split(',') ?? suites.filter((name) => name !== 'machines')),
-  );
-  const own = settings.shard ? shardOf(all, settings.shard) : all;
-  const hasPassed = settings.stage ? hasPassedIn(settings.stage) : () => false;
-  const open = all.filter((row) => own.includes(row) && !hasPassed(row.file));
-  if (open.length < own.length) console.log(`${own.length - open.length} files have passed before, and are left out`);
-  return jobsOf(tests, open);
+  const names = isQuick ? ['quick'] : (full![1]?.split(',') ?? suites.filter((name) => name !== 'machines'));
+  return jobsOf(tests, openRows(rowsOf(table, names)));
 }
 
 function printSlowest({ files }: Verdict): void {
@@ -83,16 +66,10 @@ async function run(): Promise<Verdict> {
   }
   const verdict = await runJobs(jobs, { isQuick, avaArgs });
   printSlowest(verdict);
-  if (records) writeTable(withDurations([...new Set([...table, ...named])], jobs, { ...verdict, isQuick }));
+  if (records || settings.records)
+    writeTable(withDurations([...new Set([...table, ...named])], jobs, { ...verdict, isQuick }));
   const isEmpty = verdict.passed + verdict.skips.length + verdict.failures.length === 0;
   return isEmpty ? { ...verdict, failures: ['no test has run'] } : verdict;
 }
 
-const verdict = await run().catch((error: Error) => ({ passed: 0, skips: [], failures: [error.message], notes: [] }));
-const summary = summaryOf(verdict).flatMap((text) => text.split('\n'));
-if (settings.countsFile) {
-  const lines = [`${verdict.passed} ${verdict.failures.length}`, ...summary.map((line) => `0 0 ${line}`)];
-  appendFileSync(settings.countsFile, `${lines.join('\n')}\n`);
-}
-console.log([...summary, countsOf(verdict)].join('\n'));
-process.exitCode = verdict.failures.length > 0 ? 1 : 0;
+conclude(await run().catch((error: Error) => ({ passed: 0, skips: [], failures: [error.message], notes: [] })));

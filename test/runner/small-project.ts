@@ -12,7 +12,7 @@ export const hangs = 'setInterval(() => {}, 1_000); await new Promise(() => {});
 /** The code that a file's second test runs the first time, and later. */
 export type Attempts = readonly [first: string, later?: string];
 
-/** Files below `cluster` are in the suite `long` and have the area `server`; the others are in `main`. */
+/** Files below `cluster` are in the suite `long` and have the area `server`; the others are `quick`, and have `dns`. */
 export function smallProject(t: Scope, files: Readonly<Record<string, Attempts>>, timeout = '2m') {
   const directory = temporaryDirectory(t);
   const write = (path: string, text: string): void => {
@@ -29,8 +29,10 @@ export function smallProject(t: Scope, files: Readonly<Record<string, Attempts>>
     const require = [${JSON.stringify(join(import.meta.dirname, 'file-process.js'))}];
     export default { files: ['dist/**/*.test.js'], workerThreads: false, require, timeout: '${timeout}', ...runnerSettings };`,
   );
+  const suitesOf = (name: string) =>
+    name.startsWith('cluster/gate') ? 'long gate' : name.startsWith('cluster/') ? 'long' : 'quick';
   const rows = Object.keys(files).map(
-    (name) => `${name}\t${name.startsWith('cluster/') ? 'long' : 'main'}\t1\t1\tserver`,
+    (name) => `${name}\t${suitesOf(name)}\t1\t1\t-\t${name.startsWith('cluster/') ? 'server' : 'dns'}`,
   );
   write('test/files.tsv', ['file', ...rows].join('\n'));
   for (const [name, [first, later = '']] of Object.entries(files)) {
@@ -52,18 +54,31 @@ export function smallProject(t: Scope, files: Readonly<Record<string, Attempts>>
   for (const path of ['.ci', 'deploy/package/parts.json'])
     cpSync(join(root, path), join(directory, path), { recursive: true });
   symlinkSync(join(root, 'test/run.mjs'), join(directory, 'test/run.mjs'));
+  write('dist/test/runner/check.js', `import '${pathToFileURL(join(import.meta.dirname, 'check.js'))}';`);
   // A stage of CI asks npx for its version of Node.js.
   write('programs/npx', `#!/bin/sh\necho '${process.execPath}'\n`);
   const inside = (command: readonly string[], env: Record<string, string> = {}) =>
     execute('sh', ['-c', 'cd "$0" && exec "$@"', directory, ...command], { env, timeoutMs: 200_000 });
+  const ci = (...args: string[]) =>
+    inside(['.ci/run', ...args], { PATH: `${join(directory, 'programs')}:${process.env.PATH}` });
   return {
     directory,
     write,
     inside,
     run: (env: Record<string, string> = {}) => inside([process.execPath, 'test/run.mjs', '--full'], env),
     check: (...args: string[]) => inside([process.execPath, join(import.meta.dirname, 'check.js'), ...args]),
-    ci: (...args: string[]) =>
-      inside(['.ci/run', ...args, 'packaged_node'], { PATH: `${join(directory, 'programs')}:${process.env.PATH}` }),
+    ci,
+    /** One stage of the full run. */
+    full: (...args: string[]) => ci('--full', ...args, 'packaged_node'),
+    /** Changes the file, and resolves with the new commit. */
+    async commit(path: string): Promise<string> {
+      write(path, String(Math.random()));
+      const git = 'git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false';
+      const script = `git init -qb main; git add -A && ${git} commit -qm test && git rev-parse HEAD`;
+      const { code, stderr, stdout } = await inside(['sh', '-c', script]);
+      if (code !== 0) throw new Error(stderr);
+      return stdout;
+    },
     runsOf(name: string): number {
       const runs = join(directory, `dist/test/${name}.test.js.runs`);
       return existsSync(runs) ? readFileSync(runs).length : 0;

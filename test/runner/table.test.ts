@@ -7,6 +7,7 @@ import { root } from '../docs/project-files.ts';
 import { jobOf } from './groups.ts';
 import { isShortened, withDurations } from './record.ts';
 import { checkRows, readTable, rowsOf, shardOf, suites, testFiles } from './table.ts';
+import { exceededBudgets } from './tiers.ts';
 
 const rows = readTable(root);
 
@@ -18,23 +19,43 @@ test('each test file has exactly one row', (t) => {
   t.is(rowsOf(rows, suites).length, files.length);
 });
 
-test('every area exists, and every long file has one', (t) => {
+test('every area exists, and every file has one', (t) => {
   const missing = rows.flatMap(({ areas, file }) =>
     areas.filter((it) => !existsSync(join(root, it))).map((it) => `${file}: ${it}`),
   );
   t.deepEqual(missing, []);
   t.deepEqual(
-    rowsOf(rows, ['long', 'packages']).filter(({ areas }) => areas.length === 0),
+    rows.filter(({ areas }) => areas.length === 0),
     [],
   );
 });
 
 test('each file of which `npm test` runs only a part is in the selection rest', (t) => {
   const tests = join(import.meta.dirname, '..');
-  const lost = rowsOf(rows, ['main']).filter(
+  const lost = rowsOf(rows, ['quick']).filter(
     ({ file, suites }) => !suites.includes('rest') && isShortened(tests, file),
   );
   t.deepEqual(lost, []);
+});
+
+test('each tier keeps its budget of processor time', (t) => {
+  t.deepEqual(exceededBudgets(rows), []);
+  const withMore = (...suites: string[]) =>
+    exceededBudgets([...rows, { file: 'new', suites, seconds: 120, busySeconds: 120, areas: [] }]).join();
+  t.regex(withMore('quick'), /^the files of npm cit take /);
+  t.regex(withMore('long', 'gate'), /^the files of \.ci\/run take /);
+  t.is(withMore('long'), '');
+});
+
+test('npm test has tests of every part, and runs the main job', (t) => {
+  const quick = rowsOf(rows, ['quick']).map(({ file }) => file);
+  const parts = 'agent bin cli common contract dashboard deploy dns docs proxy registry server simulation sync ui';
+  for (const part of parts.split(' '))
+    t.true(
+      quick.some((file) => file.startsWith(`${part}/`)),
+      part,
+    );
+  t.true(quick.includes('smoke/dev'));
 });
 
 test('each file is in exactly one shard, and the shards take about as long', (t) => {
@@ -56,7 +77,7 @@ test('each file is in exactly one shard, and the shards take about as long', (t)
 
 test('a record takes only the durations of files that have run whole and passed', (t) => {
   const [a, b, failed, shortened, absent] = ['a', 'b', 'c', 'd', 'e'].map((file) => {
-    return { file, suites: file === 'd' ? ['main', 'rest'] : ['main'], seconds: 1, busySeconds: 1, areas: [] };
+    return { file, suites: file === 'd' ? ['quick', 'rest'] : ['quick'], seconds: 1, busySeconds: 1, areas: [] };
   });
   const jobs = [jobOf('group', [a!, b!]), jobOf('c', [failed!]), jobOf('d', [shortened!])];
   const outcome = { passed: 1, skips: [], problems: [], hasEnded: true, duration: { seconds: 8, busySeconds: 4 } };
@@ -66,4 +87,5 @@ test('a record takes only the durations of files that have run whole and passed'
     recorded.map((row) => `${row.seconds} ${row.busySeconds}`),
     ['4 2', '4 2', '1 1', '1 1', '1 1'],
   );
+  t.is(recorded[3]!.shortSeconds, 4);
 });

@@ -5,9 +5,9 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Each file is in exactly one of these. */
-export const suites = ['main', 'long', 'packages', 'machines'] as const;
-/** Files of any suite that CI runs again, with other programs. */
-export const selections = ['rest', 'proxy', 'edge-on-etcd'] as const;
+export const suites = ['quick', 'main', 'long', 'nightly', 'machines'] as const;
+/** Files of any suite that a stage of CI runs. */
+export const selections = ['gate', 'rest', 'proxy', 'edge-on-etcd'] as const;
 
 export interface Duration {
   /** From start to end, beside other files on two cores. */
@@ -21,17 +21,19 @@ export interface Row extends Duration {
   readonly file: string;
   /** The file's suite, and then its selections. */
   readonly suites: readonly string[];
+  /** The processor time in `npm test`, if that runs only a part of the file. */
+  readonly shortSeconds?: number | undefined;
   /** Directories and files of the project that the file tests. The most important come first. */
   readonly areas: readonly string[];
 }
 
 const path = 'test/files.tsv';
-const heading = 'file\tsuites\tseconds\tbusy\tareas';
+const heading = 'file\tsuites\tseconds\tbusy\tshort\tareas';
 
 export function readTable(root = '.'): Row[] {
   const [, ...lines] = readFileSync(join(root, path), 'utf8').trimEnd().split(/\r?\n/);
   return lines.map((line, index) => {
-    const [file = '', names = '', seconds, busy, areas = ''] = line.split('\t');
+    const [file = '', names = '', seconds, busy, short, areas = ''] = line.split('\t');
     const row = { file, suites: names.split(' '), seconds: Number(seconds), busySeconds: Number(busy) };
     const [suite, ...again] = row.suites;
     const refuse = (problem: string): Error => new Error(`${path}:${index + 2}: ${problem}`);
@@ -40,15 +42,21 @@ export function readTable(root = '.'): Row[] {
       throw refuse(`only these may follow the suite: ${selections.join(', ')}`);
     }
     if (!(row.seconds > 0 && row.busySeconds > 0)) throw refuse('both durations must be positive, with tabs between');
-    return { ...row, areas: areas.match(/\S+/g) ?? [] };
+    const shortSeconds = short === '-' ? undefined : Number(short);
+    if (again.includes('rest') ? !(shortSeconds! > 0) : shortSeconds !== undefined) {
+      throw refuse('"short" must be positive in the selection rest, and "-" elsewhere');
+    }
+    return { ...row, shortSeconds, areas: areas.match(/\S+/g) ?? [] };
   });
 }
 
 export function writeTable(rows: readonly Row[]): void {
-  const tenths = (seconds: number): string => Math.max(0.1, seconds).toFixed(1);
-  const lines = rows.map((row) =>
-    [row.file, row.suites.join(' '), tenths(row.seconds), tenths(row.busySeconds), row.areas.join(' ')].join('\t'),
-  );
+  const tenths = (seconds: number | undefined): string =>
+    seconds === undefined ? '-' : Math.max(0.1, seconds).toFixed(1);
+  const lines = rows.map((row) => {
+    const durations = [row.seconds, row.busySeconds, row.shortSeconds].map(tenths);
+    return [row.file, row.suites.join(' '), ...durations, row.areas.join(' ')].join('\t');
+  });
   writeFileSync(path, `${[heading, ...lines.sort()].join('\n')}\n`);
 }
 
@@ -72,6 +80,11 @@ export function rowsOf(rows: readonly Row[], names: readonly string[]): Row[] {
   const known: readonly string[] = [...suites, ...selections];
   if (!names.every((name) => known.includes(name))) throw new Error(`the suites are ${known.join(', ')}`);
   return rows.filter((row) => row.suites.some((name) => names.includes(name)));
+}
+
+/** Such a file may share a process with others, and CI never repeats it. */
+export function isShort({ suites: [suite] }: Row): boolean {
+  return suite === 'quick' || suite === 'main';
 }
 
 /** The rows of one shard, such as `2/4`. Each row is in one shard, and all shards take about as long. */
