@@ -1,0 +1,30 @@
+// Each simulator and the fuzzer, as a developer starts them, on the seeds from ROLLCALL_TEST_SEED on. A full run
+// of CI chooses a new one, so every night tries schedules that no test has had.
+
+import { join } from 'node:path';
+import test from 'ava';
+import { execute } from '../harness/rollcall.ts';
+
+const seed = process.env.ROLLCALL_TEST_SEED ?? '1';
+const timeoutMs = 20 * 60_000;
+
+for (const [script, ...flags] of [
+  'simulation/simulate.js --count=20',
+  'simulation/simulate.js --count=10 --proxied',
+  'simulation/simulate.js --count=10 --secured',
+  'simulation/simulate.js --count=3 --greedy',
+  'simulation/simulate.js --count=2 --crowd',
+  'simulation/simulate.js --count=15 --edge',
+  'simulation/simulate.js --count=5 --sites',
+  'simulation/simulate.js --count=15 --api',
+  'simulation/simulate.js --count=15 --intentions',
+  'simulation/simulate.js --count=5 --join',
+  'fuzz/fuzz.js --count=100000',
+].map((line) => line.split(' '))) {
+  test.serial(`new seeds: ${script} ${flags.join(' ')}`, async (t) => {
+    t.timeout(timeoutMs);
+    const args = [join(import.meta.dirname, '..', script!), `--seed=${seed}`, ...flags];
+    const { code, stderr, stdout } = await execute(process.execPath, args, { timeoutMs });
+    t.is(code, 0, `${stdout}${stderr}`.slice(-4_000));
+  });
+}
