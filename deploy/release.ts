@@ -87,7 +87,8 @@ Rollcall ${version} is committed and tagged here. To publish it:
   git push --follow-tags origin ${branch}
   attach all files of dist/packages to the release v${version}, with SHA256SUMS and sbom.json
   for each dist/packages/rollcall-*.tgz, those of the stores first: npm publish FILE
-Then begin the next version: add "## NEXT (unreleased)" at the top of ${changelog}.`;
+Then begin the next version: add "## NEXT (unreleased)" at the top of ${changelog},
+and set lastRelease in test/harness/releases.ts to the commit of v${version}.`;
 }
 
 if (process.argv[1] === import.meta.filename) {

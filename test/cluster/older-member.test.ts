@@ -1,17 +1,16 @@
-// A cluster with a member of version 0.1, which does not check what users may do. Needs a checkout
-// of that version (commit 50371cf), built, at the path in ROLLCALL_OLDER.
+// A cluster with a member of version 0.1, which does not check what users may do.
 
-import { join } from 'node:path';
+import { cpSync } from 'node:fs';
 import { runToEnd } from '../cli/verb-run.ts';
 import { type ClusterMember, memberArgs, TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
+import { inTime } from '../harness/next-event.ts';
+import { missingRelease, releaseBin, releaseWithoutAuth } from '../harness/releases.ts';
 import { type Running, type Scope, spawnProgram } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
 
-const checkout = process.env.ROLLCALL_OLDER;
-
 function startOlder(t: Scope, cluster: TestCluster, member: ClusterMember): Running {
-  const program = join(checkout!, 'bin', 'rollcall');
+  const program = releaseBin(releaseWithoutAuth);
   const args = [...memberArgs(member), `--initial-cluster=${cluster.initialCluster}`];
   member.process = spawnProgram(t, [process.execPath, program, ...args]);
   return member.process;
@@ -19,7 +18,7 @@ function startOlder(t: Scope, cluster: TestCluster, member: ClusterMember): Runn
 
 const asRoot = ['--user=root:secret'];
 
-testUnless(checkout === undefined ? 'ROLLCALL_OLDER is not set' : undefined)(
+testUnless(missingRelease(releaseWithoutAuth))(
   'authentication is enabled only without members of version 0.1, and then none can join or return',
   async (t) => {
     t.timeout(240_000);
@@ -44,6 +43,8 @@ testUnless(checkout === undefined ? 'ROLLCALL_OLDER is not set' : undefined)(
     t.regex((await run(one, 'auth', 'enable')).stderr, unknown);
 
     await process.end('SIGTERM');
+    const asItWas = { ...old, directory: `${old.directory}-before` };
+    cpSync(old.directory, asItWas.directory, { recursive: true });
     await cluster.startMember(old);
     await succeed(one, 'user', 'delete', 'root');
     await succeed(one, 'user', 'add', 'root:secret');
@@ -53,6 +54,11 @@ testUnless(checkout === undefined ? 'ROLLCALL_OLDER is not set' : undefined)(
 
     await old.process!.end('SIGTERM');
     process = startOlder(t, cluster, old);
+    t.is((await inTime('the end of the older version', process.ended)).code, 1);
+    t.regex(process.output(), /authentication on: needs 0\.2\.0/);
+
+    // Its data from before the upgrade has no such mark, so the other members must refuse it.
+    process = startOlder(t, cluster, asItWas);
     const reason = 'authentication is enabled, and the older member does not know it';
     for (const side of [one.process!, two.process!, process]) {
       await eventually(

@@ -15,7 +15,7 @@ import { PutRequest, RangeRequest } from '../../common/wire/api/generated/messag
 import { runToEnd } from '../cli/verb-run.ts';
 import { eventually } from './eventually.ts';
 import { freePorts } from './free-ports.ts';
-import { memoryDirectory, type Running, type Scope, spawnRollcall, startRollcall } from './rollcall.ts';
+import { memoryDirectory, type Running, rollcallBin, type Scope, spawnProgram, startRollcall } from './rollcall.ts';
 
 export const call = () => outgoingCall({ timeoutMs: 30_000, peer: 'test' });
 
@@ -26,6 +26,8 @@ export class Machine {
   readonly endpoint: string;
   readonly args: readonly string[];
   process!: Running;
+  /** The bin/rollcall of its next start. */
+  bin = rollcallBin;
 
   constructor(scope: Scope, directory: string, endpoint: string, args: readonly string[]) {
     this.#scope = scope;
@@ -35,12 +37,12 @@ export class Machine {
   }
 
   async start(...more: string[]): Promise<this> {
-    this.process = await startRollcall(this.#scope, [...this.args, ...more]);
+    this.process = await startRollcall(this.#scope, [...this.args, ...more], { bin: this.bin });
     return this;
   }
 
   spawn(...more: string[]): Running {
-    this.process = spawnRollcall(this.#scope, [...this.args, ...more]);
+    this.process = spawnProgram(this.#scope, [process.execPath, this.bin, ...this.args, ...more]);
     return this.process;
   }
 

@@ -70,9 +70,13 @@ export function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): 
 export async function startRollcall(
   t: Scope,
   args: readonly string[],
-  { readyLines = 1, env = {} }: { readyLines?: number; env?: Record<string, string> } = {},
+  {
+    readyLines = 1,
+    env = {},
+    bin = rollcallBin,
+  }: { readyLines?: number; env?: Record<string, string>; bin?: string } = {},
 ): Promise<Running> {
-  const running = spawnRollcall(t, args, env);
+  const running = spawnProgram(t, [process.execPath, bin, ...args], env);
   await eventually(
     () => `rollcall ${args.join(' ')} is not ready:\n${running.output()}`,
     async () => {
