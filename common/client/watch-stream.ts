@@ -99,7 +99,7 @@ export class WatchStream {
   #askedAtMs: number | undefined;
   /** The request that was answered last on this stream. */
   #askedBeforeMs = Number.POSITIVE_INFINITY;
-  /** After a late answer, the member may have been paused, and not know yet that it has no leader. */
+  /** After a late answer or a lost stream, the member may have been paused, and not know yet that it has no leader. */
   #doubtedUntilMs = Number.NEGATIVE_INFINITY;
   #currentAtMs = Number.NEGATIVE_INFINITY;
   /** Undefined while the server answers. */
@@ -269,6 +269,7 @@ export class WatchStream {
   #message(response: WatchResponse): void {
     const { canceled, created } = response;
     this.#lastHeardMs = this.#silentSinceMs = this.#clock.monotonicMs();
+    if (this.#lostAtMs !== undefined) this.#doubtedUntilMs = this.#lastHeardMs + leaderlessMs;
     this.#lostAtMs = undefined;
     if (this.#wentBack(response)) {
       this.drop(new Error('the server of the watch stream has gone back in its history'));
