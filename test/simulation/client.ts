@@ -24,6 +24,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import type { CallEnd, Caller, SimServer } from './caller.ts';
 import type { Credentials } from './credentials.ts';
+import { errorExcuses } from './excuses.ts';
 import type { Floor, History } from './history.ts';
 import { demand, type Journal } from './journal.ts';
 import type { LeaseBook } from './lease-book.ts';
@@ -152,7 +153,8 @@ export class SimClient {
    * defect.
    */
   private checkError(line: string, error: Error): void {
-    if (this.parts.isProxied && error instanceof TransportError) return;
+    const { isProxied, journal } = this.parts;
+    if (isProxied && journal.excuses.note(errorExcuses, error instanceof TransportError && 'proxyTransport')) return;
     const key = errorKeyOf(error);
     demand(key !== undefined && key !== 'corrupt', () => `${line} failed: ${error.stack}`);
   }

@@ -43,7 +43,7 @@ export class SimCluster {
     const { world, timeline, random, journal } = parts;
     this.parts = parts;
     this.truth = new Truth(() => timeline.nowMs, parts.onLeaseEnd);
-    this.invariants = new Invariants(this.truth);
+    this.invariants = new Invariants(this.truth, journal.excuses);
     this.network = new SimNetwork(world.network, timeline, seededRandom(random.below(2 ** 31)), journal);
     this.around = {
       world,

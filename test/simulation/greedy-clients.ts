@@ -8,6 +8,8 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type CallEnd, type Caller, callFrom, type SimServer } from './caller.ts';
 import { keyPrefix } from './client.ts';
 import type { SimCluster } from './cluster.ts';
+import type { ExcuseCounts } from './excuse-counts.ts';
+import { modestExcuses } from './excuses.ts';
 import { Breach } from './journal.ts';
 import type { Timeline } from './timeline.ts';
 
@@ -28,6 +30,7 @@ export interface GreedyParts {
   readonly caller: Caller;
   readonly timeline: Timeline;
   readonly random: Random;
+  readonly excuses: ExcuseCounts;
 }
 
 export class GreedyClients {
@@ -94,7 +97,7 @@ export class GreedyClients {
 
   /** It has the address of the greedy ones, as an agent has that of a script on its host. */
   #askModestly(elections: number): void {
-    const { caller, cluster, isCalm, random, timeline } = this.#parts;
+    const { caller, cluster, excuses, isCalm, random, timeline } = this.#parts;
     if (this.#isStopped) return;
     const call = callFrom('10.0.0.1:100');
     const calls = {
@@ -107,8 +110,9 @@ export class GreedyClients {
     const ended = (end: CallEnd<unknown>): void => {
       if (this.#isStopped) return;
       const what = end.kind === 'error' ? end.error.message : `no answer in ${answerMsMax} ms`;
+      const isExcused = excuses.note(modestExcuses, end.kind !== 'answer' && !isCalm && 'faults');
       if (end.kind === 'answer') this.modestAnswers++;
-      else if (isCalm) cluster.fail(new Breach(`a modest ${name} at ${server.name} got ${what}`));
+      else if (!isExcused) cluster.fail(new Breach(`a modest ${name} at ${server.name} got ${what}`));
       if (isCalm && cluster.invariants.elections > elections)
         cluster.fail(new Breach('clients have caused an election'));
       timeline.after(modestPauseMs, () => this.#askModestly(elections));

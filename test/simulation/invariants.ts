@@ -6,6 +6,8 @@ import { AlarmType } from '../../common/wire/api/generated/messages.ts';
 import type { PeerMessage } from '../../server/peer/peer-message.ts';
 import { Raft } from '../../server/raft/raft.ts';
 import type { Ready } from '../../server/raft/types.ts';
+import type { ExcuseCounts } from './excuse-counts.ts';
+import { commitExcuses, logExcuses, stateExcuses } from './excuses.ts';
 import { demand } from './journal.ts';
 import type { SimMember } from './member.ts';
 import type { SimProcess } from './process.ts';
@@ -36,13 +38,15 @@ interface Seen {
 export class Invariants {
   elections = 0;
   private readonly truth: Truth;
+  private readonly excuses: ExcuseCounts;
   private readonly leaders = new Map<number, bigint>();
   private readonly promises = new Map<bigint, Promises>();
   /** Logical sizes by applied index, as reported by the first member that reached it. */
   private readonly sizes = new Map<number, number>();
   private readonly seen = new WeakMap<SimProcess, Seen>();
 
-  constructor(truth: Truth) {
+  constructor(truth: Truth, excuses: ExcuseCounts) {
+    this.excuses = excuses;
     this.truth = truth;
   }
 
@@ -83,17 +87,19 @@ export class Invariants {
     if (vote !== undefined && raft.currentTerm === vote.term) {
       demand(raft.vote === vote.to, () => `${member.name} has forgotten its vote in term ${vote.term}`);
     }
-    // If it has been in a later term, a later leader may have replaced the end of its log.
-    if (log === undefined || raft.currentTerm !== log.term) return;
+    if (log === undefined) return;
     const { index, entryTerm } = log;
+    const found = raft.log.termAt(index);
+    const isSame = found === undefined || entryTerm === 0 || found === entryTerm;
+    const isKept = isSame && index <= raft.log.lastIndex;
+    if (this.excuses.note(logExcuses, !isKept && raft.currentTerm !== log.term && 'laterTerm')) return;
     const ends = `its log is (${raft.log.firstIndex - 1}, ${raft.log.lastIndex}]`;
     demand(
       index <= raft.log.lastIndex,
       () => `${member.name} has lost entry ${index}, which it had acknowledged: ${ends}`,
     );
-    const found = raft.log.termAt(index);
     demand(
-      found === undefined || entryTerm === 0 || found === entryTerm,
+      isSame,
       () => `${member.name} has another entry at ${index} (term ${found}) than it had acknowledged (term ${entryTerm})`,
     );
   }
@@ -140,13 +146,16 @@ export class Invariants {
       this.leaders.set(now.term, member.id);
     } else demand(known === member.id, () => `term ${now.term} has two leaders: ${member.name} is the second`);
     demand(raft.voters.has(member.id), () => `${member.name} leads in term ${now.term} and is no voter`);
-    if (before?.leads !== true || before.commit === now.commit || before.voters !== now.voters) return;
+    if (before === undefined || before.commit === now.commit) return;
     // It may know from its voters that an entry of an earlier term is committed; entries of its own
     // term must be counted.
-    if (before.term !== now.term || raft.log.termAt(now.commit) !== now.term) return;
+    const isSteady = before.leads && before.voters === now.voters && before.term === now.term;
+    const mustCount = isSteady && raft.log.termAt(now.commit) === now.term;
     const holders = [...raft.voters].filter((voter) => this.holds(member, voter, now)).length;
+    const hasMajority = 2 * holders > raft.voters.size;
+    if (this.excuses.note(commitExcuses, !hasMajority && !mustCount && 'uncounted')) return;
     demand(
-      2 * holders > raft.voters.size,
+      hasMajority,
       () => `${member.name} commits ${now.commit}, which ${holders} of ${raft.voters.size} voters acknowledged`,
     );
   }
@@ -161,7 +170,8 @@ export class Invariants {
     const { raft, store, lessor, membership, alarms } = member.node!;
     const expected = this.truth.summaryAt(raft.log.appliedIndex);
     // Between two steps of an entry, only the answers to clients can be judged.
-    if (expected === undefined || store.whenWhole !== undefined) return;
+    if (this.excuses.note(stateExcuses, (expected === undefined || store.whenWhole !== undefined) && 'midEntry'))
+      return;
     const found = summary({
       revision: store.currentRevision,
       compactRevision: store.compactRevision,

@@ -1,10 +1,12 @@
 // Records events as lines: a hash over all of them (equal seeds give equal hashes) and the last
-// few, which are shown after a failure.
+// few, which are shown after a failure. It also has the run's counts of excuses.
 
 import { createHash } from 'node:crypto';
 import type { LogFields, Logger } from '../../common/log.ts';
+import { ExcuseCounts } from './excuse-counts.ts';
 
 export class Journal {
+  readonly excuses = new ExcuseCounts();
   private readonly hash = createHash('sha256');
   private readonly kept: string[] = [];
   private readonly nowMs: () => number;

@@ -2,12 +2,13 @@
 // runs seeds N, N+1, …, with a proxy in front of the cluster, with users, with agents and readers,
 // with clients of the hosts' HTTP API, with two sites of agents and readers, with machines that join, or with guards.
 // Prints what happened in them and, for the first failure, the reason, the last events and the
-// command that replays it.
+// command that replays it. It also fails if the seeds together use an excuse too often (excuse-counts.ts).
 
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';
 import type { ApiOutcome } from './edge/api/simulation.ts';
 import type { IntentionsOutcome } from './edge/intentions/simulation.ts';
 import type { EdgeOutcome } from './edge/simulation.ts';
+import { ExcuseCounts } from './excuse-counts.ts';
 import type { JoinOutcome } from './join/simulation.ts';
 import { simulateJoin } from './join/simulation.ts';
 import { crowdedWorld, greedyWorld, proxiedWorld, securedWorld } from './options.ts';
@@ -72,10 +73,9 @@ const totals = {
   acknowledged: 0,
   ...(isEdge ? { faults: 0, failovers: 0 } : coreTotals),
   ...((edgeFlag === 'edge' || edgeFlag === 'api') && { requests: 0, jobs: 0, interruptedJobs: 0, oldAnswers: 0 }),
-  ...(edgeFlag === 'intentions' && { admitted: 0, refused: 0, excused: 0, waitMsMax: 0, recoveryMsMax: 0 }),
+  ...(edgeFlag === 'intentions' && { admitted: 0, refused: 0, waitMsMax: 0, recoveryMsMax: 0 }),
 };
-/** With --join: why hosts were without access at the end. */
-const excuses: Record<string, number> = {};
+const excuses = new ExcuseCounts();
 
 function report(failure: SimulationFailure, failed: number): void {
   console.error(failure.last.join('\n'));
@@ -103,9 +103,7 @@ async function run(next: number): Promise<readonly Outcome[]> {
 }
 
 function add(outcome: Outcome): void {
-  for (const [excuse, hosts] of Object.entries('excuses' in outcome ? outcome.excuses : {})) {
-    excuses[excuse] = (excuses[excuse] ?? 0) + hosts;
-  }
+  excuses.add(outcome.excuses);
   if ('elections' in outcome && 'withElection' in totals) {
     if (outcome.elections > 0) totals.withElection++;
     if (outcome.crashes > 0) totals.withCrash++;
@@ -125,7 +123,7 @@ for (let next = seed; next < seed + count; next++) {
   try {
     for (const outcome of await run(next)) {
       add(outcome);
-      if (count === 1) console.log(JSON.stringify(outcome, null, 2));
+      if (count === 1) console.log(JSON.stringify({ ...outcome, excuses: undefined }, null, 2));
     }
   } catch (error) {
     if (!(error instanceof SimulationFailure)) throw error;
@@ -133,11 +131,16 @@ for (let next = seed; next < seed + count; next++) {
     if (values['keep-going']) console.error(error.message);
     else {
       report(error, next);
+      // A pipe takes a long report in parts, and an exit would cut off its end, which has the reason.
+      await new Promise((resolve) => process.stderr.write('', resolve));
       process.exit(1);
     }
   }
 }
 const minutes = (performance.now() - beganMs) / 60_000;
+console.log(excuses.table().sort().join('\n'));
 console.log(JSON.stringify(totals), `${(totals.runs / minutes).toFixed(0)} seeds/minute`);
-if (values.join) console.log(JSON.stringify(excuses));
-process.exitCode = totals.failures > 0 ? 1 : 0;
+const excesses = excuses.excesses();
+for (const excess of excesses) console.error(`excused too often: ${excess}`);
+if (excesses.length > 0) console.error(`replay: npm run simulate -- --seed ${seed} --count ${count}${flags}`);
+process.exitCode = totals.failures + excesses.length > 0 ? 1 : 0;

@@ -6,6 +6,7 @@ import { seededRandom } from '../../common/runtime/random.ts';
 import { isQuick } from '../harness/tools.ts';
 import { Caller } from './caller.ts';
 import { SimCluster } from './cluster.ts';
+import { excessesOf } from './excuse-counts.ts';
 import { Healing } from './healing.ts';
 import { Journal } from './journal.ts';
 import {
@@ -89,7 +90,7 @@ async function play(
       return [];
     }
   }
-  t.is(outcomes.length, count);
+  t.deepEqual(excessesOf(outcomes), []);
   return outcomes;
 }
 

@@ -9,6 +9,7 @@ import { SimClient } from './client.ts';
 import { SimCluster } from './cluster.ts';
 import { Credentials } from './credentials.ts';
 import { Crowd } from './crowd.ts';
+import type { ExcuseCounts } from './excuse-counts.ts';
 import { Faults } from './faults.ts';
 import { GreedyClients } from './greedy-clients.ts';
 import { Healing } from './healing.ts';
@@ -58,6 +59,7 @@ export interface RunOutcome {
   readonly modestAnswers: number;
   /** Number of times that a host of the crowd got all its watches back. */
   readonly resumedHosts: number;
+  readonly excuses: ExcuseCounts;
 }
 
 export class SimulationFailure extends Error {
@@ -188,7 +190,8 @@ class Run {
     );
     const isCalm = JSON.stringify(world.faults) === JSON.stringify({ ...world.faults, ...noFaults });
     const greedy = { count: world.greedyClients, isCalm, servers: serversOf(0).servers, cluster, caller, timeline };
-    this.greedy = greedy.count > 0 ? new GreedyClients({ ...greedy, random: draw() }) : undefined;
+    this.greedy =
+      greedy.count > 0 ? new GreedyClients({ ...greedy, random: draw(), excuses: journal.excuses }) : undefined;
     this.crowd =
       world.crowd > 0 ? new Crowd({ size: world.crowd, cluster, caller, timeline, random: draw() }) : undefined;
   }
@@ -233,6 +236,7 @@ class Run {
       lateRefusals: cluster.truth.refusals,
       modestAnswers: this.greedy?.modestAnswers ?? 0,
       resumedHosts: this.crowd?.resumed ?? 0,
+      excuses: this.journal.excuses,
     };
   }
 

@@ -16,6 +16,7 @@ import {
 import type { Caller, SimServer } from './caller.ts';
 import { keyPrefix, keysEnd } from './client.ts';
 import type { Credentials } from './credentials.ts';
+import { previousValueExcuses } from './excuses.ts';
 import { show } from './history.ts';
 import { demand, type Journal } from './journal.ts';
 import type { WorldOptions } from './options.ts';
@@ -204,9 +205,10 @@ export class WatchClient {
     return { revision, key, text: `${kv === undefined ? 'deleted' : show(kv)}${this.before(revision, previous)}` };
   }
 
-  /** The previous value may have been compacted. */
   private before(revision: number, previous: KeyValue | undefined): string {
-    if (!this.prevKv || revision <= this.parts.truth.model.compactRevision) return '';
+    const { journal, truth } = this.parts;
+    if (!this.prevKv) return '';
+    if (journal.excuses.note(previousValueExcuses, revision <= truth.model.compactRevision && 'compacted')) return '';
     return ` before ${show(previous) ?? 'nothing'}`;
   }
 }

@@ -6,6 +6,7 @@ import { digestOf } from '../../../registry/acl/acl-records.ts';
 import type { AclTable } from '../../../registry/acl/acl-table.ts';
 import { demand } from '../journal.ts';
 import { AclOperator, secret } from './acl-operator.ts';
+import { aclExcuses } from './excuses.ts';
 import type { Site } from './machine.ts';
 import type { SimReader } from './reader.ts';
 import { readMs, rules } from './rules.ts';
@@ -46,10 +47,11 @@ export class AclInvariants {
     const { acls, disk, hasDefaultToken, name } = reader;
     if (!reader.isServing || acls === undefined) return;
     const { knowledge, mode, report } = acls.rules;
-    // A limit of the product: without any key, a default token or a saved copy, nothing shows that ACLs were on.
-    const cannotKnow = !hasDefaultToken && this.#hasLostAll && !disk.isFaultless;
-    demand(mode === 'enforce' || knowledge === 'unknown' || cannotKnow, () => `${rules.closed}: ${name} enforces none`);
     const table = isSettled ? this.#table() : undefined;
+    const cannotKnow = !hasDefaultToken && this.#hasLostAll && !disk.isFaultless && table?.mode === undefined;
+    const isOpen = mode !== 'enforce' && knowledge !== 'unknown';
+    const isExcused = this.#site.journal.excuses.note(aclExcuses, isOpen && cannotKnow && 'nothingLeft');
+    demand(!isOpen || isExcused, () => `${rules.closed}: ${name} enforces none`);
     if (table === undefined || cannotKnow) return;
     const isReported = report.trouble === (table.mode === undefined ? 'lost' : undefined);
     demand(isReported, () => `${rules.closed}: ${name} reports ${JSON.stringify(report)} for the mode ${table.mode}`);

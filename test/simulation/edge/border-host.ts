@@ -8,6 +8,7 @@ import type { RemoteClient } from '../../../registry/follow/remote-link.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
 import { policyDefaults } from '../../../registry/model/service-policy.ts';
 import { Breach, demand } from '../journal.ts';
+import { failbackExcuses } from './excuses.ts';
 import { type Life, Machine, type Site } from './machine.ts';
 import { Watcher } from './watcher.ts';
 
@@ -42,6 +43,8 @@ interface Seen {
   datacenter: string | undefined;
   /** On the clock of the process; undefined while no instance here passes. */
   passingSinceMs: number | undefined;
+  /** The last answer came before this process had read its own site. */
+  wasLoading: boolean;
 }
 
 export class BorderHost extends Machine {
@@ -92,7 +95,7 @@ export class BorderHost extends Machine {
     for (const service of this.#services) {
       const { resolver } = registry;
       const clients = new Watcher({ name: this.name, timeline: this.site.timeline, resolver, query: { service } });
-      seen.set(service, { clients, datacenter: undefined, passingSinceMs: undefined });
+      seen.set(service, { clients, datacenter: undefined, passingSinceMs: undefined, wasLoading: false });
     }
     return () => registry.close();
   }
@@ -118,8 +121,9 @@ export class BorderHost extends Machine {
     const isBack = before === 'dc2' && seen.datacenter === 'dc1' && there > 0 && remote?.freshness === 'live';
     // Timers have whole milliseconds.
     const isSteady = nowMs - (seen.passingSinceMs ?? nowMs) >= policyDefaults.failbackMs - 1;
-    demand(!isBack || isSteady, () => `${siteRules.steady}: ${text}`);
-    // A site that this process has not read yet has not failed, and need not recover first.
-    if (home.freshness === 'loading' && seen.datacenter === 'dc2') seen.datacenter = undefined;
+    const isEarly = isBack && !isSteady;
+    const isExcused = this.site.journal.excuses.note(failbackExcuses, isEarly && seen.wasLoading && 'firstRead');
+    demand(!isEarly || isExcused, () => `${siteRules.steady}: ${text}`);
+    seen.wasLoading = home.freshness === 'loading';
   }
 }

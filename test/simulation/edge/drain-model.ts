@@ -33,11 +33,13 @@ export class DrainModel {
   isOrdered(subject: Subject): boolean {
     const { keys } = this.#store;
     const markRevision = keys.get(subject.keys.mark)?.modRevision ?? 0;
-    // The member of a reader may have the mark before the one that the store's view follows.
-    const isNew = [subject, subject.host].some(
-      (it) => this.#timeline.nowMs < (this.#begunMs.get(it) ?? -readMs) + readMs,
-    );
-    return isNew || markRevision > (this.#deregistered.get(subject) ?? 0) || keys.has(subject.keys.nodeMark);
+    return markRevision > (this.#deregistered.get(subject) ?? 0) || keys.has(subject.keys.nodeMark);
+  }
+
+  /** Whether a reader at this revision may have the mark of a new drain that the store's view still lacks. */
+  mayBeAhead(subject: Subject, revision: number): boolean {
+    const begunMs = Math.max(...[subject, subject.host].map((it) => this.#begunMs.get(it) ?? -readMs));
+    return revision > this.#store.revision && this.#timeline.nowMs < begunMs + readMs;
   }
 
   begun(subjects: readonly Subject[], node?: SimHost): void {
@@ -60,7 +62,7 @@ export class DrainModel {
   undone(subjects: readonly Subject[], node?: SimHost): void {
     for (const subject of subjects) {
       this.#ended.set(subject, this.#store.revision);
-      subject.drained.excuse();
+      subject.drained.set(false, 0);
     }
     if (node === undefined) return;
     this.#ended.set(node, this.#store.revision);

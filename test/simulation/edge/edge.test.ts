@@ -3,6 +3,7 @@
 import test from 'ava';
 import { keepRejections, plant } from '../../harness/mutation.ts';
 import { findPlanted, seedBySeed } from '../../harness/planted-seeds.ts';
+import { excessesOf } from '../excuse-counts.ts';
 import { failureOf } from '../simulation.ts';
 import { edgeMutations } from './mutations.ts';
 import { simulateEdge } from './simulation.ts';
@@ -17,6 +18,7 @@ test.serial('agents and readers keep their promises under faults', async (t) => 
   t.true(outcomes.some(({ acknowledged }) => acknowledged > 5));
   t.true(outcomes.some(({ faults }) => faults > 5));
   t.true(outcomes.some(({ refusals }) => refusals > 0));
+  t.deepEqual(excessesOf(outcomes), []);
 });
 
 test.serial('a host fails over between two sites, and back, under faults', async (t) => {

@@ -75,7 +75,7 @@ export class HoldModel {
     for (const subject of this.#undecided) {
       const expiry = this.#expiries.get(subject)!;
       // The keeper may count at any moment until it has decided.
-      if (!expiry.isBack && !this.#mustBeHeld(subject, expiry)) subject.live.excuse();
+      if (!expiry.isBack && !this.#mustBeHeld(subject, expiry)) subject.live.excuse('notHeld');
       expiry.isDecided = expiry.isBack || progress >= expiry.revision || keys.has(subject.keys.held);
     }
     this.#undecided = this.#undecided.filter((subject) => !this.#expiries.get(subject)!.isDecided);
@@ -88,14 +88,14 @@ export class HoldModel {
         [...some].filter((it) => !this.#isMarked(it) && this.#canReplace(it, subject));
       const hasMoved = serving(successors).some(({ offer }) => offer === subject.offer);
       const all = new Set(this.#missing(subject.service).flatMap(([, expiry]) => serving(expiry.successors)));
-      if (hasMoved || (all.size > 0 && all.size >= missing.length)) subject.live.excuse();
+      if (hasMoved || (all.size > 0 && all.size >= missing.length)) subject.live.excuse('replaced');
     }
   }
 
   /** The keeper can no longer learn of the expiries that it has not dealt with, so their instances return as new ones. */
   compacted(): void {
     for (const subject of this.#undecided) {
-      subject.live.excuse();
+      subject.live.excuse('missedExpiry');
       this.#expiries.set(subject, { ...this.#expiries.get(subject)!, wasServing: false });
     }
   }

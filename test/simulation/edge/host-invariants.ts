@@ -6,6 +6,7 @@ import { failedNodesPrefix } from '../../../registry/model/key-kinds.ts';
 import { nodeKey } from '../../../registry/model/key-layout.ts';
 import type { RegistryChange } from '../../../registry/model/registry-change.ts';
 import { demand } from '../journal.ts';
+import { failedHostExcuses, registrationExcuses } from './excuses.ts';
 import type { SimHost } from './host.ts';
 import type { Site } from './machine.ts';
 import { none, type Offer } from './offer.ts';
@@ -39,7 +40,9 @@ export class HostInvariants {
 
   /** The keeper can no longer learn of an expiry that it has not dealt with. */
   compacted(): void {
-    if (this.#expiry !== undefined && this.#expiry.revision > this.#site.core.store.progress) this.#expiry = undefined;
+    const { core, journal } = this.#site;
+    const isMissed = this.#expiry !== undefined && this.#expiry.revision > core.store.progress;
+    if (journal.excuses.note(failedHostExcuses, isMissed && 'missedExpiry')) this.#expiry = undefined;
   }
 
   restored(): void {
@@ -76,9 +79,12 @@ export class HostInvariants {
     const { nowMs } = this.#site.timeline;
     if (isSettled && nowMs - (offer.unsavedRemovalMs ?? nowMs) > 1_000) offer.removalRemembered();
     const { agent } = host;
-    if (agent === undefined || (offer.overruled.length > 0 && !isSettled)) return;
+    if (agent === undefined) return;
     const port = agent.services().find(({ definition }) => definition.id === offer.id)?.definition.port ?? none;
     const possible = offer.possible(host.isBlind);
+    const mayBeOverruled = offer.overruled.length > 0 && !isSettled;
+    const excuse = possible.has(port) ? possible.size > 1 && 'uncertain' : mayBeOverruled && 'overruled';
+    if (this.#site.journal.excuses.note(registrationExcuses, excuse)) return;
     demand(possible.has(port), () => {
       const rule = port === none || !possible.has(offer.container) ? rules.kept : rules.gone;
       return `${rule}: the agent of ${host.name} has port ${port} for ${offer.id}, not ${[...possible].join(' or ')}`;

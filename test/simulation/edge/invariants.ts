@@ -5,10 +5,12 @@
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
 import type { RegistryChange } from '../../../registry/model/registry-change.ts';
+import type { ExcuseName } from '../excuse-counts.ts';
 import { Breach, demand } from '../journal.ts';
 import type { AclInvariants } from './acl-invariants.ts';
 import { type Known, stateOf, textOf } from './answer.ts';
 import { DrainModel } from './drain-model.ts';
+import { errorExcuses, gapExcuses, staleExcuses } from './excuses.ts';
 import { HoldModel } from './hold-model.ts';
 import type { SimHost } from './host.ts';
 import { HostInvariants } from './host-invariants.ts';
@@ -50,6 +52,8 @@ export class EdgeInvariants {
   readonly #used = new Map<string, Subject[]>();
   /** There is no keeper, its machine is disturbed, or only its key is left. */
   readonly #keeperTrouble: Trouble;
+  /** The keeper may have missed a compaction. */
+  readonly #keeperLag: Trouble;
   /** There is a keeper. */
   readonly #term: Trouble;
   /** A reader cannot know which instances will be held. */
@@ -72,6 +76,7 @@ export class EdgeInvariants {
     this.#machines = machines;
     for (const { service } of this.subjects) this.#used.set(service, []);
     this.#keeperTrouble = new Trouble(site.timeline);
+    this.#keeperLag = new Trouble(site.timeline);
     this.#term = new Trouble(site.timeline);
     this.#doubt = new Trouble(site.timeline);
   }
@@ -119,7 +124,8 @@ export class EdgeInvariants {
       const isListening = host.isListening(port);
       subject.live.set(isCertain && isWanted && isListening && !this.drains.isOrdered(subject), nowMs);
       // After an absence of a TTL since the last report, the next agent waits for a new one.
-      if (nowMs - host.absence.sinceMs > checkTtlMs - reportMs - lookMs && offer.hasTtl(port)) subject.live.excuse();
+      if (nowMs - host.absence.sinceMs > checkTtlMs - reportMs - lookMs && offer.hasTtl(port))
+        subject.live.excuse('missedReport');
       subject.gone.set(!possible.has(port), nowMs);
       // A registration starts the TTL of its check again.
       if (subject.dead.sinceMs < offer.registeredMs) subject.dead.set(false, nowMs);
@@ -152,7 +158,7 @@ export class EdgeInvariants {
   /** The history is about to be compacted up to the present. */
   compacted(): void {
     // A keeper that is away cannot learn afterwards whether an instance has expired or left, and must catch up first.
-    if (this.#site.core.trouble.calmMs <= settleMs) this.#keeperTrouble.note();
+    if (this.#site.core.trouble.calmMs <= settleMs) this.#keeperLag.note();
     for (const model of [this.#holds, this.drains, ...this.#hosts]) model.compacted();
   }
 
@@ -160,7 +166,7 @@ export class EdgeInvariants {
   restored(): void {
     this.#site.core.trouble.note();
     for (const { live, gone, dead, inMaintenance, unlisted } of this.subjects) {
-      for (const fact of [live, gone, dead, inMaintenance]) fact.excuse();
+      for (const fact of [live, gone, dead, inMaintenance]) fact.excuse('restored');
       unlisted.set(false, 0);
     }
     for (const model of [this.#holds, ...this.#hosts]) model.restored();
@@ -170,7 +176,7 @@ export class EdgeInvariants {
 
   /** The next agent of this machine starts its checks from scratch. */
   checksForgotten(machine: Machine): void {
-    for (const { host, live } of this.subjects) if (host === machine) live.excuse();
+    for (const { host, live } of this.subjects) if (host === machine) live.excuse('checksForgotten');
   }
 
   expectRecovery(host: SimHost): void {
@@ -218,7 +224,12 @@ export class EdgeInvariants {
       const clients = reader.clientsOf(service);
       const answer = clients.ask();
       if (isAtRest) clients.check(answer);
-      if (answer.kind === 'error') this.#checkError(reader, service, answer.why);
+      const isExcused = this.#site.journal.excuses.note(
+        errorExcuses,
+        answer.kind === 'error' && this.#whyUnable(reader),
+      );
+      if (answer.kind === 'error')
+        demand(isExcused, () => `${rules.answers}: ${reader.name} says of ${service}: ${answer.why}`);
       else if (answer.kind !== 'pending') for (const subject of subjects) this.#checkAnswer(reader, subject, answer);
     }
     this.syncs?.checkReader(reader, isAtRest);
@@ -226,37 +237,43 @@ export class EdgeInvariants {
     if (isAtRest) reader.clientsWithToken().check(filtered);
   }
 
-  #checkError(reader: SimReader, service: string, why: string): void {
-    const { nowMs } = this.#site.timeline;
-    const broken = () => `${rules.answers}: ${reader.name} says of ${service}: ${why}`;
-    // A reader that has read the registry before the keeper decided waits for that decision.
-    const doubtMs = nowMs - Math.min(this.#doubt.calmMs, this.#keeperTrouble.calmMs);
-    if (doubtMs + readMs >= Math.max(reader.startedMs, reader.syncedMs)) return;
-    demand(!this.#isSettled(reader), broken);
+  #whyUnable(reader: SimReader): ExcuseName<typeof errorExcuses> | undefined {
+    const unsyncedMs = this.#site.timeline.nowMs - Math.max(reader.startedMs, reader.syncedMs) + readMs;
     // Without the cluster, there is the saved copy. That of a part may lack the service.
-    demand(reader.follow === 'used' || !reader.hasStarted || !reader.disk.isFaultless, broken);
+    const mayLackCopy = reader.follow === 'used' || !reader.hasStarted || !reader.disk.isFaultless;
+    if (mayLackCopy && !this.#isSettled(reader)) return 'noCopy';
+    if (Math.min(this.#doubt.calmMs, this.#keeperTrouble.calmMs) <= unsyncedMs) return 'undecided';
+    return this.#keeperLag.calmMs <= unsyncedMs ? 'keeperBehind' : undefined;
   }
 
   #checkAnswer(reader: SimReader, subject: Subject, answer: Known): void {
     const { syncedMs } = reader;
     const instance = answer.listed.find(({ slot }) => slot === subject.slot);
     const isReturned = answer.returned.includes(subject.slot);
+    const { excuses } = this.#site.journal;
+    const { dead, gone, inMaintenance, live } = subject;
+    const isExcused = excuses.note(gapExcuses, !isReturned && this.#whyMissing(reader, subject, answer));
+    const whyListed = instance && gone.excuseFor(syncedMs);
+    const whyReturned = isReturned && (dead.excuseFor(syncedMs) ?? inMaintenance.excuseFor(syncedMs));
+    excuses.note(staleExcuses, whyListed ?? whyReturned);
     let rule: string | undefined;
-    if (instance !== undefined && subject.gone.dueMs <= syncedMs) rule = rules.gone;
-    else if (!isReturned) rule = this.#isOwed(reader, subject, answer) ? rules.live : undefined;
-    else if (subject.dead.dueMs <= syncedMs) rule = rules.dead;
-    else if (subject.inMaintenance.dueMs <= syncedMs) rule = `${rules.kept}, nor is a maintenance`;
+    if (instance !== undefined && gone.dueMs <= syncedMs) rule = rules.gone;
+    else if (!isReturned) rule = live.dueMs <= syncedMs && !isExcused ? rules.live : undefined;
+    else if (dead.dueMs <= syncedMs) rule = rules.dead;
+    else if (inMaintenance.dueMs <= syncedMs) rule = `${rules.kept}, nor is a maintenance`;
     else if (this.drains.dueMs(subject) <= syncedMs) rule = rules.drain;
     if (rule !== undefined)
       throw new Breach(`${rule}: ${subject} is ${stateOf(instance)} in ${reader.name}: ${textOf(answer)}`);
   }
 
-  #isOwed(reader: SimReader, { live, service, slot, undecidedMs }: Subject, answer: Known): boolean {
-    if (live.dueMs > reader.syncedMs) return false;
+  #whyMissing(reader: SimReader, subject: Subject, answer: Known): ExcuseName<typeof gapExcuses> | undefined {
+    const { live, service, slot, undecidedMs } = subject;
+    if (live.dueMs > reader.syncedMs) return live.excuseFor(reader.syncedMs);
+    if (this.drains.mayBeAhead(subject, reader.catalog.revision)) return 'markAhead';
     // A process that starts before the keeper's decision cannot know the instance. It may return the
     // others of the service, but must not say that there is none.
     const isUnknown = reader.syncedMs <= undecidedMs + lookMs && !reader.clientsOf(service).returned.has(slot);
-    return !isUnknown || answer.kind === 'absent';
+    return isUnknown && answer.kind !== 'absent' ? 'undecided' : undefined;
   }
 
   /** Each reader has what a new one would read. */

@@ -8,12 +8,14 @@ import { EventEventType, PutRequest } from '../../../common/wire/api/generated/m
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
 import { call } from '../caller.ts';
+import type { ExcuseCounts } from '../excuse-counts.ts';
 import { demand, Journal } from '../journal.ts';
 import { SimulationFailure } from '../simulation.ts';
 import { AclInvariants } from './acl-invariants.ts';
 import { BorderHost, siteRules } from './border-host.ts';
 import { CarelessApplication, smallQuotaBytes } from './careless-application.ts';
 import { EdgeCore } from './core.ts';
+import { idleExcuses } from './excuses.ts';
 import { EdgeFaults } from './faults.ts';
 import { SimHost } from './host.ts';
 import { EdgeInvariants } from './invariants.ts';
@@ -55,6 +57,7 @@ export interface EdgeOutcome {
   readonly failovers: number;
   /** Writes of the careless application that have got NOSPACE. */
   readonly refusals: number;
+  readonly excuses: ExcuseCounts;
 }
 
 /** Fixes what the seed would choose, so that most runs contain a situation that is otherwise rare. */
@@ -204,6 +207,7 @@ class EdgeRun {
       faults: faults.reduce((sum, { count }) => sum + count, 0),
       failovers: border?.failovers ?? 0,
       refusals: careless?.refusals ?? 0,
+      excuses: journal.excuses,
     };
   }
 
@@ -281,7 +285,7 @@ class EdgeRun {
         cores.some(({ revision }, index) => revision !== revisions[index]) || consul?.writes !== exports;
       const isLate = nowMs >= lateUntilMs;
       await this.#runUntil(() => this.site.timeline.nowMs >= nowMs + idleMs || (!isLate && isWritten()));
-      if (!isWritten()) return;
+      if (!isWritten()) return void this.site.journal.excuses.note(idleExcuses, undefined);
       if (!isLate) continue;
       demand(consul?.writes === exports, () => `${rules.idle}: the bridge writes to Consul`);
       for (const [index, core] of cores.entries()) await this.#checkWrites(core, revisions[index]!);
@@ -291,8 +295,8 @@ class EdgeRun {
 
   async #checkWrites(core: EdgeCore, revision: number): Promise<void> {
     const written = await this.#outcomeOf(core.writtenAfter(revision));
-    // Up to five minutes after the last change, the journal notes once how far it has read.
     const isNote = written.length === 1 && written[0]!.endsWith('"entries":[]}');
+    this.site.journal.excuses.note(idleExcuses, isNote && 'journalNote');
     demand(
       core.revision === revision + Number(isNote),
       () => `${rules.idle}: ${core.revision - revision} writes, to ${written}`,

@@ -47,8 +47,8 @@ export class SourcedProcess {
   /** A mark up to this revision may be deleted. */
   endedRevision = 0;
   changedMs = 0;
-  readonly live = new Fact();
-  readonly out = new Fact();
+  readonly live = new Fact<'moverTroubled' | 'restored'>();
+  readonly out = new Fact<'restored'>();
   readonly drained = new Fact();
 
   constructor(name: string, address: string, service: string) {

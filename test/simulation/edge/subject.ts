@@ -7,21 +7,26 @@ import { heldKey } from '../../../registry/model/held-record.ts';
 import { instanceSlot } from '../../../registry/model/instance-slot.ts';
 import { drainedNodesPrefix } from '../../../registry/model/key-kinds.ts';
 import { instanceKey, nodeKey } from '../../../registry/model/key-layout.ts';
+import type { ExcuseName } from '../excuse-counts.ts';
+import type { gapExcuses } from './excuses.ts';
 import type { SimHost } from './host.ts';
 import type { Offer } from './offer.ts';
 
 const never = Number.POSITIVE_INFINITY;
 
-export class Fact {
+export class Fact<Name extends string = never> {
   /** Both are infinite while it is not true, and `dueMs` also until its deadline. */
   sinceMs = never;
   dueMs = never;
+  /** The excuse that has last put off its deadline, and the deadline before that. */
+  #waiver: { readonly name: Name; readonly dueMs: number } | undefined;
 
   set(isTrue: boolean, nowMs: number): void {
     if (isTrue) this.sinceMs = Math.min(this.sinceMs, nowMs);
     else {
       this.sinceMs = never;
       this.dueMs = never;
+      this.#waiver = undefined;
     }
   }
 
@@ -30,8 +35,15 @@ export class Fact {
   }
 
   /** Readers may contradict it until it is due again. Each caller is a limit of the product. */
-  excuse(): void {
+  excuse(name: Name): void {
+    if (this.dueMs !== never) this.#waiver = { name, dueMs: this.dueMs };
     this.dueMs = never;
+  }
+
+  /** Why a reader that was last in contact at this time may contradict it. Undefined if it is not true, or binds the reader. */
+  excuseFor(syncedMs: number): Name | 'notYetDue' | undefined {
+    if (this.sinceMs === never || this.dueMs <= syncedMs) return undefined;
+    return this.#waiver !== undefined && this.#waiver.dueMs <= syncedMs ? this.#waiver.name : 'notYetDue';
   }
 }
 
@@ -43,12 +55,12 @@ export class Subject {
   readonly slot: string;
   readonly keys: Readonly<Record<'instance' | 'held' | 'mark' | 'node' | 'nodeMark', string>>;
   /** It is certainly registered, works, and is wanted. */
-  readonly live = new Fact();
+  readonly live = new Fact<ExcuseName<typeof gapExcuses>>();
   /** It is certainly not registered. */
-  readonly gone = new Fact();
+  readonly gone = new Fact<'restored'>();
   /** It accepts no connections. */
-  readonly dead = new Fact();
-  readonly inMaintenance = new Fact();
+  readonly dead = new Fact<'restored'>();
+  readonly inMaintenance = new Fact<'restored'>();
   /** Its own drain was confirmed, and has not ended. */
   readonly drained = new Fact();
   /** Nothing in the store lets a reader return it. */

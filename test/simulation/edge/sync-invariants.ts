@@ -11,6 +11,7 @@ import { parseSyncStatus, syncStatusKey } from '../../../registry/model/sync-rec
 import { healthOf } from '../../../sync/consul/consul-rows.ts';
 import { demand } from '../journal.ts';
 import { textOf } from './answer.ts';
+import { consulDrainExcuses, sourcedGapExcuses, staleExcuses } from './excuses.ts';
 import type { Site } from './machine.ts';
 import type { SimReader } from './reader.ts';
 import { rules, settleMs, spreadMs } from './rules.ts';
@@ -45,25 +46,25 @@ export class SyncInvariants {
 
   undone(process: SourcedProcess): void {
     process.endedRevision = this.#site.core.store.revision;
-    process.drained.excuse();
+    process.drained.set(false, 0);
   }
 
   /** A drain has succeeded. */
   checkOutOfConsul({ address, port }: { readonly address: string; readonly port: number }): void {
     const { consul, processes, trouble } = this.sources;
     const changedMs = processes.find((it) => it.address === address)?.changedMs ?? 0;
-    // The bridge cannot have seen what Consul's own operators have just done.
-    if (trouble.calmMs <= settleMs || this.#site.timeline.nowMs - changedMs <= spreadMs) return;
+    const isUnseen = trouble.calmMs <= settleMs || this.#site.timeline.nowMs - changedMs <= spreadMs;
     const isIt = ({ Node, Service }: ReturnType<typeof consul.entries>[number]): boolean =>
       (Service.Address ?? Node.Address) === address && Service.Port === port;
     const serving = consul.entries().find((entry) => isIt(entry) && healthOf(entry) !== 'critical');
+    if (this.#site.journal.excuses.note(consulDrainExcuses, serving !== undefined && isUnseen && 'unseen')) return;
     demand(serving === undefined, () => `${rules.drainedEverywhere}: Consul returns ${JSON.stringify(serving)}`);
   }
 
   restored(): void {
     for (const process of this.sources.processes) {
       this.undone(process);
-      for (const fact of [process.live, process.out]) fact.excuse();
+      for (const fact of [process.live, process.out]) fact.excuse('restored');
       // The backup may have records that the source has lost since, and marks that were taken back.
       process.hasLeftSource = true;
     }
@@ -76,8 +77,7 @@ export class SyncInvariants {
       const isMarked =
         wasOrdered &&
         (core.store.keys.has(drainedNodesPrefix() + name.split('/')[0]) || this.sources.marksOf(process).length > 0);
-      // A host that fails takes its instance out, until the bridge has imported the twin.
-      if (inRollcall && this.sources.mover.trouble.calmMs <= settleMs) live.excuse();
+      if (inRollcall && this.sources.mover.trouble.calmMs <= settleMs) live.excuse('moverTroubled');
       const isWanted = (inSource || inRollcall) && isReady && !isInMaintenance;
       const hasMoved =
         process.changedMs === timeline.nowMs &&
@@ -102,6 +102,7 @@ export class SyncInvariants {
   }
 
   checkReader(reader: SimReader, isAtRest: boolean): void {
+    const { excuses } = this.#site.journal;
     for (const service of sourcedServices) {
       const clients = reader.clientsOf(service);
       const answer = clients.ask();
@@ -115,11 +116,20 @@ export class SyncInvariants {
           reader.catalog.revision > this.#site.core.store.revision &&
           process.drainsUnderWay > 0 &&
           answer.listed.some(({ address, status }) => address === process.address && status === 'draining');
-        if (addresses.includes(process.address)) {
+        const isReturned = addresses.includes(process.address);
+        if (service === process.service) {
+          const excuse =
+            process.live.dueMs <= reader.syncedMs
+              ? isMarkAhead && 'markAhead'
+              : process.live.excuseFor(reader.syncedMs);
+          const isExcused = excuses.note(sourcedGapExcuses, !isReturned && excuse);
+          demand(isReturned || isExcused || process.live.dueMs > reader.syncedMs, broken(rules.live));
+          excuses.note(staleExcuses, isReturned && process.out.excuseFor(reader.syncedMs));
+        }
+        if (isReturned) {
           demand(process.drained.dueMs > reader.syncedMs, broken(rules.drainFollows));
           demand(process.out.dueMs > reader.syncedMs, broken(process.isInMaintenance ? rules.twin : rules.converges));
-        } else if (service === process.service && !isMarkAhead)
-          demand(process.live.dueMs > reader.syncedMs, broken(rules.live));
+        }
       }
     }
   }

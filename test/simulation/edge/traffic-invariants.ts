@@ -5,6 +5,7 @@ import { type Random, seededRandom } from '../../../common/runtime/random.ts';
 import type { Instance } from '../../../registry/model/instance.ts';
 import type { Resolver } from '../../../registry/resolve/resolver.ts';
 import { demand } from '../journal.ts';
+import { lastRulesExcuses } from './excuses.ts';
 import type { Site } from './machine.ts';
 import type { SimReader } from './reader.ts';
 import { readMs, rules } from './rules.ts';
@@ -34,6 +35,8 @@ interface Process {
   readonly watchers: readonly Watcher[];
   /** By service: the instances and the split when clients last asked. */
   readonly asked: Map<string, string>;
+  /** The names for which it has had rules. */
+  readonly known: Set<string>;
 }
 
 export class TrafficInvariants {
@@ -86,22 +89,24 @@ export class TrafficInvariants {
     const { timeline } = this.#site;
     const clients = new TrafficClients(resolver, process!, this.#random);
     const watchers = ruledServices.map((service) => new Watcher({ name, timeline, resolver, query: { service } }));
-    this.#process = { resolver, clients, watchers, asked: new Map() };
+    this.#process = { resolver, clients, watchers, asked: new Map(), known: new Set() };
     return this.#process;
   }
 
   /** The write that the reader has: one that was stored since its last contact, or that it kept instead of a corrupt one. */
-  #checkedRecord(name: string, { resolver }: Process): Written | undefined {
+  #checkedRecord(name: string, { known, resolver }: Process): Written | undefined {
     const own = resolver.rules.own.get(name);
     const readable = this.#model.storedSince(name).filter((stored) => stored !== 'corrupt');
     const record = readable.findLast((stored) => stored?.idleTimeoutMs === own?.idleTimeoutMs);
     const sinceMs = Math.max(this.#reader.syncedMs, this.#savedMs) - readMs;
     const stored = this.#model.storedSince(name, sinceMs);
     const isKept = (this.#hadMs.get(record ?? name) ?? longAgo) >= sinceMs;
-    // If both the record and the disk are broken, the rules exist nowhere.
-    const isLost = own === undefined && !this.#reader.disk.isFaultless;
+    const isRight = stored.includes(record) || (stored.includes('corrupt') && isKept);
+    if (own !== undefined) known.add(name);
+    const isLost = stored.includes('corrupt') && !known.has(name) && !this.#reader.disk.isFaultless;
+    const isExcused = this.#site.journal.excuses.note(lastRulesExcuses, !isRight && isLost && 'nothingLeft');
     demand(
-      stored.includes(record) || (stored.includes('corrupt') && (isKept || isLost)),
+      isRight || isExcused,
       () =>
         `${rules.lastRules}: ${this.#reader.name} has ${JSON.stringify(own)} for ${name}, not ${JSON.stringify(stored)}`,
     );

@@ -1,5 +1,5 @@
-// The rules that must hold once the faults have ended. Each function returns what is still wrong. The only
-// excuses are those in `whyOut` and `linkProblems`.
+// The rules that must hold once the faults have ended. Each function returns what is still wrong. excuses.ts
+// lists their exceptions.
 
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { endpointsOf } from '../../../common/join/machine-files.ts';
@@ -17,8 +17,10 @@ import type { TokenRecord } from '../../../registry/model/join-records.ts';
 import { parseJoinRecord, removalKey, tokenRecordKey } from '../../../registry/model/join-records.ts';
 import { datacentersPrefix, dataPrefix, keeperKey, rotationKey } from '../../../registry/model/key-kinds.ts';
 import { nodeKey } from '../../../registry/model/key-layout.ts';
+import type { ExcuseName } from '../excuse-counts.ts';
 import type { Credentials } from './connection.ts';
 import { SimConnection } from './connection.ts';
+import { linkExcuses, type lockOutExcuses, orphanExcuses, rightsExcuses, rotationExcuses } from './excuses.ts';
 import { members } from './faults.ts';
 import { leafOf } from './handshake.ts';
 import type { SimHost } from './host.ts';
@@ -57,44 +59,42 @@ function hasGivenUp(host: SimHost): boolean {
 }
 
 /** Why a host may be without access; undefined if it must have it. */
-export function whyOut(site: Site, host: SimHost): string | undefined {
+export function whyOut(site: Site, host: SimHost): ExcuseName<typeof lockOutExcuses> | undefined {
   const { truth } = site;
   const { key, node } = host;
   const state = stateOf(host);
-  if (state === undefined && host.token === undefined) return 'it has neither a certificate nor a token';
+  if (state === undefined && host.token === undefined) return 'nothingToShow';
   const known = [
     ...(state?.endpoints ?? []),
     ...(state?.tokenId === host.token?.id ? [] : (host.token?.text.endpoints ?? [])),
   ];
-  if (!host.isBeyondBalancer && !members(site).some(({ endpoint }) => known.includes(endpoint)))
-    return state === undefined ? 'the core nodes of its token are gone' : 'all core nodes that it knows are gone';
-  if (host.isBeyondBalancer && !host.isToldOfBalancer && state === undefined) return 'nobody has told it the way';
+  if (!host.isBeyondBalancer && !members(site).some(({ endpoint }) => known.includes(endpoint))) return 'coresGone';
+  if (host.isBeyondBalancer && !host.isToldOfBalancer && state === undefined) return 'noWay';
   const [, holder] = [...truth.hosts].find(([name]) => name.toLowerCase() === node.toLowerCase()) ?? [];
   if (
     holder !== undefined &&
     holder.key !== key &&
     site.hosts.some((other) => other !== host && other.key === holder.key)
   )
-    return 'another machine has its name';
-  if (hasGivenUp(host)) return 'it was told of its removal';
+    return 'nameTaken';
+  if (hasGivenUp(host)) return 'toldOfRemoval';
   const isNewToken = state?.tokenId !== host.token?.id;
   if (truth.nameOf(key) === undefined) {
     const mayAsk =
       isNewToken ||
       state?.node !== node ||
       (truth.mayRejoin.has(key!) && state.isRemoved !== true && !truth.forgotten.has(key!));
-    return hasGoodToken(site, host) && mayAsk ? undefined : 'it has lost its name, and no token admits it';
+    return hasGoodToken(site, host) && mayAsk ? undefined : 'nameLost';
   }
   if (hasGoodToken(site, host)) return undefined;
-  if (state === undefined) return truth.nameOf(key) === node ? undefined : 'it has only a key';
+  if (state === undefined) return truth.nameOf(key) === node ? undefined : 'onlyKey';
   const twins = site.hosts.filter((other) => other.key === key);
-  if (host.copiedKey === key) return 'it is a copy, and no token admits it';
+  if (host.copiedKey === key) return 'copy';
   // A stranger keeps its key only if no host has that.
   const successor = twins.find((twin) => twin !== host && twin.node === truth.nameOf(key));
-  if (successor?.copiedKey === key && successor?.asStranger.has(key!))
-    return 'it has lost its name, and no token admits it';
-  if (holder !== undefined && holder.key !== key) return 'another machine has had its name';
-  return twins.length > 1 && host.wasRenamed ? 'it was renamed without a token, as its copy was' : undefined;
+  if (successor?.copiedKey === key && successor?.asStranger.has(key!)) return 'nameLost';
+  if (holder !== undefined && holder.key !== key) return 'nameTaken';
+  return twins.length > 1 && host.wasRenamed ? 'copy' : undefined;
 }
 
 export function isIn({ truth, world }: Site, host: SimHost): boolean {
@@ -125,7 +125,8 @@ export function coreProblems(site: Site): string[] {
   }
   const { trusted } = truth.authority!;
   const isKeyLost = members(site).every(({ identity }) => identity?.signer.index !== 0);
-  if ((trusted > 1 && !isKeyLost) || truth.rows.has(rotationKey)) problems.push('rule 1: the rotation does not end');
+  const isExcused = site.world.journal.excuses.note(rotationExcuses, trusted > 1 && isKeyLost && 'keyLost');
+  if ((trusted > 1 && !isExcused) || truth.rows.has(rotationKey)) problems.push('rule 1: the rotation does not end');
   return problems;
 }
 
@@ -146,8 +147,9 @@ export async function hostProblems(site: Site, host: SimHost, records: KnownReco
     const must =
       terms.services.some((pattern) => allowedBy[pattern]!.includes(service)) ||
       (service === 'db' && truth.granted.has(key));
-    if (has !== must && !(has && service === 'db' && truth.perhapsGranted.has(key)))
-      problems.push(`rule 4: ${label} ${has ? 'has' : 'lacks'} ${service}`);
+    const mayHave = has && !must && service === 'db' && truth.perhapsGranted.has(key);
+    const isExcused = site.world.journal.excuses.note(rightsExcuses, mayHave && 'perhapsGranted');
+    if (has !== must && !isExcused) problems.push(`rule 4: ${label} ${has ? 'has' : 'lacks'} ${service}`);
   }
   if ((await host.mayWrite(`${dataPrefix}a`).catch(() => undefined)) !== terms.kv)
     problems.push(`rule 4: ${label} has the wrong right to keys`);
@@ -195,10 +197,10 @@ export async function leftovers(site: Site, records: KnownRecords): Promise<stri
   const { rows } = site.truth;
   const isOrphan = (name: string) =>
     name.startsWith(agentUser('')) && !records.hosts.has(name.slice(agentUser('').length));
-  // `auth setup` creates a user for any name, also if that host has just gone.
-  const named = [...users, ...roles].filter(
-    (name) => isOrphan(name) && !site.truth.grantedNames.has(name.slice(agentUser('').length)),
-  );
+  const named = [...users, ...roles].filter((name) => {
+    const wasGranted = site.truth.grantedNames.has(name.slice(agentUser('').length));
+    return !site.world.journal.excuses.note(orphanExcuses, isOrphan(name) && wasGranted && 'granted') && isOrphan(name);
+  });
   const keys = [...rows.keys()].filter((key) => {
     const [, owner] = /^\/rollcall\/(?:services\/[^/]+|nodes|registry\/leases)\/([^~]+)/.exec(key) ?? [];
     return owner !== undefined && !records.hosts.has(owner);
@@ -229,12 +231,14 @@ export async function linkProblems(
     readProblem(from.station, endpointsOf(urls), { cert: link!.certificate, ca: link!.trusted });
   const record = datacenterIn(from, to);
   const stored = parseJoinRecord<TokenRecord>(to.truth.rows.get(tokenRecordKey(token.id))?.value);
-  // A backup may be older than the link.
-  if (record === undefined || stored === undefined) return [];
+  const isAdmitted = [...to.truth.hosts.values()].some(({ tokenId }) => tokenId === token.id);
+  const isLostHere = record === undefined && from.truth.wasRestored;
+  const isLostThere = to.truth.wasRestored && stored?.revokedMs === undefined && (stored === undefined || !isAdmitted);
+  if (from.world.journal.excuses.note(linkExcuses, (isLostHere || isLostThere) && 'olderBackup')) return [];
+  if (record === undefined || stored === undefined) return [`rule 1: the link from ${from.name} to ${to.name} is gone`];
   const problem = await read(record);
   if (stored.revokedMs !== undefined)
     return problem === undefined ? [`rule 2: the link to ${to.name} outlives its token`] : [];
-  if (to.truth.wasRestored && ![...to.truth.hosts.values()].some(({ tokenId }) => tokenId === token.id)) return [];
   if (problem !== undefined) return [`rule 1: ${from.name} cannot read ${to.name}: ${problem}`];
   const results = await Promise.all(old.map(read));
   return results.includes(undefined) ? [`rule 2: a removed host of ${from.name} can still read ${to.name}`] : [];

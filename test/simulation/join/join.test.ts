@@ -25,6 +25,7 @@ test.serial('the rules of joining hold under faults', async (t) => {
   const { code, stderr, stdout } = await simulate(1, 15);
   t.is(code, 0, stderr);
   t.regex(stdout, /"runs":15,"failures":0/);
+  t.regex(stdout, /^a host has access \/ nameLost: \d+ of \d+/m, 'the exit code covers the shares of excuses');
 });
 
 for (const [fault, { rule, seed }] of Object.entries(oldFaults)) {

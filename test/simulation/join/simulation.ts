@@ -8,10 +8,12 @@ import { always } from '../../../common/x509/issue-certificate.ts';
 import { givenAuthority } from '../../../server/join/first-secrets.ts';
 import { withLimits } from '../../harness/limited-authority.ts';
 import { QuickTimeline } from '../edge/quick-timeline.ts';
+import type { ExcuseCounts } from '../excuse-counts.ts';
 import { demand, Journal } from '../journal.ts';
 import { SimulationFailure } from '../simulation.ts';
 import type { SimCore } from './core.ts';
 import { balancer } from './core.ts';
+import { lockOutExcuses, majorityExcuses } from './excuses.ts';
 import type { Scene } from './faults.ts';
 import { addHost, chooseActions, members, newHostToken } from './faults.ts';
 import {
@@ -38,8 +40,7 @@ export interface JoinOutcome {
   readonly events: number;
   readonly simulatedMs: number;
   readonly faults: number;
-  /** By `whyOut`: the hosts that were without access at the end. */
-  readonly excuses: Readonly<Record<string, number>>;
+  readonly excuses: ExcuseCounts;
 }
 
 export async function simulateJoin(seed: number, linesKept = 80): Promise<JoinOutcome> {
@@ -145,11 +146,9 @@ class JoinRun implements World {
     await this.#healWithMajority();
     await this.#healAll();
     await this.#restartAll();
-    const excuses: Record<string, number> = {};
-    for (const host of site.hosts.filter((each) => each.isEnabled && !isIn(site, each))) {
-      const excuse = site.truth.forgotten.has(host.key!) ? 'it was forgotten' : (whyOut(site, host) ?? '');
-      excuses[excuse] = (excuses[excuse] ?? 0) + 1;
-    }
+    const { excuses } = this.journal;
+    for (const host of site.hosts.filter(({ isEnabled, key }) => isEnabled && !site.truth.forgotten.has(key!)))
+      excuses.note(lockOutExcuses, !isIn(site, host) && whyOut(site, host));
     return { events: this.timeline.happened, simulatedMs: this.timeline.nowMs, faults: this.#faults, excuses };
   }
 
@@ -202,17 +201,19 @@ class JoinRun implements World {
     repairs.clear();
     site.isShaky = false;
     for (const machine of [...site.cores, ...site.hosts]) machine.writesLeft = Number.POSITIVE_INFINITY;
-    if (!mayBeOff || spare === undefined || site.busy > 0) return;
+    const { excuses } = this.journal;
+    if (!mayBeOff || spare === undefined || site.busy > 0) return void excuses.note(majorityExcuses, 'noSpare');
     spare.stop();
     // An open connection would hide a certificate that is of no use.
     for (const core of members(site)) if (core !== spare && this.random.below(2) === 0) core.crash();
-    const joined = () =>
-      site.hosts.filter(
-        (host) => host.isEnabled && site.truth.nameOf(host.key) === host.node && host.copiedKey !== host.key,
-      );
+    const joined = () => site.hosts.filter((host) => host.isEnabled && site.truth.nameOf(host.key) === host.node);
     const knowsOthers = (host: SimHost) =>
       members(site).some((core) => core !== spare && host.file('client.env')?.includes(core.endpoint));
-    await this.#until(async () => lockOuts(site, joined().filter(knowsOthers)));
+    const mustGetIn = (host: SimHost): boolean => {
+      const excuse = host.copiedKey === host.key ? 'copy' : !knowsOthers(host) && 'onlySpareKnown';
+      return !excuses.note(majorityExcuses, !isIn(site, host) && excuse);
+    };
+    await this.#until(async () => lockOuts(site, joined().filter(mustGetIn)));
   }
 
   async #healAll(): Promise<void> {

@@ -22,6 +22,7 @@ import { nodeKey } from '../../../registry/model/key-layout.ts';
 import { demand } from '../journal.ts';
 import type { SimCore } from './core.ts';
 import { asUser } from './core.ts';
+import { orderExcuses, removalExcuses, returnExcuses } from './excuses.ts';
 import { leafOf } from './handshake.ts';
 import type { Site } from './site.ts';
 
@@ -122,13 +123,11 @@ export class Truth {
       end: async () => {
         await this.#caughtUp();
         this.#removing.splice(this.#removing.indexOf(order), 1);
-        // Another machine may have taken the name while the command ran.
         const isContested = [...order.keys].some((key) => !meant.includes(key));
-        for (const key of isContested ? [] : meant) {
-          demand(
-            this.nameOf(key) === undefined || order.keys.has(key),
-            () => `rule 2: ${node} was forgotten, but stays as ${this.nameOf(key)}`,
-          );
+        for (const key of meant) {
+          const stays = this.nameOf(key) !== undefined && !order.keys.has(key);
+          if (this.#site.world.journal.excuses.note(removalExcuses, stays && isContested && 'contested')) continue;
+          demand(!stays, () => `rule 2: ${node} was forgotten, but stays as ${this.nameOf(key)}`);
         }
         const names = [...order.keys]
           .flatMap((key) => [...this.#names.get(key)!])
@@ -217,7 +216,9 @@ export class Truth {
     const orders = this.#removing.filter(({ node }) => this.#names.get(key)!.has(node.toLowerCase()));
     this.granted.delete(key);
     if (cause === 'forgotten') {
-      demand(orders.length > 0 || this.mayRejoin.has(key), () => `rule 3: ${name} was forgotten without an order`);
+      const hasRejoined = orders.length === 0 && this.mayRejoin.has(key);
+      const isExcused = this.#site.world.journal.excuses.note(orderExcuses, hasRejoined && 'rejoined');
+      demand(orders.length > 0 || isExcused, () => `rule 3: ${name} was forgotten without an order`);
       for (const { keys } of orders) keys.add(key);
       this.forgotten.add(key);
       const link = parseDatacenter(this.rows.get(`${datacentersPrefix()}far`)?.value ?? '', 'far');
@@ -252,13 +253,10 @@ export class Truth {
         machines.length === 0 || this.#site.hosts.some(({ used }) => used.has(`${key} ${this.issuers.get(signer)}`));
       demand(isUsed, () => `rule 5: ${name} counts for a CA of which it has no certificate`);
     }
-    if (last === undefined && this.forgotten.delete(key)) {
-      // Such a machine does not know that it had joined, and its token admits a stranger.
-      demand(
-        this.#site.hosts.some(({ asStranger }) => asStranger.has(key)),
-        () => `rule 2: the key of ${name} was removed, and is back`,
-      );
-    }
+    const isBack = last === undefined && this.forgotten.delete(key);
+    const isStranger = isBack && this.#site.hosts.some(({ asStranger }) => asStranger.has(key));
+    const isExcused = this.#site.world.journal.excuses.note(returnExcuses, isStranger && 'stranger');
+    demand(!isBack || isExcused, () => `rule 2: the key of ${name} was removed, and is back`);
     if (last?.tokenId === tokenId) return;
     const token = this.#site.tokens.find(({ id }) => id === tokenId)!;
     const uses = (this.#admissions.get(tokenId) ?? 0) + 1;

@@ -4,6 +4,7 @@
 
 import type { Random } from '../../../../common/runtime/random.ts';
 import type { ApiHost } from './api-host.ts';
+import { outageExcuses } from './excuses.ts';
 import type { Reply } from './memory-port.ts';
 import { apiRules, noticeMs, promptMs } from './rules.ts';
 import { pick, type World } from './world.ts';
@@ -98,7 +99,7 @@ export class AgedReads {
   }
 
   async #read(subject: Subject, host: ApiHost): Promise<void> {
-    const [{ judge, timeline }, random] = [this.#world, this.#random];
+    const [{ journal, judge, timeline }, random] = [this.#world, this.#random];
     const paths: Record<Subject, readonly string[]> = {
       key: ['kv/primary?raw&'],
       service: ['health/service/db?', 'catalog/service/db?', 'query/to-db/execute?', 'catalog/services?'],
@@ -116,9 +117,14 @@ export class AgedReads {
     const needsLeader = subject === 'key' || path.includes(this.#queryId);
     const isRunning =
       last?.process === process && host.process === process && host.isServing && host.freeze.calmMs > tookMs;
-    if (isRunning && subject !== 'key' && (mode === 'stale' || (mode === '' && !needsLeader))) {
+    if (subject !== 'key' && (mode === 'stale' || (mode === '' && !needsLeader))) {
       const isServed = reply.status === 200 && tookMs < promptMs + (wait === '' ? 0 : promptMs);
-      judge(apiRules.available, isServed, () => `${what} with ${reply.status} after ${tookMs.toFixed(0)} ms`);
+      const isExcused = journal.excuses.note(outageExcuses, !isServed && !isRunning && 'newOrFrozen');
+      judge(
+        apiRules.available,
+        isServed || isExcused,
+        () => `${what} with ${reply.status} after ${tookMs.toFixed(0)} ms`,
+      );
     }
     if (reply.status !== 200 && reply.status !== 404) return;
     this.#answered.set(host.name + path, { process, index: reply.index });

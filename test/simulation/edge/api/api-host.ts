@@ -5,6 +5,7 @@ import { SimProcess } from '../../process.ts';
 import { type Life, Machine, type Site } from '../machine.ts';
 import type { BusyConnection, BusyConnectionOptions } from '../overload.ts';
 import { Trouble } from '../trouble.ts';
+import { failureExcuses, waitExcuses } from './excuses.ts';
 import { type HostSettings, startHost } from './host-process.ts';
 import { MemoryPort, type Reply, type Request } from './memory-port.ts';
 import { apiRules, type Judge, recoveryMs } from './rules.ts';
@@ -82,7 +83,9 @@ export class ApiHost extends Machine {
         const hasFailed = status === 0 || (status >= 500 && !text.includes('the lock was not changed'));
         const isCalmThroughout = wasCalm && this.trouble.calmMs > timeline.nowMs - read.sinceMs;
         const isCoreCalm = this.site.core.trouble.calmMs > timeline.nowMs - read.sinceMs;
-        this.#options.judge(apiRules.answers, !(hasFailed && isCalmThroughout && isCoreCalm), () => line);
+        const isDisturbed = !isCalmThroughout || !isCoreCalm;
+        const isExcused = journal.excuses.note(failureExcuses, hasFailed && isDisturbed && 'disturbed');
+        this.#options.judge(apiRules.answers, !hasFailed || isExcused, () => line);
         resolve(reply);
       };
       timeline.after(loopbackMs, () => this.port.send({ method, path, body }, done));
@@ -91,10 +94,11 @@ export class ApiHost extends Machine {
 
   /** The host has been without a majority since `sinceMs`, for long enough to know. */
   checkWaits(sinceMs: number): void {
-    if (Math.min(this.freeze.calmMs, this.blindRestart.calmMs) < this.site.timeline.nowMs - sinceMs) return;
-    for (const read of this.#reads) {
-      this.#options.judge(apiRules.waits, read.sinceMs > sinceMs, () => `${this.name} has not answered ${read.path}`);
-    }
+    const { journal, timeline } = this.site;
+    const open = [...this.#reads].find((read) => read.sinceMs <= sinceMs);
+    const wasAway = Math.min(this.freeze.calmMs, this.blindRestart.calmMs) < timeline.nowMs - sinceMs;
+    if (journal.excuses.note(waitExcuses, open !== undefined && wasAway && 'frozenOrRestarted')) return;
+    this.#options.judge(apiRules.waits, open === undefined, () => `${this.name} has not answered ${open!.path}`);
   }
 
   /** Blocks the path to a member, until the result is called. Silent packets arrive late, as with TCP. */

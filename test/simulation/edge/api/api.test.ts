@@ -3,6 +3,7 @@
 import test from 'ava';
 import { keepRejections, plant } from '../../../harness/mutation.ts';
 import { findPlanted, seedBySeed } from '../../../harness/planted-seeds.ts';
+import { excessesOf } from '../../excuse-counts.ts';
 import { failureOf } from '../../simulation.ts';
 import { apiMutations } from './mutations.ts';
 import { simulateApi } from './simulation.ts';
@@ -14,12 +15,15 @@ test.serial('hosts keep their promises about keys, locks and ages under faults',
   for (let seed = 1; seed <= 3; seed++) outcomes.push(await simulateApi(seed));
   t.true(outcomes.every(({ acknowledged, jobs }) => acknowledged > 5 && jobs > 3));
   t.true(outcomes.some(({ faults }) => faults > 3));
+  t.deepEqual(excessesOf(outcomes), []);
   t.deepEqual(await simulateApi(3), outcomes[2], 'the same seed gives the same run');
 });
 
 test.serial('a member that was paused or restarted does not make a host take old data for younger', async (t) => {
-  for (const seed of [6_702_351, 6_702_361, 6_704_573]) await t.notThrowsAsync(simulateApi(seed));
+  for (const seed of [6_702_351, 6_702_361, 6_704_573, 9_100_006]) await t.notThrowsAsync(simulateApi(seed));
 });
+
+test.serial('a leader whose disk hangs stops no job', (t) => t.notThrowsAsync(simulateApi(7_310_002)));
 
 for (const mutation of apiMutations) {
   test.serial(`found out: ${mutation.title}`, async (t) => {

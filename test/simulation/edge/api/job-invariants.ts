@@ -1,9 +1,13 @@
 // Judges the jobs that run under locks and semaphores: how many run at once, when they must stop, and
-// when they must not. `#mayOverlap` has every reason for which one too many may run.
+// when they must not. `#whyOverlapping` has every reason for which one too many may run.
 
-import { dataKey, sessionKey } from '../../../../registry/model/kv-layout.ts';
+import { locksPrefix } from '../../../../registry/model/key-kinds.ts';
+import { dataKey, lockedKey, sessionKey } from '../../../../registry/model/kv-layout.ts';
+import type { ExcuseName } from '../../excuse-counts.ts';
 import type { ApiHost } from './api-host.ts';
+import { noticeExcuses, overlapExcuses, sessionExcuses, stopExcuses } from './excuses.ts';
 import { apiRules, checkAfterTroubleMs, noticeMs, promptMs, recoveryMs } from './rules.ts';
+import type { StoreChange } from './store-log.ts';
 import type { World } from './world.ts';
 
 /** A lock has the limit 1. */
@@ -23,8 +27,8 @@ export interface Job {
   /** The check to which the session is bound. */
   readonly check: { readonly id: string; readonly externalNode: string | undefined } | undefined;
   /** Whether its successor must wait for Consul's default LockDelay. */
-  hasDelay: boolean;
-  /** Somebody has tried to destroy its session, to fail its check, or to delete its key. */
+  readonly hasDelay: boolean;
+  /** Somebody has tried to destroy its session, or to fail its check. */
   isEndedOnPurpose: boolean;
   /** Its client has given up renewing the session. */
   isAbandoned: boolean;
@@ -39,6 +43,12 @@ export class JobInvariants {
   readonly #world: World;
   /** When keys were deleted from the store. */
   readonly #deletedMs = new Map<string, number>();
+  /** By key in the store: the session that has last locked it. */
+  readonly #holders = new Map<string, string>();
+  /** The keys in the store that the operator is deleting. A request that has failed may still take effect. */
+  readonly #orderedDeletions: string[] = [];
+  /** By session: when the operator deleted the key that it held at that moment. */
+  readonly #deprivedMs = new Map<string, number>();
   /** When the failure of their checks was acknowledged. */
   readonly #failedMs = new Map<Job, number>();
   /** Their sessions may expire although their hosts have been in contact with a leader. */
@@ -47,9 +57,7 @@ export class JobInvariants {
 
   constructor(world: World) {
     this.#world = world;
-    world.store.listeners.push((_, changes) => {
-      for (const { key, value } of changes) if (value === undefined) this.#deletedMs.set(key, world.timeline.nowMs);
-    });
+    world.store.listeners.push((_, changes) => this.#see(changes));
   }
 
   begin(job: Job): void {
@@ -61,13 +69,17 @@ export class JobInvariants {
 
   /** `problem` is why the client has stopped the job before it was done. */
   end(job: Job, problem?: string): void {
-    const { journal, judge, timeline } = this.#world;
+    const { journal, judge } = this.#world;
     if (!this.running.delete(job)) return;
     journal.note(`JOB ${nameOf(job)} ends: ${problem ?? 'it is done'}`);
+    const isExcused = journal.excuses.note(stopExcuses, problem !== undefined && this.#whyStopped(job));
     if (problem === undefined) return;
     this.interrupted++;
-    const wasTroubled = job.host.trouble.calmMs < timeline.nowMs - job.createdMs + recoveryMs;
-    judge(apiRules.steady, wasTroubled || job.isEndedOnPurpose, () => `${nameOf(job)} has stopped: ${problem}`);
+    judge(apiRules.steady, isExcused, () => `${nameOf(job)} has stopped: ${problem}`);
+  }
+
+  deletionOrdered(key: string): void {
+    this.#orderedDeletions.push(dataKey(key));
   }
 
   checkFailed(job: Job): void {
@@ -80,51 +92,87 @@ export class JobInvariants {
   }
 
   look(): void {
-    const { judge, timeline } = this.#world;
+    const { timeline } = this.#world;
     for (const [job, beganMs] of this.running) {
       const { host, resource } = job;
       if (host.isolation.calmMs > 0 && (job.isAbandoned || host.overload !== undefined)) this.#unrenewed.add(job);
       if (!this.#checkLoss(job, beganMs)) this.#lastRunMs.set(resource, timeline.nowMs);
     }
-    const counted = [...this.running.keys()].filter((job) => !this.#mayOverlap(job));
-    for (const { resource } of counted) {
-      const jobs = counted.filter((job) => job.resource === resource);
-      judge(apiRules.exclusive, jobs.length <= resource.limit, () => jobs.map(nameOf).join(' and '));
-    }
+    for (const resource of new Set([...this.running.keys()].map((job) => job.resource))) this.#checkLimit(resource);
     for (const [job, failedMs] of this.#failedMs) this.#checkSession(job, failedMs);
   }
 
+  #see(changes: readonly StoreChange[]): void {
+    const { nowMs } = this.#world.timeline;
+    for (const { key, value } of changes) if (value === undefined) this.#deletedMs.set(key, nowMs);
+    for (const { key, value } of changes) {
+      if (value !== undefined && key.startsWith(locksPrefix))
+        this.#holders.set(lockedKey(key), key.slice(locksPrefix.length).split('/')[0]!);
+      if (value !== undefined || !this.#orderedDeletions.includes(key)) continue;
+      this.#orderedDeletions.splice(this.#orderedDeletions.indexOf(key), 1);
+      const holder = this.#holders.get(key);
+      if (holder !== undefined && !this.#deletedMs.has(sessionKey(holder))) this.#deprivedMs.set(holder, nowMs);
+      this.#holders.delete(key);
+    }
+  }
+
+  #checkLimit(resource: Resource): void {
+    const { journal, judge } = this.#world;
+    const jobs = [...this.running.keys()].filter((job) => job.resource === resource);
+    const excuses = jobs.length > resource.limit ? jobs.map((job) => this.#whyOverlapping(job)) : [];
+    const counted = jobs.filter((_, at) => excuses[at] === undefined);
+    journal.excuses.note(overlapExcuses, excuses.find(Boolean));
+    judge(apiRules.exclusive, counted.length <= resource.limit, () => counted.map(nameOf).join(' and '));
+  }
+
   /**
-   * A frozen host cannot tell its client anything. Otherwise only a lock delay protects a holder whose
-   * session ends at a time that its host cannot foresee, or whose host has restarted while it was cut off.
+   * Only a job that has lost its lock may run beside its successor, and `#checkLoss` limits for how long. A lock delay
+   * protects a holder whose session ends at a time that its host cannot foresee.
    */
-  #mayOverlap(job: Job): boolean {
+  #whyOverlapping(job: Job): ExcuseName<typeof overlapExcuses> | undefined {
     const { blindRestart, freeze, settings } = job.host;
-    if (freeze.calmMs < noticeMs) return true;
+    if (this.#deprivedMs.has(job.session)) return 'deletedKey';
+    if (!this.#deletedMs.has(sessionKey(job.session))) return undefined;
+    if (!job.hasDelay && job.isEndedOnPurpose) return 'endedWithoutDelay';
+    if (freeze.calmMs < noticeMs) return 'frozen';
     // Such a restart takes the time of the lock delay, so the time until the session expires must come on top.
     const hasBoth = job.hasDelay && !settings.sessionsEndWithNode && !job.isEndedOnPurpose;
-    if (blindRestart.calmMs < noticeMs && !hasBoth) return true;
-    return !job.hasDelay && (job.isEndedOnPurpose || this.#unrenewed.has(job));
+    if (blindRestart.calmMs < noticeMs && !hasBoth) return 'blindRestart';
+    return !job.hasDelay && this.#unrenewed.has(job) ? 'unrenewed' : undefined;
+  }
+
+  #whyStopped({ createdMs, host, isEndedOnPurpose, session }: Job): ExcuseName<typeof stopExcuses> | undefined {
+    const hasEnded = this.#deletedMs.has(sessionKey(session));
+    if (this.#deprivedMs.has(session) || (isEndedOnPurpose && hasEnded)) return 'endedOnPurpose';
+    // A session may end long after the trouble that has kept it from being renewed. Errors end with the recovery.
+    const withinMs = recoveryMs + (hasEnded ? this.#world.timeline.nowMs - createdMs : 0);
+    return host.trouble.calmMs < withinMs ? 'troubled' : undefined;
   }
 
   /** Returns whether the job has lost its lock. */
   #checkLoss(job: Job, beganMs: number): boolean {
-    const { judge, timeline } = this.#world;
+    const { journal, judge, timeline } = this.#world;
     const keyLostMs = this.#deletedMs.get(dataKey(job.key)) ?? 0;
-    const lostMs = this.#deletedMs.get(sessionKey(job.session)) ?? (keyLostMs > beganMs ? keyLostMs : undefined);
+    const lostMs =
+      this.#deprivedMs.get(job.session) ??
+      this.#deletedMs.get(sessionKey(job.session)) ??
+      (keyLostMs > beganMs ? keyLostMs : undefined);
     if (lostMs === undefined) return false;
-    const { blindRestart, freeze } = job.host;
-    const lateMs = Math.min(timeline.nowMs - Math.max(lostMs, beganMs), freeze.calmMs, blindRestart.calmMs);
-    const isInTime = lateMs < (job.host.isCalm ? promptMs : noticeMs);
-    judge(apiRules.learns, isInTime, () => `${nameOf(job)} has lost its lock at ${lostMs.toFixed(0)}`);
+    const { blindRestart, freeze, isCalm } = job.host;
+    const limitMs = isCalm ? promptMs : noticeMs;
+    const isLate = timeline.nowMs - Math.max(lostMs, beganMs) >= limitMs;
+    const excuse = freeze.calmMs < limitMs ? 'frozen' : blindRestart.calmMs < limitMs && 'blindRestart';
+    const isExcused = journal.excuses.note(noticeExcuses, isLate && excuse);
+    judge(apiRules.learns, !isLate || isExcused, () => `${nameOf(job)} has lost its lock at ${lostMs.toFixed(0)}`);
     return true;
   }
 
   #checkSession(job: Job, failedMs: number): void {
-    const { core, hosts, judge, timeline } = this.#world;
-    // An agent that is killed may forget the latest status of a check.
+    const { core, hosts, journal, judge, timeline } = this.#world;
     const isForgotten = job.check?.externalNode === undefined && job.host.startedMs > failedMs;
-    if (isForgotten || this.#deletedMs.has(sessionKey(job.session))) {
+    const hasEnded = this.#deletedMs.has(sessionKey(job.session));
+    if (isForgotten || hasEnded) {
+      journal.excuses.note(sessionExcuses, !hasEnded && 'forgotten');
       this.#failedMs.delete(job);
       return;
     }

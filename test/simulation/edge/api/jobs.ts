@@ -56,18 +56,14 @@ export class Jobs {
   /** Destroys the session, fails its check or deletes its key, through this host if any host will do. */
   async endOnPurpose(job: Job, through: ApiHost): Promise<void> {
     const { check, host } = job;
+    if (check === undefined && this.#random.below(3) === 0) {
+      this.#invariants.deletionOrdered(job.key);
+      await through.ask('DELETE', `kv/${job.key}`);
+      return;
+    }
     job.isEndedOnPurpose = true;
     if (check === undefined) {
-      const isDestroyed = this.#random.below(3) > 0;
-      // As in Consul, a deletion begins no lock delay.
-      job.hasDelay &&= isDestroyed;
-      // A job that is cut off may have lost its key already, so the deletion hits its successor.
-      for (const other of isDestroyed ? [] : this.#invariants.running.keys()) {
-        if (other.key === job.key) [other.isEndedOnPurpose, other.hasDelay] = [true, false];
-      }
-      await (isDestroyed
-        ? through.ask('PUT', `session/destroy/${job.session}`)
-        : through.ask('DELETE', `kv/${job.key}`));
+      await through.ask('PUT', `session/destroy/${job.session}`);
       return;
     }
     const { externalNode: Node, id } = check;

@@ -3,6 +3,7 @@
 // and faults would change what the fleet of ../simulation.ts must answer.
 
 import { type Random, seededRandom } from '../../../../common/runtime/random.ts';
+import type { ExcuseCounts } from '../../excuse-counts.ts';
 import { Breach, demand, Journal } from '../../journal.ts';
 import { SimulationFailure } from '../../simulation.ts';
 import { Timeline } from '../../timeline.ts';
@@ -42,6 +43,7 @@ export interface ApiOutcome {
   readonly jobs: number;
   readonly interruptedJobs: number;
   readonly oldAnswers: number;
+  readonly excuses: ExcuseCounts;
 }
 
 /** Narrows a run, so that a few seeds are enough to find a planted bug. */
@@ -147,6 +149,7 @@ class ApiRun {
       jobs: invariants.started,
       interruptedJobs: invariants.interrupted,
       oldAnswers: reads.oldAnswers,
+      excuses: journal.excuses,
     };
   }
 

@@ -3,8 +3,10 @@
 
 import type { StoredIntention } from '../../../../registry/model/intention.ts';
 import { servicesPrefix } from '../../../../registry/model/key-kinds.ts';
+import type { ExcuseName } from '../../excuse-counts.ts';
 import { demand } from '../../journal.ts';
 import type { Machine, Site } from '../machine.ts';
+import { entryExcuses, refusalExcuses } from './excuses.ts';
 import type { GuardedHost, Mishap, Registration } from './guarded-host.ts';
 import type { IntentionOperator } from './operator.ts';
 import {
@@ -19,19 +21,23 @@ import {
 } from './path.ts';
 import { admitMs, guardedServices, outsiders, recoverMs, intentionRules as rules, users } from './rules.ts';
 
+type Blindness = 'restored' | 'olderPlan' | 'forgetfulProxy';
+
 /** One program and one receiving machine. */
 interface Route extends Program {
   readonly to: GuardedHost;
   identities: readonly string[];
   /** When the program last had each identity that a host may still believe in. */
   readonly believed: Map<string, number>;
+  /** The same without the identities that a container would have had before it started. */
+  readonly had: Map<string, number>;
   /** Everything up to this time has spread. */
   spreadMs: number;
   /** The time since the last disturbance of its hosts or of the core. */
   calmMs: number;
-  /** The times of the last mishaps that may let the program in, and that may refuse it. */
-  exposedMs: number;
-  upsetMs: number;
+  /** The last mishaps that may let the program in, and that may refuse it. */
+  exposed: { readonly atMs: number; readonly by: Blindness } | undefined;
+  upset: { readonly atMs: number; readonly by: Blindness | 'unknownKernel' } | undefined;
   readonly attempts: WeakMap<Registration, Attempts>;
 }
 
@@ -45,11 +51,13 @@ interface Attempts {
   /** When it last got in. */
   admittedMs: number;
   wasRefused: boolean;
+  /** It has got in since it was last without grounds. */
+  hasEntered: boolean;
 }
 
 export class IntentionInvariants {
-  /** How often a program had to get in, had to stay out, or got in with an excuse; and its longest waits. */
-  readonly counts = { admitted: 0, refused: 0, excused: 0, waitMsMax: 0, recoveryMsMax: 0 };
+  /** How often a program had to get in or to stay out, and its longest waits. */
+  readonly counts = { admitted: 0, refused: 0, waitMsMax: 0, recoveryMsMax: 0 };
   /** A verdict may have changed since the last look. */
   isDue = false;
   /** Called when a host may have forgotten which service had a port first. */
@@ -70,9 +78,16 @@ export class IntentionInvariants {
 
   constructor(site: Site, hosts: readonly GuardedHost[], operator: IntentionOperator, programs: readonly Program[]) {
     [this.#site, this.#hosts, this.#operator] = [site, hosts, operator];
-    const atFirst = { identities: [], spreadMs: 0, calmMs: 0, exposedMs: 0, upsetMs: 0 };
+    const atFirst = { identities: [], spreadMs: 0, calmMs: 0, exposed: undefined, upset: undefined };
     this.#routes = hosts.flatMap((to) =>
-      programs.map((program) => ({ ...program, ...atFirst, to, believed: new Map(), attempts: new WeakMap() })),
+      programs.map((program) => ({
+        ...program,
+        ...atFirst,
+        to,
+        believed: new Map(),
+        had: new Map(),
+        attempts: new WeakMap(),
+      })),
     );
     const onChange = (): void => {
       this.isDue = true;
@@ -101,7 +116,7 @@ export class IntentionInvariants {
   restored(): void {
     this.#site.core.trouble.note();
     this.#operator.confirmed.clear();
-    for (const route of this.#routes) route.exposedMs = route.upsetMs = this.#site.timeline.nowMs;
+    for (const route of this.#routes) route.exposed = route.upset = { atMs: this.#site.timeline.nowMs, by: 'restored' };
   }
 
   /** Whether the host has had the time to act on all its registrations. */
@@ -153,8 +168,8 @@ export class IntentionInvariants {
       if (versions.at(-1)?.revision !== now?.revision) {
         // A host keeps the name of a container that has ended, so it can lose a caller that no program is.
         const revoked = versions.at(-1)?.callers.filter((name) => !now?.callers.includes(name)) ?? [];
-        for (const { containerNames, name } of this.#hosts) {
-          if (revoked.some((it) => containerNames.has(it)))
+        for (const { containerNames, name, traits } of this.#hosts) {
+          if (traits.hasGuard && revoked.some((it) => containerNames.has(it)))
             this.#lostMs.set(`${name} ${service}`, this.#site.timeline.nowMs);
         }
         versions.push(now);
@@ -185,21 +200,25 @@ export class IntentionInvariants {
     if (mishap.endsWith('memory')) this.onForgotten(host);
     for (const route of this.#routes.filter(({ from, to }) => from === host || to === host)) {
       const isOwnProxy = route.isProxied && route.from === host;
-      const isBlind = mishap === 'older plan' || isOwnProxy;
-      if (isBlind) route.exposedMs = timeline.nowMs;
-      if (isBlind || mishap === 'unknown kernel') route.upsetMs = timeline.nowMs;
+      const [atMs, by] = [
+        timeline.nowMs,
+        mishap === 'older plan' ? 'olderPlan' : isOwnProxy && 'forgetfulProxy',
+      ] as const;
+      if (by) route.exposed = route.upset = { atMs, by };
+      else if (mishap === 'unknown kernel') route.upset = { atMs, by: 'unknownKernel' };
     }
   }
 
   #advance(route: Route): void {
     const { core, timeline } = this.#site;
-    const { believed, from, to } = route;
+    const { believed, from, had, to } = route;
     route.calmMs = Math.min(core.trouble.calmMs, to.trouble.calmMs, (from ?? to).trouble.calmMs);
     if (route.calmMs > recoverMs && timeline.nowMs - (this.#laggedMs.get(to) ?? 0) > admitMs) {
       route.spreadMs = timeline.nowMs - admitMs;
     }
     const before = route.identities;
     route.identities = identitiesOf(route);
+    for (const identity of before.concat(route.identities)) had.set(identity, timeline.nowMs);
     for (const identity of before.concat(identitiesIfRunning(route))) believed.set(identity, timeline.nowMs);
     for (const [identity, lastMs] of believed) if (lastMs < route.spreadMs) believed.delete(identity);
   }
@@ -214,6 +233,7 @@ export class IntentionInvariants {
       createdMs: nowMs,
       admittedMs: versions === undefined && predecessors === undefined ? nowMs : 0,
       wasRefused: false,
+      hasEntered: false,
     };
     route.attempts.set(instance, attempts);
     const grounds = groundsOf(route.identities, versions?.at(-1));
@@ -229,15 +249,17 @@ export class IntentionInvariants {
   #judge(route: Route, attempts: Attempts, isReporting: boolean): void {
     const isIn = getsIn(attempts.path);
     if (isIn === undefined || attempts.grounds.size === 0) attempts.wasRefused = false;
+    if (attempts.grounds.size === 0) attempts.hasEntered = false;
     // A proxy admits a new caller before its host has saved that, so the next process may have to learn it again.
     if (route.isProxied && route.from!.gate === undefined && this.#versions.has(attempts.path.service))
       attempts.admittedMs = 0;
     if (isIn === undefined) return;
     if (attempts.grounds.size > 0) this.#judgeAllowed(route, attempts, isIn);
-    else if (isReporting) this.#judgeDenied(route, attempts.path, isIn);
+    else this.#judgeDenied(route, attempts.path, { isIn, isReporting });
   }
 
-  #judgeAllowed({ calmMs, spreadMs, upsetMs }: Route, attempts: Attempts, isIn: boolean): void {
+  #judgeAllowed(route: Route, attempts: Attempts, isIn: boolean): void {
+    const [{ calmMs, spreadMs }, upsetMs] = [route, route.upset?.atMs ?? 0];
     const { admittedMs, createdMs, grounds, path, wasRefused } = attempts;
     const [{ counts }, { nowMs }] = [this, this.#site.timeline];
     const sinceMs = Math.max(upsetMs, Math.min(...grounds.values()));
@@ -250,7 +272,9 @@ export class IntentionInvariants {
       );
       counts.admitted++;
     }
+    this.#site.journal.excuses.note(refusalExcuses, !isIn && this.#whyRefused(route, attempts));
     attempts.wasRefused = !isIn;
+    attempts.hasEntered ||= isIn;
     if (isIn && Math.max(createdMs, doubtedMs) <= spreadMs) attempts.admittedMs = nowMs;
     if (!isIn || !wasRefused) return;
     const waitMs = Math.round(nowMs - Math.max(sinceMs, this.#laggedMs.get(path.to) ?? 0));
@@ -258,13 +282,36 @@ export class IntentionInvariants {
     else if (waitMs > admitMs) counts.recoveryMsMax = Math.max(counts.recoveryMsMax, Math.round(calmMs));
   }
 
-  #judgeDenied({ believed, exposedMs, spreadMs }: Route, path: Path, isIn: boolean): void {
+  /** Names the reason for a refusal that no rule forbids yet. */
+  #whyRefused(
+    { spreadMs, upset }: Route,
+    { createdMs, grounds, hasEntered, path }: Attempts,
+  ): ExcuseName<typeof refusalExcuses> {
+    if (!hasEntered && Math.min(...grounds.values()) > spreadMs) return 'notYetDue';
+    if (upset !== undefined && upset.atMs > spreadMs) return upset.by;
+    const isSwap = createdMs <= spreadMs && (this.#lostMs.get(machineAt(path)) ?? 0) > spreadMs;
+    return isSwap ? 'swappedCaller' : 'earlyEntry';
+  }
+
+  #judgeDenied(route: Route, path: Path, { isIn, isReporting }: { isIn: boolean; isReporting: boolean }): void {
+    const { believed, exposed, had, spreadMs } = route;
     const confirmed = this.#operator.confirmed.get(path.service);
-    const identities = [...believed.keys()];
     if (confirmed === undefined) return;
-    if (this.#versions.get(path.service)!.some((version) => groundsOf(identities, version).length > 0)) return;
-    demand(!isIn || exposedMs > spreadMs, () => `${rules.denies}: ${pathText(path)}, after revision ${confirmed}`);
-    this.counts[isIn ? 'excused' : 'refused']++;
+    const versions = this.#versions.get(path.service)!;
+    const allows = (identities: readonly string[]): boolean =>
+      versions.some((it) => groundsOf(identities, it).length > 0);
+    // The intention that denies it is not confirmed yet.
+    if (allows(route.identities)) return;
+    const whyIn = (): ExcuseName<typeof entryExcuses> | undefined => {
+      if (!isReporting) return 'unreported';
+      const identities = [...believed.keys()];
+      if (allows(identities.filter((it) => (had.get(it) ?? -1) >= spreadMs))) return 'formerCaller';
+      if (allows(identities)) return 'laterContainer';
+      return exposed !== undefined && exposed.atMs > spreadMs ? exposed.by : undefined;
+    };
+    if (this.#site.journal.excuses.note(entryExcuses, isIn && whyIn())) return;
+    demand(!isIn, () => `${rules.denies}: ${pathText(path)}, after revision ${confirmed}`);
+    this.counts.refused++;
   }
 }
 

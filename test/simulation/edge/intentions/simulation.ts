@@ -4,6 +4,7 @@
 import { type Random, seededRandom } from '../../../../common/runtime/random.ts';
 import { lingerMs } from '../../../../registry/intentions/port-claims.ts';
 import { sightingStepMs } from '../../../../registry/model/guard-records.ts';
+import type { ExcuseCounts } from '../../excuse-counts.ts';
 import { demand, Journal } from '../../journal.ts';
 import { SimulationFailure } from '../../simulation.ts';
 import { pick } from '../api/world.ts';
@@ -44,6 +45,7 @@ export type IntentionsOutcome = Readonly<IntentionInvariants['counts']> & {
   readonly faults: number;
   /** The changes of intentions that were confirmed. */
   readonly acknowledged: number;
+  readonly excuses: ExcuseCounts;
 };
 
 /** Narrows a run, so that a few seeds are enough to find a planted bug. */
@@ -138,6 +140,7 @@ class IntentionsRun {
       simulatedMs: Math.round(timeline.nowMs),
       faults: faults.count,
       acknowledged: operator.confirmations,
+      excuses: journal.excuses,
     };
   }
 
