@@ -1,19 +1,27 @@
-// The earlier releases that tests run beside this build. `.ci/build-release COMMIT DIR` builds each before the
-// tests start, because it downloads. Without ava, so that such a step can import the list.
+// The earlier releases that tests run beside this build. The runner builds each from git before the tests start.
 
 import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { cacheDirectory } from './download-cache.ts';
 import { isQuick } from './installed.ts';
+import { execute } from './rollcall.ts';
 
 /** 0.5.0. CONTRIBUTING.md says when this moves on. */
 export const lastRelease = 'f7f478a0';
 /** 0.1.0, whose members do not check what users may do. */
 export const releaseWithoutAuth = '50371cf';
-export const neededReleases: readonly string[] = [lastRelease, releaseWithoutAuth];
+
+const buildMs = 15 * 60_000;
 
 export function releaseDirectory(commit: string): string {
-  return join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'rollcall/releases', commit);
+  return join(cacheDirectory, 'releases', commit);
+}
+
+/** Downloads, unless the release has been built before. */
+export async function buildRelease(commit: string): Promise<void> {
+  const script = join(import.meta.dirname, '../../../.ci/build-release');
+  const { code, stderr } = await execute(script, [commit, releaseDirectory(commit)], { timeoutMs: buildMs });
+  if (code !== 0) throw new Error(stderr.slice(-2_000));
 }
 
 export function releaseBin(commit: string): string {

@@ -4,6 +4,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { cached } from '../harness/download-cache.ts';
+import { buildRelease, lastRelease, releaseDirectory } from '../harness/releases.ts';
 
 export interface Recipe {
   readonly suite: 'bookworm' | 'trixie';
@@ -14,8 +15,6 @@ export interface Recipe {
   readonly settings: string;
 }
 
-/** 0.5.0 */
-const lastRelease = 'f7f478a0';
 const system = 'linux-image-cloud-amd64 systemd-sysv udev dbus iproute2 procps adduser';
 const forTests = 'qemu-guest-agent curl busybox-static';
 /** Under emulation, apt needs minutes to read all packages of Debian. */
@@ -42,8 +41,9 @@ export async function imageOf({ downloads, packages, settings, suite }: Recipe):
 
 /** The path of the last release's Debian package. */
 export async function olderPackage(): Promise<string> {
-  const built = await cached(`mkdir source; git -C "$TEST_PROJECT" archive ${lastRelease} | tar x -C source
-    (cd source; npm ci; npm run package -- --only deb --arch x64 --fast --out ../packages); rm -rf source`);
+  await buildRelease(lastRelease);
+  const flags = '--only deb --arch x64 --fast --out "$PWD/packages"';
+  const built = await cached(`npm --prefix '${releaseDirectory(lastRelease)}' run package -- ${flags}`);
   return debIn(join(built, 'packages'));
 }
 

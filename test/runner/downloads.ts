@@ -1,10 +1,12 @@
 // Fetches what the chosen test files need, before they start in a namespace without a network.
 // Nothing is fetched for a file that will be skipped, because it lacks root or a program.
 
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Architecture, Parts } from '../../deploy/package/parts.ts';
 import { debianRoot, offlineNpm, windowsNode } from '../harness/download-cache.ts';
 import { pathOf } from '../harness/installed.ts';
+import { buildRelease, lastRelease, releaseWithoutAuth } from '../harness/releases.ts';
 import { imageOf, olderPackage } from '../machines/image.ts';
 import { debian12, debian13, likeRhel } from '../machines/recipes.ts';
 import { missingBuilder } from '../smoke/build-packages.ts';
@@ -20,6 +22,7 @@ interface Download {
 const root = join(import.meta.dirname, '../../..');
 const builds = missingBuilder === undefined;
 const installsWith = (program: string): boolean => builds && process.getuid?.() === 0 && pathOf(program) !== undefined;
+const hasHistory = existsSync(join(root, '.git')) && pathOf('git') !== undefined && pathOf('flock') !== undefined;
 const [hasContainers, hasGuests] = [installsWith('debootstrap'), installsWith('mmdebstrap')];
 
 async function packageParts(architecture: Architecture): Promise<void> {
@@ -43,6 +46,8 @@ const downloads: readonly Download[] = [
   ),
   row('the parts for arm64', /^machines\/arm64$/, builds, () => packageParts('arm64')),
   row("npm's packages", /^smoke\/(packages|install)$/, true, offlineNpm),
+  row('the last release', /^upgrade\/rolling/, hasHistory, () => buildRelease(lastRelease)),
+  row('the release 0.1.0', /^cluster\/older-member$/, hasHistory, () => buildRelease(releaseWithoutAuth)),
   row('Node.js for Windows', /^smoke\/windows$/, pathOf('wine') !== undefined, windowsNode),
   row('a Debian for one container', /^smoke\/booted-(debian|guard)$/, hasContainers, () => debianRoot('host')),
   row('a Debian for a fleet', /^smoke\/booted-fleet$/, hasContainers, () => debianRoot('fleet')),
