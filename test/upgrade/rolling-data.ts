@@ -84,11 +84,8 @@ function identityOf(entry: Record<string, unknown> & { Service?: { ID?: string }
   return key ?? Key ?? CheckID ?? ServiceID ?? AccessorID ?? ID ?? id ?? name ?? Service?.ID ?? '';
 }
 
-/** Everything that `fill` has stored, with the commands of `bin`. `routes` are further ones below `/v1/`. */
-export async function observe(
-  site: RollingSite,
-  { bin, filled, routes = [] }: { bin: string; filled: Filled; routes?: readonly string[] },
-): Promise<ReadonlySet<string>> {
+/** What core nodes, routes and DNS say about the data of `fill`. `routes` are further ones below `/v1/`. */
+export async function observe(site: RollingSite, filled: Filled, routes: readonly string[] = []): Promise<string[]> {
   const seen = new Map<string, unknown>();
   for (const core of site.cores) {
     seen.set(`${core.name}: all keys at the last revision`, await site.rows(core, '/', filled.last));
@@ -107,6 +104,11 @@ export async function observe(
       seen.set(`${host.name}: SRV ${name}`, `${await portsOf(host, name)}`);
     }
   }
+  return [...seen].flatMap(([source, value]) => linesOf(value, source));
+}
+
+/** What the commands of `bin` say about it. */
+export async function observeCommands(site: RollingSite, bin: string): Promise<string[]> {
   const commands = [
     'member list',
     'service list',
@@ -115,12 +117,12 @@ export async function observe(
     'service history job-gone',
   ];
   const outputs = await Promise.all(commands.map((line) => site.admin(bin, ...line.split(' '), '-w', 'json')));
-  for (const [i, line] of commands.entries()) seen.set(line, JSON.parse(outputs[i]!));
-  return new Set([...seen].flatMap(([source, value]) => linesOf(value, source)));
+  return commands.flatMap((line, i) => linesOf(JSON.parse(outputs[i]!), line));
 }
 
-export function lostFrom(before: ReadonlySet<string>, after: ReadonlySet<string>): string[] {
-  return [...before].filter((line) => !after.has(line)).map((line) => line.slice(0, 300));
+export function lostFrom(before: readonly string[], after: readonly string[]): string[] {
+  const kept = new Set(after);
+  return before.filter((line) => !kept.has(line)).map((line) => line.slice(0, 300));
 }
 
 /** This build ends the maintenance, the drain and the lock of the last release, and its hosts publish changes. */

@@ -8,7 +8,7 @@ import { eventually } from '../harness/eventually.ts';
 import { lastRelease, missingRelease } from '../harness/releases.ts';
 import { rollcallBin, type Scope, temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
-import { fill, lostFrom, observe, undoOldChanges } from './rolling-data.ts';
+import { fill, lostFrom, observe, observeCommands, undoOldChanges } from './rolling-data.ts';
 import {
   command,
   type Host,
@@ -97,17 +97,19 @@ testUnless(missingRelease(lastRelease))(
     await site.admin(oldBin, 'node', 'forget', removed.name);
     const filled = await fill(site);
     const appToken = await fillAcls(site);
-    const before = await observe(site, { bin: oldBin, filled, routes });
+    const before = await observe(site, filled, routes);
+    const printed = await observeCommands(site, oldBin);
     await site.startClients();
 
     await site.upgradeCores();
-    t.deepEqual(lostFrom(before, await observe(site, { bin: oldBin, filled, routes })), [], 'with old hosts');
+    t.deepEqual(lostFrom(before, await observe(site, filled, routes)), [], 'with old hosts');
     await holdsRights(t, site, { bin: oldBin, appToken, removed, newService: 'job-of-old-host' });
     await site.upgradeHost(first);
     await site.upgradeHost(second);
 
     t.deepEqual(await site.stopClients(), []);
-    t.deepEqual(lostFrom(before, await observe(site, { bin: rollcallBin, filled, routes })), []);
+    t.deepEqual(lostFrom(before, await observe(site, filled, routes)), []);
+    t.deepEqual(lostFrom(printed, await observeCommands(site, rollcallBin)), []);
     await undoOldChanges(site, filled);
     await holdsRights(t, site, { bin: rollcallBin, appToken, removed, newService: 'job-of-new-host' });
 

@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { fetchText } from '../../common/http/send-request.ts';
 import { PutRequest, RangeRequest, StatusRequest } from '../../common/wire/api/generated/messages.ts';
+import { runToEnd } from '../cli/verb-run.ts';
 import { dnsClient } from '../harness/dns-client.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
@@ -60,7 +61,11 @@ export async function startHost(t: Scope, name: string, flags: readonly string[]
 
 /** The output of a client command of this build or release. Rejects if it fails. */
 export async function command(bin: string, ...args: readonly string[]): Promise<string> {
-  const { code, stdout, stderr } = await execute(process.execPath, [bin, ...args]);
+  // The start of a process costs more than most commands.
+  const { code, stdout, stderr } =
+    bin === rollcallBin
+      ? await runToEnd([...args]).then((result) => ({ ...result, code: result.exitCode }))
+      : await execute(process.execPath, [bin, ...args]);
   if (code !== 0) throw new Error(`${args.join(' ')}: ${stderr}${stdout}`);
   return stdout.trim();
 }

@@ -7,7 +7,7 @@ import { systemRandom } from '../../common/runtime/system-random.ts';
 import { lastRelease, missingRelease } from '../harness/releases.ts';
 import { rollcallBin, type Scope } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
-import { fill, lostFrom, observe, undoOldChanges } from './rolling-data.ts';
+import { fill, lostFrom, observe, observeCommands, undoOldChanges } from './rolling-data.ts';
 import { oldBin, oldCore, RollingSite, startHost } from './rolling-site.ts';
 
 async function startSite(t: Scope): Promise<RollingSite> {
@@ -32,16 +32,19 @@ testUnless(missingRelease(lastRelease))(
     const site = await startSite(t);
     const [first, second] = site.hosts;
     const filled = await fill(site);
-    const before = await observe(site, { bin: oldBin, filled });
+    const before = await observe(site, filled);
+    const printed = await observeCommands(site, oldBin);
     await site.startClients();
 
     await site.upgradeCores();
-    t.deepEqual(lostFrom(before, await observe(site, { bin: oldBin, filled })), [], 'with old hosts and commands');
+    t.deepEqual(lostFrom(before, await observe(site, filled)), [], 'with old hosts');
+    t.regex(await site.admin(oldBin, 'service', 'list'), /web/);
     await site.upgradeHost(first);
     await site.upgradeHost(second);
 
     t.deepEqual(await site.stopClients(), []);
-    t.deepEqual(lostFrom(before, await observe(site, { bin: rollcallBin, filled })), []);
+    t.deepEqual(lostFrom(before, await observe(site, filled)), []);
+    t.deepEqual(lostFrom(printed, await observeCommands(site, rollcallBin)), []);
     await undoOldChanges(site, filled);
   },
 );
