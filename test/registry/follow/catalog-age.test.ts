@@ -58,6 +58,8 @@ for (const follow of ['all', 'used'] as const) {
       await clock.runFor(500);
     }
     t.true(missedMs > 5_000);
+    t.true(home.ageMs('web') >= missedMs, 'the member of the new stream may have just returned from a pause');
+    await clock.runFor(11_000);
     t.true(home.ageMs('web') < 20_000);
   });
 
