@@ -12,8 +12,8 @@ export type SourceInstance = Omit<Instance, 'slot' | 'node' | 'origin' | 'since'
 export interface Reading {
   /** All of them: the others of this origin are deregistered. Undefined leaves them as they are. */
   readonly instances: readonly SourceInstance[] | undefined;
-  /** Registered instances that stay as they are, although they are not among `instances`. */
-  readonly kept?: readonly Pick<Instance, 'service' | 'slot'>[];
+  /** Imports whose processes stay registered as they are, although they are not among `instances`. */
+  readonly kept?: readonly Instance[];
   /** What the owner of the origin should correct. The texts stay the same for as long as their causes. */
   readonly problems: readonly string[];
 }

@@ -1,8 +1,8 @@
 // The records that should exist, by origin. Pure. It begins with what the registry has, and an origin
 // changes only when its source knows all its instances. So no failure of a source deletes anything.
 
+import { processOf } from '../registry/model/drained-instances.ts';
 import type { Instance } from '../registry/model/instance.ts';
-import { instanceKey } from '../registry/model/key-layout.ts';
 import { syncServicesMax } from '../registry/model/sync-records.ts';
 import type { Reading } from './source.ts';
 import { recordsOf, type SyncedRecord, type SyncedRecords, storedInstance } from './synced-records.ts';
@@ -57,8 +57,10 @@ export class WantedOrigins {
     const before = this.#byOrigin.get(origin) ?? none;
     const { problems, records: listed } = recordsOf(reading.instances, { node: this.#node, origin, before, wallMs });
     if (listed.size === 0 && problems.length > 0) return unchanged(...problems);
-    const kept = new Set(reading.kept?.map(({ service, slot }) => instanceKey(service, slot)));
-    const records = kept.size === 0 ? listed : new Map([...[...before].filter(([key]) => kept.has(key)), ...listed]);
+    // By process, because the source sees the stored key, and a newer one may still wait for its put.
+    const kept = new Set(reading.kept?.map(processOf));
+    const isKept = ([, { subject }]: [string, SyncedRecord]): boolean => kept.has(subject);
+    const records = kept.size === 0 ? listed : new Map([...[...before].filter(isKept), ...listed]);
     const excess = this.#excess(before, records);
     if (excess !== undefined) return unchanged(`a sync registers at most ${excess}; use several`);
     const changes = new Map<string, SyncedRecord | undefined>();
