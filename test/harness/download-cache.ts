@@ -2,14 +2,14 @@
 // functions first (runner/downloads.ts), and a test's own call then finds the result.
 
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { shellWord } from '../../common/shell-word.ts';
 import { execute } from './rollcall.ts';
 
 /** `.ci/run` installs its programs here too. */
-export const cacheDirectory: string = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'rollcall');
+export const cacheDirectory: string = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'rollcall');
 
 const root = join(import.meta.dirname, '../../..');
 const buildMs = 30 * 60_000;
@@ -26,8 +26,10 @@ export async function cached(script: string): Promise<string> {
   const [command, ...args] =
     process.getuid?.() === 0 ? ['unshare', '--mount', '--propagation=private', ...shell] : shell;
   const { code, stderr, stdout } = await execute(command!, args, { env: { TEST_PROJECT: root }, timeoutMs: buildMs });
-  if (code !== 0) throw new Error(`cannot build ${partial}: ${(stderr || stdout).slice(-2_000)}`);
-  renameSync(partial, directory);
+  // Another run may have been quicker.
+  if (code === 0 && !existsSync(directory)) renameSync(partial, directory);
+  rmSync(partial, { recursive: true, force: true });
+  if (code !== 0) throw new Error(`cannot build ${directory}: ${(stderr || stdout).slice(-2_000)}`);
   return directory;
 }
 

@@ -6,7 +6,8 @@ import { spawn, spawnSync } from 'node:child_process';
 import { constants, networkInterfaces } from 'node:os';
 
 /** `own` or `shared` below the launcher. Unlike ROLLCALL_*, it is passed on to the programs under test. */
-const variable = 'TEST_NETWORK';
+const variable = 'TEST_ROLLCALL_NETWORK';
+const isLaunched = (): boolean => ['own', 'shared'].includes(process.env[variable] ?? '');
 
 /** The namespace's only address besides loopback. Both ends of its link are inside, and no route leads further. */
 export const ownAddress = '198.51.100.254';
@@ -24,7 +25,7 @@ export interface Launch {
 
 /** How to start the command in a new namespace. The command keeps the process id, and the descriptors. */
 export function launchOf(command: readonly string[]): Launch {
-  if (process.env[variable] !== undefined) return { argv: command, env: {} };
+  if (isLaunched()) return { argv: command, env: {} };
   const inside = ['--net', 'sh', '-c', setup, 'sh'];
   const prefixes = [
     ['unshare', ...inside],
@@ -37,7 +38,7 @@ export function launchOf(command: readonly string[]): Launch {
     if (status === 0) return { argv: [...prefix, ...command], env: { [variable]: 'own' } };
     reason = error === undefined ? stderr.trim().split('\n', 1)[0]! : 'unshare is not installed';
   }
-  const warning = `No network namespace is available (${reason}), so this run uses the machine's loopback.`;
+  const warning = `No network namespace is available (${reason}), so this run is not isolated from the machine's network. It uses loopback.`;
   return { argv: command, env: { [variable]: 'shared' }, warning };
 }
 
@@ -60,7 +61,7 @@ export async function enterOwnNetwork(): Promise<void> {
 
 /** For what simulations are made of, because those dial made-up addresses. It stops a script that lacks the launcher. */
 export function requireOwnNetwork(): void {
-  if (process.env[variable] !== undefined) return;
+  if (isLaunched()) return;
   if (Object.values(networkInterfaces()).every((addresses) => addresses!.every(({ internal }) => internal))) return;
   throw new Error("this script could reach the machine's network: begin it with `await enterOwnNetwork()`");
 }

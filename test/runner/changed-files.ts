@@ -19,7 +19,9 @@ function git(command: string, ...args: readonly string[]): string[] | undefined 
 
 function changedSince(commit: string): string[] | undefined {
   const tracked = git('diff', '--name-only', '--no-renames', '-z', commit, '--');
-  return tracked && [...tracked, ...(git('ls-files', '--others', '--exclude-standard', '-z') ?? [])];
+  const all = tracked && [...tracked, ...(git('ls-files', '--others', '--exclude-standard', '-z') ?? [])];
+  // CI rewrites this file, which must not count as the newest change.
+  return all?.filter((path) => path !== '.ci/last-full-run');
 }
 
 /**

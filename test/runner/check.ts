@@ -26,10 +26,11 @@ const verifySeconds = 30;
 /** Where `.ci/run` installs the programs that Debian lacks. */
 const installed = ['consul', 'conda/bin'].map((name) => join(cacheDirectory, name));
 
-function readOptions(): { since?: string; minutes: number; plan?: boolean; 'beyond-gate'?: boolean } {
+function readOptions(): { since?: string; minutes: number; plan?: boolean; help?: boolean; 'beyond-gate'?: boolean } {
   const options = {
     since: { type: 'string' },
     minutes: { type: 'string', default: '10' },
+    help: { type: 'boolean' },
     plan: { type: 'boolean' },
     'beyond-gate': { type: 'boolean' },
   } as const;
@@ -104,7 +105,8 @@ async function runUntil(endSeconds: number, wanted: readonly Row[], failsFast: b
 }
 
 async function check(): Promise<void> {
-  const { 'beyond-gate': isBeyondGate = false, minutes, plan, since } = readOptions();
+  const { 'beyond-gate': isBeyondGate = false, help, minutes, plan, since } = readOptions();
+  if (help) return console.log(usage);
   const table = readTable();
   checkRows(table, testFiles());
   const change = changeOf(since);

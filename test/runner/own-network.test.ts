@@ -13,7 +13,7 @@ import { smallProject } from './small-project.ts';
 const withMachine = testUnless(missingIsolation('curl', 'setpriv'));
 const compiled = (path: string) => join(import.meta.dirname, '..', path);
 const imported = (path: string) => `(await import('${pathToFileURL(compiled(path))}'))`;
-const outsideLauncher = ['env', '-u', 'TEST_NETWORK'];
+const outsideLauncher = ['env', 'TEST_ROLLCALL_NETWORK='];
 
 const listener = `const note = (text) => console.log('got ' + text);
   http.createServer((request, response) => (note(request.url), response.end())).listen(80, () => console.log('ready'));
@@ -79,7 +79,10 @@ test('without namespaces, the tests pass on loopback, and the run says so', asyn
   write('programs/unshare', '#!/bin/sh\necho "unshare: Operation not permitted" >&2; exit 1\n');
   const env = { PATH: `${join(directory, 'programs')}:${process.env.PATH}` };
   const { stdout } = await inside([...outsideLauncher, process.execPath, 'test/run.mjs'], env);
-  t.regex(stdout, /^No network namespace is available \(.+\), so this run uses .*loopback\.\n2 passed, 0 failed$/m);
+  t.regex(
+    stdout,
+    /^No network namespace is available \(.+\), so this run is not isolated .*loopback\.\n2 passed, 0 failed$/m,
+  );
 });
 
 test('the simulator, the fuzzer and the benchmark start through the launcher', async (t) => {
