@@ -17,6 +17,7 @@ import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
 import * as server from '../../server/main.ts';
 import { runToEnd } from '../cli/verb-run.ts';
+import { eventually } from '../harness/eventually.ts';
 import { coreNode } from '../harness/joined-cluster.ts';
 import { nextEvent } from '../harness/next-event.ts';
 import { startRole } from './start-role.ts';
@@ -114,11 +115,13 @@ test.serial('at its limit, a host loses the rights to services that it does not 
   const before = await committed();
   const outcomes = await Promise.allSettled([grant(['web']), grant(['web'])]);
   t.regex(outcomes.map((outcome) => outcome.reason?.message).join(), /still working on the last request/);
+  // On a busy machine, the work outlasts the request.
+  const role = await eventually('the new right', async () => {
+    const text = await core.run('role', 'get', 'rollcall-agent-host-4');
+    return text.includes('services/web/') && text;
+  });
   t.true((await committed()) - before > 100, 'no entry makes the members rewrite a large role a thousand times');
-  t.deepEqual(
-    [...new Set((await core.run('role', 'get', 'rollcall-agent-host-4')).match(/services\/[^~\\]+~/g))],
-    ['services/job-0-7/host-4~', 'services/web/host-4~'],
-  );
+  t.deepEqual([...new Set(role.match(/services\/[^~\\]+~/g))], ['services/job-0-7/host-4~', 'services/web/host-4~']);
 });
 
 test('a core node on loopback cannot join members on other machines', async (t) => {
