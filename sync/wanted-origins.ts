@@ -58,7 +58,7 @@ export class WantedOrigins {
     const { problems, records: listed } = recordsOf(reading.instances, { node: this.#node, origin, before, wallMs });
     if (listed.size === 0 && problems.length > 0) return unchanged(...problems);
     // By process, because the source sees the stored key, and a newer one may still wait for its put.
-    const kept = new Set(reading.kept?.map(processOf));
+    const kept = new Set<string | undefined>(reading.kept?.map(processOf));
     const isKept = ([, { subject }]: [string, SyncedRecord]): boolean => kept.has(subject);
     const records = kept.size === 0 ? listed : new Map([...[...before].filter(isKept), ...listed]);
     const excess = this.#excess(before, records);

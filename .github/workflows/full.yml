@@ -39,7 +39,7 @@ jobs:
     runs-on: ubuntu-24.04
     container: node:20-bookworm
     steps:
-      - run: mkdir .ci && echo "$GITHUB_SHA" >.ci/last-full-run
+      - run: mkdir .ci && echo "$GITHUB_SHA is the commit of the last full run." >.ci/last-full-run
       - uses: actions/cache/save@v4
         with:
           path: .ci/last-full-run

@@ -41,7 +41,7 @@ test('each file of which `npm test` runs only a part is in the selection rest', 
 test('each tier keeps its budget of processor time', (t) => {
   t.deepEqual(exceededBudgets(rows), []);
   const withMore = (...suites: string[]) =>
-    exceededBudgets([...rows, { file: 'new', suites, seconds: 120, busySeconds: 120, areas: [] }]).join();
+    exceededBudgets([...rows, { file: 'new', suites, seconds: 500, busySeconds: 500, areas: [] }]).join();
   t.regex(withMore('quick'), /^the files of npm cit take /);
   t.regex(withMore('long', 'gate'), /^the files of \.ci\/run take /);
   t.is(withMore('long'), '');
