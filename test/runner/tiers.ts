@@ -8,16 +8,16 @@ export const gateNames = ['main', 'rest', 'gate'] as const;
 
 const tiers = [
   {
-    // Of its five minutes, the install and the build take more than one.
+    // Of its five minutes, the install and the build take nearly one.
     command: 'npm cit',
-    budgetSeconds: 400,
+    budgetSeconds: 420,
     costsOf: (rows: readonly Row[]) => rowsOf(rows, ['quick']).map((row) => row.shortSeconds ?? row.busySeconds),
     advice: 'move a file from the suite quick to main',
   },
   {
-    // Of its thirty minutes, `npm cit` and the linter take six, and the changes and the repeats get ten.
+    // Of its thirty minutes, these take fifteen. `npm cit` and the linter take five, which leaves ten for changes and repeats.
     command: '.ci/run',
-    budgetSeconds: 1500,
+    budgetSeconds: 1650,
     costsOf: (rows: readonly Row[]) => rowsOf(rows, gateNames).map((row) => row.busySeconds),
     advice: 'move a file from the suite main to long, or take one out of the selection gate',
   },
