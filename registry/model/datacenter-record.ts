@@ -9,6 +9,8 @@ import { isTextList, type Parsed, parseFields } from './routing-value.ts';
 export const defaultDatacenter = 'dc1';
 
 export const datacenterLimits = { count: 64, urls: 16, nameOctets: 32 } as const;
+/** A link has every CA that the other cluster trusts, and each rotation that cannot finish adds one. */
+const recordBytesMax = 128 * 1024;
 
 /** The labels directly below the domain, where the name of a datacenter is as well. */
 export const topLabels: ReadonlySet<string> = new Set([
@@ -62,7 +64,7 @@ export function formatDatacenter({ urls, clusterId, lanAddresses, link }: Datace
 export function parseDatacenter(value: Buffer | string, name: string): Parsed<DatacenterRecord> {
   const problem = datacenterProblem(name);
   if (problem !== undefined) return { problem };
-  const parsed = parseFields(value);
+  const parsed = parseFields(value, recordBytesMax);
   if ('problem' in parsed) return parsed;
   const { urls, clusterId = '', lanAddresses = false, link } = parsed.value;
   if (!isTextList(urls, datacenterLimits.urls)) {

@@ -4,13 +4,13 @@
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { isMapping } from '../../common/runtime/parsed-values.ts';
 
-const valueBytesMax = 8 * 1024;
+const smallBytesMax = 8 * 1024;
 
 export type Fields = Readonly<Record<string, unknown>>;
 
 export type Parsed<T> = { readonly value: T } | { readonly problem: string };
 
-export function parseFields(value: Buffer | string): Parsed<Fields> {
+export function parseFields(value: Buffer | string, valueBytesMax: number = smallBytesMax): Parsed<Fields> {
   if (value.length > valueBytesMax) return { problem: `value has ${value.length} bytes, more than ${valueBytesMax}` };
   try {
     const fields: unknown = JSON.parse(value.toString());
