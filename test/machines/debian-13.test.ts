@@ -36,6 +36,14 @@ keepsPromises(step, {
   restarts: ['systemctl restart systemd-resolved', 'systemctl restart systemd-networkd', 'ufw reload'],
 });
 
+step('a restart of the unit keeps its link, and replaces one without a carrier', async (t, { guest }) => {
+  const restart = 'systemctl restart rollcall-resolved; cat /sys/class/net/rollcall/ifindex';
+  const before = await guest.shell('cat /sys/class/net/rollcall/ifindex');
+  t.is(await guest.shell(restart), before);
+  t.not(await guest.shell(`ip link set rollcall-peer down; ${restart}`), before);
+  await reachesWeb(t, guest);
+});
+
 step('--undo removes the link and the unit, and the script of --print brings them back', async (t, { guest }) => {
   await guest.shell('rollcall resolver setup --undo; rollcall resolver setup --print > script');
   t.notRegex(await guest.shell('ip link; find /etc/systemd'), /rollcall-(peer|resolved)/);
