@@ -214,6 +214,7 @@ export class ServiceTable {
     const { onRemoval, store } = this.#options;
     const { row, running } = entry;
     if (effect.kind === 'save') return store.set(effect.key, effect.value);
+    if (effect.kind === 'withdraw') return store.withdraw(effect.key);
     if (effect.kind === 'stop') {
       if (running?.key !== undefined && effect.note !== undefined) onRemoval?.(running.key, effect.note);
       this.#replace(entry, undefined);

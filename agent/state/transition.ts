@@ -40,6 +40,8 @@ export type RowEvent =
 export type Effect =
   /** Undefined removes the entry. A client gets its answer when the disk has all of these. */
   | { readonly kind: 'save'; readonly key: string; readonly value: unknown }
+  /** Takes back a guess. Unlike a removal, this spares an entry in a file that cannot be read. */
+  | { readonly kind: 'withdraw'; readonly key: string }
   /** Stops the checks and deletes the record. `note` is for the journal of the registry. */
   | { readonly kind: 'stop'; readonly note: ChangeNote | undefined }
   /** Makes checks and record follow the row. The checks in `renews` start a new TTL. */
@@ -146,7 +148,7 @@ function redefined(before: Row, changed: Row, removal: ChangeNote | undefined): 
   const isDefined = (row.file ?? row.container) !== undefined;
   if (isDefined && row.api !== undefined && isGuess(row.api.fields)) {
     row = { ...row, api: undefined };
-    saves.push(save('service', row.id, undefined));
+    saves.push({ kind: 'withdraw', key: entryKey('service', row.id) });
   }
   if (removal && !isDefined && row.api === undefined && row.maintenance !== undefined) {
     row = { ...row, maintenance: undefined };

@@ -2,7 +2,7 @@
 // checks of the node, maintenance modes, the statuses of TTL checks, and tags from the catalog.
 // saved-entries.ts keeps them; state/restore.ts reads their values.
 
-import type { UnsavedChanges } from './unsaved-changes.ts';
+import type { UnsavedChanges, UnsavedState } from './unsaved-changes.ts';
 
 export const registrationsFile = 'registrations.log';
 
@@ -35,11 +35,13 @@ export interface RegistrationStore {
   readonly unsaved: UnsavedChanges | undefined;
   /**
    * Must be called with what the last agent could not save. Removes what it had removed. Resolves
-   * with the keys of its other changes, whose values only the registry has.
+   * with its other changes, whose values only the registry has.
    */
-  recall(last: UnsavedChanges | undefined): Promise<ReadonlySet<string>>;
+  recall(last: UnsavedChanges | undefined): Promise<ReadonlyMap<string, UnsavedState>>;
   /** Adds a text that the registry has. Returns false if the file, or a client, knows better. */
   recover(key: string, text: string): boolean;
+  /** Takes back what `recover` has added. A file that cannot be read keeps its own entry. */
+  withdraw(key: string): Promise<boolean>;
   close(): Promise<void>;
 }
 
@@ -54,8 +56,9 @@ export function noRegistrationStore(): RegistrationStore {
     set: async () => true,
     isUnsaved: () => false,
     unsaved: undefined,
-    recall: async () => new Set(),
+    recall: async () => new Map(),
     recover: () => false,
+    withdraw: async () => true,
     close: async () => {},
   };
 }

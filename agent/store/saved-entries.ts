@@ -122,13 +122,20 @@ export class SavedEntries implements RegistrationStore {
     const isOutdated = this.#outdated.has(key);
     const isKnown = this.#map?.entries.has(key) || this.#map?.hasRemoved(key) || this.#changes.has(key);
     if ((isKnown && !isOutdated) || this.#declined.has(key)) return false;
-    void this.#change(key, text, this.#map === undefined && !isOutdated ? 'recovered' : 'changed');
+    void this.#change(key, text, isOutdated ? 'changed' : 'recovered');
     // The registry must go on saying that the file lacks it, until the write has ended.
     if (isOutdated) this.#refuse(key);
     return true;
   }
 
-  async recall(last: UnsavedChanges | undefined): Promise<ReadonlySet<string>> {
+  async withdraw(key: string): Promise<boolean> {
+    if (this.#map !== undefined || this.#changes.get(key)?.state !== 'recovered') return this.set(key, undefined);
+    this.#forget(key);
+    await this.onUnsaved();
+    return true;
+  }
+
+  async recall(last: UnsavedChanges | undefined): Promise<ReadonlyMap<string, UnsavedState>> {
     const early = this.#early;
     this.#early = undefined;
     const isValid = last !== undefined && this.#isSameFile(last);
@@ -138,7 +145,7 @@ export class SavedEntries implements RegistrationStore {
     this.#outdated = new Set(keysIn('changed'));
     await Promise.all(removed.map((key) => this.set(key, undefined)));
     if (removed.length > 0) this.onChange();
-    return new Set([...this.#outdated, ...keysIn('recovered')]);
+    return new Map(entries.filter(([, state]) => state !== 'removed'));
   }
 
   async close(): Promise<void> {
@@ -175,10 +182,8 @@ export class SavedEntries implements RegistrationStore {
     }
     const map = this.#map;
     this.#readVersion = map.version;
-    for (const [key, change] of this.#changes) {
-      if (change.state !== 'recovered') continue;
-      if (map.entries.has(key) || map.hasRemoved(key)) this.#forget(key);
-      else this.#changes.set(key, { ...change, state: 'changed' });
+    for (const [key, { state }] of this.#changes) {
+      if (state === 'recovered' && (map.entries.has(key) || map.hasRemoved(key))) this.#forget(key);
     }
     if (map.openError === undefined) await this.#saveAll();
     else files.failed(registrationsFile, 'write', map.openError, () => this.#saveAll());

@@ -44,6 +44,7 @@ test('a file comes before the API, that before a container, and that before what
   t.is(portAfter('container', 'recover'), 3);
   t.is(portAfter('recover'), 4);
   t.is(portAfter('recover', 'container', 'noContainer'), undefined, 'it was the container');
+  t.deepEqual(after('recover', 'container').effects[0], { kind: 'withdraw', key: 'service web-1' });
 });
 
 test('the API changes nothing that another source defines', (t) => {

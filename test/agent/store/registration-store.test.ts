@@ -173,6 +173,9 @@ test('a file that cannot be read is left alone; what it has returns when it can 
   const store = await SavedEntries.open({ random: systemRandom, files, clock });
   t.teardown(() => store.close());
   await store.set('service new', { service: 'new', id: 'new' });
+  t.true(store.recover('service old', '{"recovered":true,"service":"old"}'));
+  await store.withdraw('service old');
+  t.deepEqual(store.unsaved?.entries, { 'service new': 'changed' }, 'a withdrawn guess is no removal');
   const names = (): unknown => loaded(store).registrations.map(({ definition }) => definition.id);
   t.deepEqual(names(), ['new']);
   t.regex(
@@ -254,4 +257,12 @@ test('what a client has removed while the file lacked it is not recovered from t
   const store = await opened(t, await directory(t));
   t.true(await store.set('maintenance web', undefined));
   t.deepEqual([store.recover('maintenance web', '{}'), store.recover('maintenance db', '{}')], [false, true]);
+});
+
+test('a guess that is withdrawn from a sound file does not return after a restart', async (t) => {
+  const dataDir = await directory(t);
+  const store = await opened(t, dataDir);
+  t.true(store.recover('service web', '{"recovered":true,"service":"web"}'));
+  t.true(await store.withdraw('service web'));
+  t.is((await opened(t, dataDir)).all().size, 0);
 });
