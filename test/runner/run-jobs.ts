@@ -11,7 +11,7 @@ import { isShort, type Row, shardOf } from './table.ts';
 export interface RunOptions extends Pick<AvaOptions, 'withinMs' | 'failsFast'> {
   /** Short loops, and no other products. */
   readonly isQuick?: boolean;
-  /** Further arguments of ava. With any, a file may run only in part. */
+  /** Further arguments of ava. With any but `--concurrency=N`, a file may run only in part. */
   readonly avaArgs?: readonly string[];
 }
 
@@ -63,7 +63,8 @@ export function openRows(all: readonly Row[]): Row[] {
 /** Starts the jobs in this order. */
 export async function runJobs(jobs: readonly Job[], options: RunOptions = {}): Promise<Verdict> {
   const { avaArgs = [], isQuick = false } = options;
-  const env: NodeJS.ProcessEnv = { ...process.env, ROLLCALL_TEST_GROUPS: avaArgs.length === 0 ? '1' : '' };
+  const isWhole = avaArgs.every((argument) => argument.startsWith('--concurrency='));
+  const env: NodeJS.ProcessEnv = { ...process.env, ROLLCALL_TEST_GROUPS: isWhole ? '1' : '' };
   if (isQuick) {
     env.ROLLCALL_TEST_QUICK = '1';
     // These tests download nothing, and Node 20 would read the file at each of their many starts.
@@ -71,7 +72,7 @@ export async function runJobs(jobs: readonly Job[], options: RunOptions = {}): P
   }
   const onOutcome = (path: string, outcome: FileOutcome): void => {
     const hasFailed = failuresOf(outcome).length > 0;
-    if (!hasFailed && avaArgs.length > 0) return;
+    if (!hasFailed && !isWhole) return;
     for (const { file, suites } of jobs.find((job) => job.path === path)?.rows ?? []) {
       // A test that was skipped may be the one that failed last time.
       const lacksProgram = !settings.stage && outcome.skips.some((title) => /\((not installed|needs)\b/.test(title));
@@ -84,7 +85,7 @@ export async function runJobs(jobs: readonly Job[], options: RunOptions = {}): P
   const unprepared = await downloadFor(isQuick ? [] : jobs.flatMap(({ rows }) => rows.map(({ file }) => file)));
   const withinMs = options.withinMs && Math.max(1, options.withinMs - (performance.now() - begunMs));
   const paths = jobs.map(({ path }) => path);
-  const fileCount = avaArgs.length === 0 ? jobs.length : undefined;
+  const fileCount = isWhole ? jobs.length : undefined;
   const { files, problems, notes } = await runAva([...avaArgs, ...paths], {
     ...options,
     env,
