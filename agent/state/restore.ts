@@ -16,7 +16,6 @@ import {
 } from '../definitions/recovered-fields.ts';
 import type { DefinitionDefaults, DefinitionFields } from '../definitions/service-definition.ts';
 import { entryKey, registrationsFile } from '../store/registration-store.ts';
-import type { UnsavedState } from '../store/unsaved-changes.ts';
 import { readCatalogTags } from './catalog-tags.ts';
 import { type Maintenance, maintenanceIn, nodeSubject } from './maintenance.ts';
 import { chosenService, type Row, type StoredPart } from './row.ts';
@@ -68,7 +67,7 @@ export function restore(
 /** What the data directory lacks, and how long it is replaced. */
 export interface Losses extends Evidence {
   /** The entries (`entryKey`) of which it has an old version, or none. */
-  readonly changed: ReadonlyMap<string, UnsavedState>;
+  readonly changed: ReadonlySet<string>;
   /** It may lack others as well. */
   readonly isDamaged: boolean;
 }
@@ -81,9 +80,8 @@ export function recoveredEntries(instance: Instance, row: Row, losses: Losses): 
   ]);
   const older = row.api?.fields;
   if (older !== undefined || chosenService(row) === undefined) {
-    const [key, guess] = [entryKey('service', row.id), recoveredFields(instance, losses)];
-    const fields = losses.changed.get(key) === 'changed' ? asRegistered(guess) : guess;
-    values.push([key, older === undefined ? fields : withChecksOf(older, fields)]);
+    const fields = recoveredFields(instance, losses);
+    values.push([entryKey('service', row.id), older === undefined ? fields : withChecksOf(older, fields)]);
   }
   const lost = values.filter(([key]) => losses.isDamaged || losses.changed.has(key));
   return lost.map(([key, value]) => [key, JSON.stringify(value)]);

@@ -29,7 +29,7 @@ export interface ServiceTableOptions
   readonly hostAddress: () => string | undefined;
   /** What its instances inherit. */
   readonly details?: Locality;
-  readonly store: Pick<RegistrationStore, 'set' | 'isUnsaved'>;
+  readonly store: Pick<RegistrationStore, 'set' | 'withdraw' | 'isUnsaved'>;
   /** The result of `records` has changed. May be called many times in a row. */
   readonly onChange: () => void;
   /** The definition or the maintenance of a service may have changed. */

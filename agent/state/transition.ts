@@ -121,8 +121,9 @@ function outcomeOf(row: Row, event: RowEvent, now: Circumstances): Outcome {
     case 'critical for too long': {
       const note = ownNote(now, `check ${event.checkId} was critical for too long`);
       const chosen = chosenService(row);
-      if (chosen?.source === apiSource) return deregistered(row, note, now);
-      return followed(row, { ...row, abandoned: chosen?.definition }, [], note);
+      if (chosen?.source !== apiSource) return followed(row, { ...row, abandoned: chosen?.definition }, [], note);
+      const ended = deregistered(row, note, now);
+      return hasGuess(row) ? { ...ended, effects: ended.effects.map(asWithdrawal) } : ended;
     }
     default:
       return unreachable(event);
@@ -146,7 +147,7 @@ function redefined(before: Row, changed: Row, removal: ChangeNote | undefined): 
   let row = changed;
   const saves: Effect[] = [];
   const isDefined = (row.file ?? row.container) !== undefined;
-  if (isDefined && row.api !== undefined && isGuess(row.api.fields)) {
+  if (hasGuess(row) && (isDefined || (before.file ?? before.container) !== undefined)) {
     row = { ...row, api: undefined };
     saves.push({ kind: 'withdraw', key: entryKey('service', row.id) });
   }
@@ -213,6 +214,14 @@ export function editable({ api, file, id }: Row): Registered<ServiceDefinition> 
   }
   if (api === undefined) throw new Refusal(404, `ServiceID ${quote(id)} does not exist on this agent`);
   return api;
+}
+
+function hasGuess({ api }: Row): boolean {
+  return api !== undefined && isGuess(api.fields);
+}
+
+function asWithdrawal(effect: Effect): Effect {
+  return effect.kind === 'save' ? { kind: 'withdraw', key: effect.key } : effect;
 }
 
 function save(kind: EntryKind, id: string, value: unknown): Effect {

@@ -2,7 +2,7 @@
 // checks of the node, maintenance modes, the statuses of TTL checks, and tags from the catalog.
 // saved-entries.ts keeps them; state/restore.ts reads their values.
 
-import type { UnsavedChanges, UnsavedState } from './unsaved-changes.ts';
+import type { UnsavedChanges } from './unsaved-changes.ts';
 
 export const registrationsFile = 'registrations.log';
 
@@ -35,12 +35,12 @@ export interface RegistrationStore {
   readonly unsaved: UnsavedChanges | undefined;
   /**
    * Must be called with what the last agent could not save. Removes what it had removed. Resolves
-   * with its other changes, whose values only the registry has.
+   * with the keys of its other changes, whose values only the registry has.
    */
-  recall(last: UnsavedChanges | undefined): Promise<ReadonlyMap<string, UnsavedState>>;
+  recall(last: UnsavedChanges | undefined): Promise<ReadonlySet<string>>;
   /** Adds a text that the registry has. Returns false if the file, or a client, knows better. */
   recover(key: string, text: string): boolean;
-  /** Takes back what `recover` has added. A file that cannot be read keeps its own entry. */
+  /** Removes what `recover` has added. A file that cannot be read keeps its own entry. */
   withdraw(key: string): Promise<boolean>;
   close(): Promise<void>;
 }
@@ -56,7 +56,7 @@ export function noRegistrationStore(): RegistrationStore {
     set: async () => true,
     isUnsaved: () => false,
     unsaved: undefined,
-    recall: async () => new Map(),
+    recall: async () => new Set(),
     recover: () => false,
     withdraw: async () => true,
     close: async () => {},

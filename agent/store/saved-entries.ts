@@ -122,20 +122,21 @@ export class SavedEntries implements RegistrationStore {
     const isOutdated = this.#outdated.has(key);
     const isKnown = this.#map?.entries.has(key) || this.#map?.hasRemoved(key) || this.#changes.has(key);
     if ((isKnown && !isOutdated) || this.#declined.has(key)) return false;
-    void this.#change(key, text, isOutdated ? 'changed' : 'recovered');
+    void this.#change(key, text, this.#map === undefined && !isOutdated ? 'recovered' : 'changed');
     // The registry must go on saying that the file lacks it, until the write has ended.
     if (isOutdated) this.#refuse(key);
     return true;
   }
 
   async withdraw(key: string): Promise<boolean> {
-    if (this.#map !== undefined || this.#changes.get(key)?.state !== 'recovered') return this.set(key, undefined);
-    this.#forget(key);
+    if (this.#map !== undefined) return this.set(key, undefined);
+    // A client's removal is meant for the file's entry too.
+    if (this.#changes.get(key)?.state !== 'removed') this.#forget(key);
     await this.onUnsaved();
     return true;
   }
 
-  async recall(last: UnsavedChanges | undefined): Promise<ReadonlyMap<string, UnsavedState>> {
+  async recall(last: UnsavedChanges | undefined): Promise<ReadonlySet<string>> {
     const early = this.#early;
     this.#early = undefined;
     const isValid = last !== undefined && this.#isSameFile(last);
@@ -145,7 +146,7 @@ export class SavedEntries implements RegistrationStore {
     this.#outdated = new Set(keysIn('changed'));
     await Promise.all(removed.map((key) => this.set(key, undefined)));
     if (removed.length > 0) this.onChange();
-    return new Map(entries.filter(([, state]) => state !== 'removed'));
+    return new Set([...this.#outdated, ...keysIn('recovered')]);
   }
 
   async close(): Promise<void> {
@@ -177,14 +178,18 @@ export class SavedEntries implements RegistrationStore {
     try {
       this.#map = await DurableMap.open({ path: files.pathOf(registrationsFile), disk: files.disk, random });
     } catch (error) {
-      files.failed(registrationsFile, 'read', error, () => this.#read().then(() => this.#map && this.onChange()));
+      files.failed(registrationsFile, 'read', error, () => this.#read());
       return;
     }
     const map = this.#map;
     this.#readVersion = map.version;
-    for (const [key, { state }] of this.#changes) {
-      if (state === 'recovered' && (map.entries.has(key) || map.hasRemoved(key))) this.#forget(key);
+    for (const [key, change] of this.#changes) {
+      if (change.state !== 'recovered') continue;
+      if (map.entries.has(key) || map.hasRemoved(key)) this.#forget(key);
+      else this.#changes.set(key, { ...change, state: 'changed' });
     }
+    // At once, because `withdraw` no longer spares the entries of the file.
+    this.onChange();
     if (map.openError === undefined) await this.#saveAll();
     else files.failed(registrationsFile, 'write', map.openError, () => this.#saveAll());
   }

@@ -8,7 +8,7 @@
 
 import { isMapping } from '../definitions/field-reader.ts';
 
-/** `changed`: by a client. `recovered`: this agent took it from the registry, so the file may have something better. */
+/** `recovered`: this agent took it from the registry, so the file may have something better. */
 export type UnsavedState = 'removed' | 'changed' | 'recovered';
 const states: readonly unknown[] = ['removed', 'changed', 'recovered'] satisfies UnsavedState[];
 

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { isGuess, recoveredFields } from '../../../agent/definitions/recovered-fields.ts';
-import { recoveredEntries, restore } from '../../../agent/state/restore.ts';
+import { recoveredFields } from '../../../agent/definitions/recovered-fields.ts';
+import { restore } from '../../../agent/state/restore.ts';
 import { entryKey } from '../../../agent/store/registration-store.ts';
 import type { Instance } from '../../../registry/model/instance.ts';
 import { parseInstanceValue } from '../../../registry/model/instance-value.ts';
@@ -32,16 +32,4 @@ test('the port of a recovered service is checked often, because the interval of 
   const parsed = parseInstanceValue(JSON.stringify({ address: '10.0.0.1', port: 80 }), { service: 'web', id: 'web-1' });
   const fields = recoveredFields(parsed.instance, { leaseTtlMs: 15_000, udpPorts: new Set(), nowMs });
   t.like(fields.checks[0], { tcp: ':80', interval: '2s' });
-});
-
-test('a service is no guess if the last agent could not save what a client had registered', (t) => {
-  const parsed = parseInstanceValue('{"address":"10.0.0.1","port":80}', { service: 'web', id: 'web' });
-  const { instance } = parsed as { readonly instance: Instance };
-  const evidence = { isDamaged: true, leaseTtlMs: 15_000, udpPorts: new Set<number>(), nowMs };
-  const guesses = (['changed', 'recovered'] as const)
-    .flatMap((it) =>
-      recoveredEntries(instance, { id: 'web' }, { ...evidence, changed: new Map([['service web', it]]) }),
-    )
-    .map(([, text]) => isGuess(JSON.parse(text)));
-  t.deepEqual(guesses, [false, true]);
 });

@@ -44,7 +44,14 @@ test('a file comes before the API, that before a container, and that before what
   t.is(portAfter('container', 'recover'), 3);
   t.is(portAfter('recover'), 4);
   t.is(portAfter('recover', 'container', 'noContainer'), undefined, 'it was the container');
-  t.deepEqual(after('recover', 'container').effects[0], { kind: 'withdraw', key: 'service web-1' });
+  t.is(portAfter('container', 'recover', 'noContainer'), undefined);
+});
+
+test('only a client removes what the disk may have behind a guess', (t) => {
+  const kindsAfter = (name: Name) =>
+    after('recover', name).effects.flatMap((it) => ('key' in it && it.key === 'service web-1' ? it.kind : []));
+  t.deepEqual((['file', 'container', 'expire'] as const).flatMap(kindsAfter), Array(3).fill('withdraw'));
+  t.deepEqual(kindsAfter('deregister'), ['save']);
 });
 
 test('the API changes nothing that another source defines', (t) => {

@@ -186,9 +186,9 @@ test('a file that cannot be read is left alone; what it has returns when it can 
   store.onChange = () => (isMore = true);
   await rm(path, { recursive: true });
   await rename(`${path}.away`, path);
-  await eventually('the file to be read', () => clock.runFor(10_000).then(() => isMore));
+  await eventually('the file to be read', () => clock.runFor(10_000).then(() => files.problems.length === 0));
+  t.true(isMore);
   t.deepEqual(names(), ['old', 'new']);
-  t.deepEqual(files.problems, []);
   t.is(loaded(await opened(t, dataDir)).registrations.length, 2);
 });
 
