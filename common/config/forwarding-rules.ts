@@ -23,6 +23,7 @@ export function resolvedUnit({ addresses, domains }: Responder): string[] {
     'Wants=systemd-resolved.service',
     'After=systemd-resolved.service',
     'Before=nss-lookup.target rollcall-host.service',
+    'StartLimitIntervalSec=0',
     '[Service]',
     'Type=oneshot',
     'RemainAfterExit=yes',
