@@ -45,8 +45,8 @@ export class JobInvariants {
   readonly #deletedMs = new Map<string, number>();
   /** By key in the store: the session that has last locked it. */
   readonly #holders = new Map<string, string>();
-  /** The keys in the store that the operator is deleting. A request that has failed may still take effect. */
-  readonly #orderedDeletions: string[] = [];
+  /** The keys in the store that the operator is deleting. */
+  readonly #orderedDeletions = new Set<{ readonly key: string }>();
   /** By session: when the operator deleted the key that it held at that moment. */
   readonly #deprivedMs = new Map<string, number>();
   /** When the failure of their checks was acknowledged. */
@@ -78,8 +78,13 @@ export class JobInvariants {
     judge(apiRules.steady, isExcused, () => `${nameOf(job)} has stopped: ${problem}`);
   }
 
-  deletionOrdered(key: string): void {
-    this.#orderedDeletions.push(dataKey(key));
+  /** `request` resolves with whether it has succeeded. One that has failed may still take effect for a while. */
+  async orderDeletion(key: string, request: () => Promise<boolean>): Promise<void> {
+    const order = { key: dataKey(key) };
+    const expire = (): void => void this.#orderedDeletions.delete(order);
+    this.#orderedDeletions.add(order);
+    if (await request()) expire();
+    else this.#world.timeline.after(recoveryMs, expire);
   }
 
   checkFailed(job: Job): void {
@@ -108,8 +113,9 @@ export class JobInvariants {
     for (const { key, value } of changes) {
       if (value !== undefined && key.startsWith(locksPrefix))
         this.#holders.set(lockedKey(key), key.slice(locksPrefix.length).split('/')[0]!);
-      if (value !== undefined || !this.#orderedDeletions.includes(key)) continue;
-      this.#orderedDeletions.splice(this.#orderedDeletions.indexOf(key), 1);
+      const order = [...this.#orderedDeletions].find((it) => it.key === key);
+      if (value !== undefined || order === undefined) continue;
+      this.#orderedDeletions.delete(order);
       const holder = this.#holders.get(key);
       if (holder !== undefined && !this.#deletedMs.has(sessionKey(holder))) this.#deprivedMs.set(holder, nowMs);
       this.#holders.delete(key);

@@ -57,9 +57,8 @@ export class Jobs {
   async endOnPurpose(job: Job, through: ApiHost): Promise<void> {
     const { check, host } = job;
     if (check === undefined && this.#random.below(3) === 0) {
-      this.#invariants.deletionOrdered(job.key);
-      await through.ask('DELETE', `kv/${job.key}`);
-      return;
+      const request = async (): Promise<boolean> => (await through.ask('DELETE', `kv/${job.key}`)).status === 200;
+      return this.#invariants.orderDeletion(job.key, request);
     }
     job.isEndedOnPurpose = true;
     if (check === undefined) {

@@ -311,7 +311,7 @@ export class IntentionInvariants {
     };
     if (this.#site.journal.excuses.note(entryExcuses, isIn && whyIn())) return;
     demand(!isIn, () => `${rules.denies}: ${pathText(path)}, after revision ${confirmed}`);
-    this.counts.refused++;
+    if (whyIn() === undefined) this.counts.refused++;
   }
 }
 
