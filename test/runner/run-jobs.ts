@@ -64,7 +64,7 @@ export function openRows(all: readonly Row[]): Row[] {
 export async function runJobs(jobs: readonly Job[], options: RunOptions = {}): Promise<Verdict> {
   const { avaArgs = [], isQuick = false } = options;
   const isWhole = avaArgs.every((argument) => argument.startsWith('--concurrency='));
-  const env: NodeJS.ProcessEnv = { ...process.env, ROLLCALL_TEST_GROUPS: isWhole ? '1' : '' };
+  const env: NodeJS.ProcessEnv = { ...process.env, ROLLCALL_TEST_GROUPS: avaArgs.length === 0 ? '1' : '' };
   if (isQuick) {
     env.ROLLCALL_TEST_QUICK = '1';
     // These tests download nothing, and Node 20 would read the file at each of their many starts.

@@ -12,6 +12,7 @@ import { closeBrowser, openPage } from '../harness/browser.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { developerOptions } from '../harness/developer-options.ts';
 import { freePorts } from '../harness/free-ports.ts';
+import { enterOwnNetwork } from '../harness/own-network.ts';
 import { execute, startRollcall } from '../harness/rollcall.ts';
 import { writeDemoData } from './demo-data.ts';
 import { largeSite, reportTraffic, shop, writeSite } from './used-site.ts';
@@ -20,6 +21,8 @@ const values = developerOptions('run-screenshots [--dir DIR] [--open]', {
   dir: { type: 'string', default: 'screenshots' },
   open: { type: 'boolean', default: false },
 });
+// With --open, the developer's browser must reach the clusters.
+if (!values.open) await enterOwnNetwork();
 
 const ends: (() => void | Promise<void>)[] = [];
 const scope = { teardown: (end: () => void | Promise<void>) => void ends.unshift(end) };

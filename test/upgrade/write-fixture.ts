@@ -8,6 +8,7 @@ import { join, resolve } from 'node:path';
 import { SignJWT } from 'jose';
 import { eventually } from '../harness/eventually.ts';
 import { freePort } from '../harness/free-ports.ts';
+import { enterOwnNetwork } from '../harness/own-network.ts';
 import {
   execute,
   type Output,
@@ -28,6 +29,8 @@ import {
   routingData,
   storeData,
 } from './stored-data.ts';
+
+await enterOwnNetwork();
 
 const rootPassword = 'fixture';
 

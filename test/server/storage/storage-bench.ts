@@ -12,6 +12,9 @@ import { openRocksdbStore } from '../../../server/storage/rocksdb-store.ts';
 import { createLog } from '../../../server/storage/wal/open-log.ts';
 import { openWorkerLogDisk } from '../../../server/storage/wal/worker-log-disk.ts';
 import type { WriteAheadLog } from '../../../server/storage/wal/write-ahead-log.ts';
+import { enterOwnNetwork } from '../../harness/own-network.ts';
+
+await enterOwnNetwork();
 
 const directory = await mkdtemp(path.join(process.argv[2] ?? tmpdir(), 'rollcall-bench-'));
 const entryBytes = 300;
