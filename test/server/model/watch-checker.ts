@@ -23,6 +23,7 @@ interface Watch {
 const noWatch = -1;
 
 export class WatchChecker {
+  fragments = 0;
   readonly #model: KvModel;
   /** Maximum size of a response with fragments; undefined if it is not known. */
   readonly #fragmentBytes: number | undefined;
@@ -108,6 +109,7 @@ export class WatchChecker {
     });
     watch.seen += events.length;
     watch.inFragments = fragment;
+    this.fragments += Number(fragment);
     if (fragment) assert.ok(watch.request.fragment, 'a fragment that nobody asked for');
     if (watch.request.fragment && events.length > 1 && this.#fragmentBytes !== undefined) {
       assert.ok(WatchResponse.size(response) <= this.#fragmentBytes, `${WatchResponse.size(response)} bytes`);

@@ -4,7 +4,13 @@
 
 import assert from 'node:assert/strict';
 import test from 'ava';
-import type { WatchRequest, WatchResponse } from '../../../common/wire/api/generated/messages.ts';
+import { errorTable } from '../../../common/wire/api/errors.ts';
+import {
+  PutRequest,
+  WatchCreateRequest,
+  WatchRequest,
+  type WatchResponse,
+} from '../../../common/wire/api/generated/messages.ts';
 import fc from '../../harness/fast-check.ts';
 import { TestNode } from '../../harness/test-node.ts';
 import type { TestStream } from '../../harness/test-stream.ts';
@@ -20,8 +26,8 @@ type Step =
   | { readonly kind: 'room'; readonly stream: number; readonly messages: number };
 
 const streamCount = 3;
-/** Small, so that there are fragments. */
-const fragmentBytes = 260;
+/** The limit of requests. Small, so that there are fragments. */
+const fragmentBytes = 160;
 
 const stream = fc.nat({ max: streamCount - 1 });
 const step: fc.Arbitrary<Step> = fc.oneof(
@@ -30,14 +36,22 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('room' as const), stream, messages: fc.nat({ max: 4 }) }) },
 );
 
+const key = Buffer.from('a');
+const createRequest = WatchCreateRequest.create({ key, startRevision: 1, prevKv: true, fragment: true });
+/** Few random histories have fragments. */
+const lateWatch: Step[] = [
+  ...Array<Step>(4).fill({ kind: 'put', request: PutRequest.create({ key, value: Buffer.alloc(40) }) }),
+  { kind: 'watch', stream: 0, request: WatchRequest.create({ createRequest }) },
+];
+
 interface Watching {
   readonly stream: TestStream<WatchRequest, WatchResponse>;
   readonly checker: WatchChecker;
 }
 
-async function follow(steps: readonly Step[], valueCacheBytesMax: number): Promise<void> {
-  const node = await TestNode.open({ budgets: { valueCacheBytesMax } });
-  Object.defineProperty(node.node.watches, 'fragmentBytes', { value: fragmentBytes });
+/** Resolves with the number of fragments. */
+async function follow(steps: readonly Step[], valueCacheBytesMax: number): Promise<number> {
+  const node = await TestNode.open({ requestBytesMax: fragmentBytes, budgets: { valueCacheBytesMax } });
   const model = new KvModel();
   const watchings: Watching[] = Array.from({ length: streamCount }, () => ({
     stream: node.watchStream(),
@@ -52,8 +66,9 @@ async function follow(steps: readonly Step[], valueCacheBytesMax: number): Promi
     } else if (each.kind === 'room') {
       watchings[each.stream]!.stream.makeRoom(each.messages);
     } else {
-      const expected = onModel(model, each);
-      assert.deepEqual(await onSubject(subjectOf(node), each), expected);
+      const outcome = await onSubject(subjectOf(node), each);
+      // The model has no limit.
+      if (outcome.refused !== errorTable.requestTooLarge.message) assert.deepEqual(outcome, onModel(model, each));
       for (const { stream: heard, checker } of watchings) checker.heard(heard.take());
     }
   }
@@ -65,13 +80,18 @@ async function follow(steps: readonly Step[], valueCacheBytesMax: number): Promi
   }
   assert.equal(node.failure, undefined);
   await node.stop();
+  return watchings.reduce((sum, { checker }) => sum + checker.fragments, 0);
 }
 
 test('every watch sees exactly the model’s events from its start, whatever room its stream has', async (t) => {
+  let fragments = 0;
   const property = fc.asyncProperty(
     fc.array(step, { maxLength: 60, size: 'max' }),
     fc.constantFrom(0, 60, 10_000),
-    follow,
+    async (steps, cacheBytes) => {
+      fragments += await follow(steps, cacheBytes);
+    },
   );
-  await t.notThrowsAsync(fc.assert(property, { numRuns: 150 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 150, examples: [[lateWatch, 0]] }));
+  t.true(fragments > 0);
 });
