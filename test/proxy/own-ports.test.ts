@@ -4,7 +4,7 @@ import { connect as connectHttp2 } from 'node:http2';
 import { createServer } from 'node:net';
 import test from 'ava';
 import { bind } from '../../common/port/listener/bind.ts';
-import { isMarked } from '../../common/port/listener/port-marks.ts';
+import { isMarked, markName } from '../../common/port/listener/port-marks.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { Lan, withLan } from '../harness/lan.ts';
@@ -209,4 +209,20 @@ withLan('a port on all addresses is refused at each of them, but not on another 
   const program = "http.createServer((_, r) => r.end('ok')).listen(8500, '::1', () => console.log('ready'))";
   await here.start([process.execPath, '-e', program]).waitFor('ready');
   t.is(await through('[::1]'), 'ok', 'a listener on all addresses of IPv4 is not on those of IPv6');
+});
+
+testUnless(notLinux)('a burst of questions about one port takes one socket, and a later one asks again', async (t) => {
+  const place = { host: '127.0.0.1', port: (await freePorts(1))[0]! };
+  let askers = 0;
+  const mark = createServer((asker) => {
+    askers++;
+    asker.destroy();
+  });
+  await nextEvent(mark.listen(markName(place)), 'listening');
+  const answers = await Promise.all(Array.from({ length: 200 }, () => isMarked(place)));
+  t.true(answers.every(Boolean));
+  await eventually('the question', () => askers > 0);
+  await nextEvent(mark.close(), 'close');
+  t.is(askers, 1);
+  t.false(await isMarked(place));
 });

@@ -14,6 +14,8 @@ const hasAbstractSockets = process.platform === 'linux';
 const retryMs = 50;
 /** The marks of this process, by name. */
 const ownMarks = new Map<string, Server>();
+/** Questions in progress, by name. A burst of connections shares one, because each takes a file descriptor. */
+const questions = new Map<string, Promise<boolean>>();
 
 /** Makes `mark` listen at `path`. Rejects with Node's error. */
 export type OpenMark = (mark: Server, path: string) => Promise<void>;
@@ -51,7 +53,7 @@ export function isMarkedHere(place: HostPort): boolean {
 
 /** Whether any process has marked the port. Rejects if the system does not say. */
 export async function isMarked(place: HostPort): Promise<boolean> {
-  return isMarkedHere(place) || (hasAbstractSockets && exists(markName(place)));
+  return isMarkedHere(place) || (hasAbstractSockets && ask(markName(place)));
 }
 
 /** An address that a socket reports, without a zone, and not mapped to IPv6. */
@@ -65,6 +67,12 @@ export function plainAddress(address: string): string {
  */
 export function markName({ host, port }: HostPort): string {
   return `\0rollcall port ${plainAddress(host)} ${port} `.padEnd(108, '.');
+}
+
+function ask(name: string): Promise<boolean> {
+  const answer = questions.get(name) ?? exists(name).finally(() => questions.delete(name));
+  questions.set(name, answer);
+  return answer;
 }
 
 function exists(path: string): Promise<boolean> {
