@@ -222,7 +222,7 @@ testUnless(notLinux)('a burst of questions about one port takes one socket, and 
   const answers = await Promise.all(Array.from({ length: 200 }, () => isMarked(place)));
   t.true(answers.every(Boolean));
   await eventually('the question', () => askers > 0);
-  await nextEvent(mark.close(), 'close');
+  await new Promise((resolve) => mark.close(resolve));
   t.is(askers, 1);
   t.false(await isMarked(place));
 });
