@@ -2,6 +2,8 @@
 // rules of the HTTP API decide who may open it.
 
 import type { IncomingMessage } from 'node:http';
+import { anonymousToken } from '../access/acl/acl-records.ts';
+import type { Holder } from '../access/acl/host-acls.ts';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import type { BodyReader } from '../common/port/gateway/request-body.ts';
@@ -16,8 +18,6 @@ import { addDashboardRoutes } from '../dashboard/dashboard-routes.ts';
 import { DashboardViews } from '../dashboard/dashboard-views.ts';
 import type { CommandAccess } from '../dashboard/messages.ts';
 import { addHomeRoute } from '../dashboard/page-entrance.ts';
-import { anonymousToken } from '../registry/acl/acl-records.ts';
-import type { Holder } from '../registry/acl/host-acls.ts';
 import type { ConsulUpstream } from './forward/consul-upstream.ts';
 import { coreSource } from './monitoring/core-source.ts';
 import type { RegistryReader } from './registry-reader.ts';

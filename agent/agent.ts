@@ -1,6 +1,7 @@
 // Connects the table of services (state/) with its sources, its store and its publisher, and shows
 // the result to the HTTP API. It decides nothing itself.
 
+import type { JoinedAccess } from '../access/join/joined-host.ts';
 import type { HostAddress } from '../common/client/host-address.ts';
 import type { Sight } from '../common/metrics/hidden-services.ts';
 import type { MetricsRegistry } from '../common/metrics/metrics.ts';
@@ -9,10 +10,9 @@ import type { DescriptorAccount } from '../common/runtime/descriptor-pool.ts';
 import type { LimitSize } from '../common/runtime/held-requests.ts';
 import type { TaskList } from '../common/runtime/task-list.ts';
 import type { MaybePromise } from '../common/wire/api/call.ts';
-import type { HostIntentions } from '../registry/intentions/host-intentions.ts';
+import type { HostIntentions } from '../network/intentions/host-intentions.ts';
 import type { NodeDetails } from '../registry/model/node.ts';
 import { ProblemList } from '../registry/model/problem-list.ts';
-import type { JoinedAccess } from '../registry/start-roles.ts';
 import { registerAgentMetrics } from './agent-metrics.ts';
 import type { ContainerService } from './docker/containers.ts';
 import { GuardedServices } from './guarded-services.ts';

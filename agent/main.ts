@@ -4,6 +4,8 @@
 // cluster is available.
 
 import { hostname } from 'node:os';
+import type { JoinedAccess } from '../access/join/joined-host.ts';
+import { fetchKeys } from '../access/login/fetch-keys.ts';
 import { chosenAddress, followHostAddress } from '../common/client/host-address.ts';
 import { OpenSockets } from '../common/client/open-sockets.ts';
 import type { Pace } from '../common/client/pace.ts';
@@ -19,12 +21,11 @@ import { realDisk } from '../common/runtime/real-disk.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { productVersion } from '../common/version.ts';
+import type { PreparedRole } from '../edge/shared-parts.ts';
+import { startRoles } from '../edge/start-roles.ts';
+import type { HostIntentions } from '../network/intentions/host-intentions.ts';
 import { registryDefaults } from '../registry/catalog/registry-options.ts';
-import type { HostIntentions } from '../registry/intentions/host-intentions.ts';
-import { fetchKeys } from '../registry/login/fetch-keys.ts';
 import type { ProblemList } from '../registry/model/problem-list.ts';
-import type { JoinedAccess } from '../registry/start-roles.ts';
-import { type PreparedRole, startRoles } from '../registry/start-roles.ts';
 import { registerDiskMetrics, registerProbeMetrics } from './agent-metrics.ts';
 import { type AgentSettings, readSettings } from './agent-settings.ts';
 import { realProbes } from './checks/create-probe.ts';

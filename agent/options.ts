@@ -1,10 +1,10 @@
 // The settings of `rollcall agent`.
 
+import { aclOptions } from '../access/acl/acl-options.ts';
 import { browserOptions } from '../common/config/browser-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
-import { aclOptions } from '../registry/acl/acl-options.ts';
 import { foreignOptions } from '../registry/catalog/foreign-options.ts';
 import { dropExpired, followOptions, leaseTtl } from '../registry/catalog/registry-options.ts';
 import { siteOptions } from '../registry/sites/site-options.ts';

@@ -17,7 +17,7 @@ import { formatDuration } from '../common/runtime/units.ts';
 import { sleep, toldTo } from '../common/runtime/wait.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
-import { hasGuardPlan } from '../registry/intentions/guard/guard-files.ts';
+import { hasGuardPlan } from '../network/intentions/guard/guard-files.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { keeperKey } from '../registry/model/key-kinds.ts';
 import type { ServiceDefinition } from './definitions/service-definition.ts';

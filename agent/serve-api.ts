@@ -1,6 +1,9 @@
 // Puts together what clients of the agent's HTTP port get: Consul's API with its key-value store,
 // and the dashboard.
 
+import type { HostAcls } from '../access/acl/host-acls.ts';
+import { audienceOf } from '../access/acl/operations-sight.ts';
+import type { FetchKeys } from '../access/login/fetch-keys.ts';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import type { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { BodyReader } from '../common/port/gateway/request-body.ts';
@@ -14,13 +17,10 @@ import type { Timer } from '../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { Declaration } from '../common/runtime/route-declaration.ts';
 import { UnreadSockets } from '../common/wire/unread-output.ts';
-import type { HostAcls } from '../registry/acl/host-acls.ts';
-import { audienceOf } from '../registry/acl/operations-sight.ts';
+import { type ListedAddress, listAddresses } from '../network/virtual/listed-addresses.ts';
+import { readSetup } from '../network/virtual/network-tools.ts';
 import { sweepOnHost } from '../registry/kv/kept-sweep.ts';
-import type { FetchKeys } from '../registry/login/fetch-keys.ts';
 import { UsageCache } from '../registry/usage/usage-cache.ts';
-import { type ListedAddress, listAddresses } from '../registry/virtual/listed-addresses.ts';
-import { readSetup } from '../registry/virtual/network-tools.ts';
 import { addAclRoutes } from './acl/acl-routes.ts';
 import { rulesConfirmation } from './acl/acl-store.ts';
 import type { Agent } from './agent.ts';

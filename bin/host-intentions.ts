@@ -1,13 +1,13 @@
 // Gives the intentions of a joined host their real machine, disk and guard.
 
+import type { JoinedHost } from '../access/join/joined-host.ts';
 import { realDisk } from '../common/runtime/real-disk.ts';
 import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
-import { GuardClient } from '../registry/intentions/guard-socket.ts';
-import { HostIntentions } from '../registry/intentions/host-intentions.ts';
-import { RealMachine } from '../registry/intentions/real-machine.ts';
-import type { JoinedHost } from '../registry/join/joined-host.ts';
+import type { EdgeProcess } from '../edge/start-roles.ts';
+import { GuardClient } from '../network/intentions/guard-socket.ts';
+import { HostIntentions } from '../network/intentions/host-intentions.ts';
+import { RealMachine } from '../network/intentions/real-machine.ts';
 import type { DeclaredCaller } from '../registry/model/guard-records.ts';
-import type { EdgeProcess } from '../registry/start-roles.ts';
 import type { HostValues } from './host-options.ts';
 
 interface HostParts extends RoleEnvironment {

@@ -1,6 +1,8 @@
 // The settings of `rollcall host`, made from the tables of its three parts, and the way back to the
 // values of each part. Shared settings and the agent's keep their names; the others get a prefix.
 
+import { aclOptions } from '../access/acl/acl-options.ts';
+import { joinOptions } from '../access/credentials/join-options.ts';
 import { options as agentOptions } from '../agent/options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { type Environment, environmentName } from '../common/config/environment.ts';
@@ -11,12 +13,10 @@ import {
   type OptionValues,
   propertyName,
 } from '../common/config/option.ts';
-import { joinOptions } from '../common/join/join-options.ts';
 import { options as dnsOptions } from '../dns/options.ts';
+import { defaultGuardSocket } from '../network/intentions/plan.ts';
 import { options as proxyOptions } from '../proxy/options.ts';
-import { aclOptions } from '../registry/acl/acl-options.ts';
 import { registryOptions } from '../registry/catalog/registry-options.ts';
-import { defaultGuardSocket } from '../registry/intentions/plan.ts';
 import { roles } from './roles.ts';
 
 const tables = { agent: agentOptions, dns: dnsOptions, proxy: proxyOptions } as const;

@@ -1,10 +1,11 @@
 // `rollcall host`: agent, DNS responder and proxy in one process, with one credential, one catalog,
 // one data directory and one set of metrics.
 
+import { exchange } from '../access/credentials/join-exchange.ts';
+import { checkJoinValues } from '../access/credentials/join-options.ts';
+import { JoinedHost } from '../access/join/joined-host.ts';
 import * as agent from '../agent/main.ts';
 import type { Origin } from '../common/config/assignment.ts';
-import { exchange } from '../common/join/join-exchange.ts';
-import { checkJoinValues } from '../common/join/join-options.ts';
 import type { Closers } from '../common/runtime/closers.ts';
 import type { StopSignal } from '../common/runtime/role.ts';
 import {
@@ -15,17 +16,17 @@ import {
   UsageError,
 } from '../common/runtime/role.ts';
 import * as dns from '../dns/main.ts';
+import type { PreparedRole, SharedParts } from '../edge/shared-parts.ts';
+import { startRoles } from '../edge/start-roles.ts';
+import { parseCallers } from '../network/intentions/callers.ts';
+import { resolveCallers } from '../network/intentions/real-machine.ts';
+import type { VirtualRange } from '../network/virtual/range.ts';
+import { parseRange } from '../network/virtual/range.ts';
 import { Handover } from '../proxy/handover/handover.ts';
 import * as proxy from '../proxy/main.ts';
 import { withSlash } from '../registry/catalog/registry-options.ts';
-import { parseCallers } from '../registry/intentions/callers.ts';
-import { resolveCallers } from '../registry/intentions/real-machine.ts';
-import { JoinedHost } from '../registry/join/joined-host.ts';
 import { defaultPrefix } from '../registry/model/key-kinds.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
-import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';
-import type { VirtualRange } from '../registry/virtual/range.ts';
-import { parseRange } from '../registry/virtual/range.ts';
 import { withFounderToken } from './founder-token.ts';
 import { intentionsOpener } from './host-intentions.ts';
 import { type HostValues, type PartName, valuesOf, withHostFlags } from './host-options.ts';

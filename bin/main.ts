@@ -2,9 +2,9 @@
 // code. All code is loaded on demand, so that `rollcall get` loads no server code.
 
 import { join } from 'node:path';
+import { withoutJoinTokens } from '../access/credentials/join-token.ts';
 import { consulModesIn } from '../cli/consul/mode-flags.ts';
 import { nearestName } from '../common/config/nearest.ts';
-import { withoutJoinTokens } from '../common/join/join-token.ts';
 import { realClock } from '../common/runtime/real-clock.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { systemRandom } from '../common/runtime/system-random.ts';

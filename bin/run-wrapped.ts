@@ -14,7 +14,7 @@ import { readUserText } from '../common/files/user-file.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { versionText } from '../common/version-text.ts';
-import { hasGuardPlan } from '../registry/intentions/guard/guard-files.ts';
+import { hasGuardPlan } from '../network/intentions/guard/guard-files.ts';
 import { runHelp } from './help.ts';
 import { loggerFor, type RunContext } from './run-role.ts';
 

@@ -2,6 +2,9 @@
 // signals.
 
 import { uptime } from 'node:os';
+import { exchange } from '../access/credentials/join-exchange.ts';
+import { remoteAccess } from '../access/credentials/remote-access.ts';
+import { fetchKeys } from '../access/login/fetch-keys.ts';
 import { onProcessSignals } from '../agent/exec/process-signals.ts';
 import { openLocalAgent } from '../cli/local-agent.ts';
 import { findMachineSettings } from '../cli/own-machine.ts';
@@ -11,11 +14,8 @@ import { lookupSrv } from '../common/client/srv-lookup.ts';
 import { readUserText } from '../common/files/user-file.ts';
 import { lookUpHost } from '../common/host/look-up-host.ts';
 import { fetchText } from '../common/http/send-request.ts';
-import { exchange } from '../common/join/join-exchange.ts';
 import { silentLogger } from '../common/log.ts';
 import { tcpReach } from '../registry/keeper/tcp-reach.ts';
-import { fetchKeys } from '../registry/login/fetch-keys.ts';
-import { remoteAccess } from '../registry/sites/remote-access.ts';
 import type { RunContext } from './run-role.ts';
 
 /** Returns to the start of the line and erases it. */

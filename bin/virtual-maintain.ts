@@ -2,15 +2,16 @@
 // runs for as long as the machine does, and the code of all verbs would stay in its memory.
 
 import { loadOptions } from '../common/config/load-options.ts';
+import { runTool } from '../common/host/run-tool.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RunningRole, StartError } from '../common/runtime/role.ts';
 import type { TaskEnvironment } from '../common/runtime/task.ts';
 import { createLogger } from '../common/winston-log.ts';
-import { restoreBridge } from '../registry/virtual/bridge.ts';
-import { hasBridge, readSetup, runTool } from '../registry/virtual/network-tools.ts';
-import { checkPrivilege, hasChain, listTable, loadScript, tableWatch } from '../registry/virtual/nft-table.ts';
-import { table } from '../registry/virtual/ruleset.ts';
-import { TableRepair } from '../registry/virtual/table-repair.ts';
+import { checkPrivilege, hasChain, listTable, loadScript, tableWatch } from '../network/nft/nft.ts';
+import { restoreBridge } from '../network/virtual/bridge.ts';
+import { hasBridge, readSetup } from '../network/virtual/network-tools.ts';
+import { table } from '../network/virtual/ruleset.ts';
+import { TableRepair } from '../network/virtual/table-repair.ts';
 import type { RunContext } from './run-role.ts';
 import { supervise } from './supervise.ts';
 

@@ -13,8 +13,8 @@ import {
   type TxnResponse,
 } from '../common/wire/api/generated/messages.ts';
 import { isAbsent, putWith } from '../common/wire/api/txn.ts';
-import { entryName } from '../dashboard/key-scope.ts';
 import { hasSameHead } from '../registry/kv/same-head.ts';
+import { entryName } from '../registry/model/key-scope.ts';
 import { readStoredValue, storedValue } from '../registry/model/kv-entry.ts';
 import { ExitError, exitCodes } from './exit-error.ts';
 import { goQuote } from './format/go-quote.ts';

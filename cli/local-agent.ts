@@ -1,6 +1,8 @@
 // The registry as the agent of this host shows it to a token, for a user without credentials for the
 // cluster. The variables are those of Consul's commands. agent-reads.ts decides when a command uses it.
 
+import { leaseJson, type ReaderFacts, rangeJson, readPaths, statusHeader } from '../access/acl/command-reads.ts';
+import { refusingService } from '../access/acl/visible-registry.ts';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { readTokenFile } from '../common/consul/consul-options.ts';
 import { ownAgentAt } from '../common/consul/own-agent.ts';
@@ -12,10 +14,8 @@ import { readClientTls } from '../common/tls/client-tls.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import { type RangeRequest, RangeRequestSortOrder, type RangeResponse } from '../common/wire/api/generated/messages.ts';
 import { ApiError, type Status } from '../common/wire/api/status.ts';
-import { leaseJson, type ReaderFacts, rangeJson, readPaths, statusHeader } from '../registry/acl/command-reads.ts';
-import { refusingService } from '../registry/acl/visible-registry.ts';
+import type { ListedAddress } from '../network/virtual/listed-addresses.ts';
 import { fieldsOf } from '../registry/model/stored-json.ts';
-import type { ListedAddress } from '../registry/virtual/listed-addresses.ts';
 import { ExitError, exitCodes } from './exit-error.ts';
 
 const answerBytesMax = 64 * 1024 * 1024;

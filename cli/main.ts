@@ -1,6 +1,7 @@
 // Runs one client verb: finds it after the global flags, reads its flags, creates a session, and
 // turns a failure into a line on stderr and etcdctl's exit code.
 
+import { withoutJoinTokens } from '../access/credentials/join-token.ts';
 import { readCredentials } from '../common/client/read-credentials.ts';
 import { discoverEndpoints } from '../common/client/srv-endpoints.ts';
 import { parseFlags } from '../common/config/flags.ts';
@@ -8,7 +9,6 @@ import { loadOptions } from '../common/config/load-options.ts';
 import { nearestName } from '../common/config/nearest.ts';
 import type { OptionTable } from '../common/config/option.ts';
 import { flagsHelp } from '../common/config/option-text.ts';
-import { withoutJoinTokens } from '../common/join/join-token.ts';
 import { printableLine, printableText } from '../common/printable-text.ts';
 import { StartError, UsageError } from '../common/runtime/role.ts';
 import { readAnyWay } from './agent-reads.ts';

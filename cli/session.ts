@@ -2,13 +2,15 @@
 // and calls with the command's deadline. One session serves one command.
 
 import type { Readable } from 'node:stream';
+import type { JoinEnvironment } from '../access/credentials/join-exchange.ts';
+import type { AccessFiles } from '../access/credentials/remote-access.ts';
+import type { FetchKeys } from '../access/login/fetch-keys.ts';
 import type { ClusterClient, OpenClient } from '../common/client/cluster-client.ts';
 import type { EndpointDiscovery } from '../common/client/cluster-tracker.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import { discoverEndpoints, discoveredServerName, type LookupSrv } from '../common/client/srv-endpoints.ts';
 import type { Credentials } from '../common/client/token-keeper.ts';
 import type { Responder } from '../common/config/forwarding-rules.ts';
-import type { JoinEnvironment } from '../common/join/join-exchange.ts';
 import { type Logger, silentLogger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
@@ -17,11 +19,10 @@ import type { RestoreSnapshot } from '../common/snapshot/restore.ts';
 import { type ClientTls, readClientTls } from '../common/tls/client-tls.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import type { Reach } from '../registry/keeper/tcp-reach.ts';
-import type { FetchKeys } from '../registry/login/fetch-keys.ts';
 import type { DatacenterRecord } from '../registry/model/datacenter-record.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { manualWords, scriptWords, type Wording } from '../registry/model/wording.ts';
-import type { AccessFiles, RemoteAccess } from '../registry/sites/remote-access.ts';
+import type { RemoteAccess } from '../registry/sites/site-access.ts';
 import { createDebugLog } from './debug-log.ts';
 import type { GlobalValues } from './global-options.ts';
 import type { FindMachine } from './host-settings.ts';

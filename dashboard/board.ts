@@ -5,14 +5,15 @@
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { ServiceEntry } from '../registry/catalog/service-entry.ts';
 import { dnsLabel, serviceOctetsMax } from '../registry/model/dns-label.ts';
+import { isUnchecked } from '../registry/overview/instance-state.ts';
+import type { ServiceRow } from '../registry/overview/rows.ts';
+import { serviceRow } from '../registry/overview/service-row.ts';
 import { asAnswered } from '../registry/resolve/selector.ts';
 import { BoardParts } from './board-parts.ts';
 import { coarseStrip } from './coarse-strip.ts';
 import { flappingOf } from './flapping.ts';
 import type { History } from './history.ts';
-import { isUnchecked } from './instance-state.ts';
-import type { NodeRow, ServiceRow } from './messages.ts';
-import { serviceRow } from './service-row.ts';
+import type { NodeRow } from './messages.ts';
 import type { Troubles } from './trouble-follower.ts';
 import type { Vacancies } from './vacancy-follower.ts';
 

@@ -1,10 +1,10 @@
 // Asks the members of the cluster for their status while a page is open.
 
+import { type AskedMember, clusterFacts } from '../common/client/cluster-facts.ts';
+import type { ClusterFacts } from '../common/client/member-facts.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import type { Member, StatusResponse } from '../common/wire/api/generated/messages.ts';
-import { type AskedMember, clusterFacts } from './cluster-facts.ts';
-import type { ClusterFacts } from './messages.ts';
 
 const pauseMs = 5_000;
 /** More than any cluster has; protects against a list that is wrong. */

@@ -3,6 +3,10 @@
 
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
+import { type Need, toReadAny } from '../access/acl/rights.ts';
+import { reads, writes } from '../access/acl/route-needs.ts';
+import { limitsOf } from '../access/acl/sight.ts';
+import { refusingService } from '../access/acl/visible-registry.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import { withCalls } from '../common/client/with-calls.ts';
 import { hiddenSecret } from '../common/consul/consul-api.ts';
@@ -13,13 +17,10 @@ import type { Clock } from '../common/runtime/clock.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
 import { apiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import { type Need, toReadAny } from '../registry/acl/rights.ts';
-import { reads, writes } from '../registry/acl/route-needs.ts';
-import { limitsOf } from '../registry/acl/sight.ts';
-import { refusingService } from '../registry/acl/visible-registry.ts';
 import { labelOfService } from '../registry/model/dns-label.ts';
 import { defaultPrefix } from '../registry/model/key-kinds.ts';
 import { withoutSecrets } from '../registry/model/secret-fields.ts';
+import { rowsAt } from '../registry/overview/past.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
 import type { DashboardViews, WantedView } from './dashboard-views.ts';
 import { dnsAnswer, virtualAnswer } from './dns-answer.ts';
@@ -30,7 +31,6 @@ import { addKeyRoutes } from './key-routes.ts';
 import type { Datacenters, Hello, ServiceDetails } from './messages.ts';
 import { toSeeKey, toSeeTraffic } from './page-needs.ts';
 import { addPageRoutes } from './page-routes.ts';
-import { rowsAt } from './past.ts';
 import { leasesOf, serviceDetails, whyUnchangeable } from './service-details.ts';
 
 export interface DashboardRoutesOptions {

@@ -2,19 +2,19 @@
 // rights that pages ask for. Each of those reads through its own Service, which decides what it can know, so
 // nothing that is derived from the registry can show more. DESIGN.md has the rules.
 
+import type { Need, Rules } from '../access/acl/rights.ts';
+import { visibleCatalog } from '../access/acl/visible-catalog.ts';
+import { visibleRegistry } from '../access/acl/visible-registry.ts';
 import type { Timer } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { FairShare, type Holder } from '../common/runtime/fair-share.ts';
 import { type Changes, waitUntil } from '../common/runtime/wait.ts';
 import { apiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import type { Need, Rules } from '../registry/acl/rights.ts';
-import { visibleCatalog } from '../registry/acl/visible-catalog.ts';
-import { visibleRegistry } from '../registry/acl/visible-registry.ts';
 import type { DatacenterRecord } from '../registry/model/datacenter-record.ts';
 import type { KeyLayout } from '../registry/model/key-layout.ts';
 import { OnDemandRegistry, type OnDemandRegistryOptions } from '../registry/on-demand-registry.ts';
-import type { AccessTo, RemoteAccess } from '../registry/sites/remote-access.ts';
+import type { AccessTo, RemoteAccess } from '../registry/sites/site-access.ts';
 import { Dashboard, type DashboardOptions } from './dashboard.ts';
 
 /** Each reads and follows a registry. */

@@ -2,13 +2,15 @@
 // the streams. It follows both only while a page is open. `dashboard-routes.ts` puts it on a port.
 
 import type { ServerResponse } from 'node:http';
+import type { Access } from '../access/acl/access.ts';
+import type { Need } from '../access/acl/rights.ts';
 import { FairShare, type Holder } from '../common/runtime/fair-share.ts';
 import type { TaskEnvironment } from '../common/runtime/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import type { Access } from '../registry/acl/access.ts';
-import type { Need } from '../registry/acl/rights.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
+import { timelineOf } from '../registry/overview/past.ts';
+import type { Timeline } from '../registry/overview/rows.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
 import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { Board, renewalMs } from './board.ts';
@@ -16,10 +18,9 @@ import { type ClusterSource, ClusterWatch } from './cluster-watch.ts';
 import { DashboardUsage } from './dashboard-usage.ts';
 import type { ActionAccess } from './instance-actions.ts';
 import { JournalFollower } from './journal-follower.ts';
-import type { KeyAccess } from './key-scope.ts';
-import type { Hello, SiteFacts, Timeline } from './messages.ts';
+import type { KeyAccess } from './key-access.ts';
+import type { Hello, SiteFacts } from './messages.ts';
 import { type PageSource, PageStreams, pagesMax } from './page-streams.ts';
-import { timelineOf } from './past.ts';
 import { siteFacts } from './site-facts.ts';
 import { TroubleFollower, type Troubles } from './trouble-follower.ts';
 import { type Vacancies, VacancyFollower } from './vacancy-follower.ts';

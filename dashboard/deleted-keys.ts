@@ -5,9 +5,9 @@ import { get } from '../common/wire/api/txn.ts';
 import { keyOfFolder, validValues } from '../registry/kv/kept-records.ts';
 import { historiesBelow, sendAll } from '../registry/kv/kept-store.ts';
 import { entryVersionsPrefix, plainVersionsPrefix } from '../registry/model/key-kinds.ts';
+import type { KeyAccess } from './key-access.ts';
 import type { EditedScope } from './key-edits.ts';
 import type { DeletedKeys } from './key-messages.ts';
-import type { KeyAccess } from './key-scope.ts';
 
 const listedMax = 100;
 /** Each costs a read, because it may have been created again. */

@@ -6,9 +6,9 @@ import { goneInstances } from '../registry/journal/journal-queries.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import { isLost, type JournalEntry, type RecordedState, recordedState } from '../registry/model/journal-entry.ts';
 import { hasNoResult } from '../registry/model/verdict.ts';
-import { type Condition, conditionOf } from './condition.ts';
-import { letterOf, stateOf } from './instance-state.ts';
-import type { ConditionChange } from './messages.ts';
+import { type Condition, conditionOf } from '../registry/overview/condition.ts';
+import { letterOf, stateOf } from '../registry/overview/instance-state.ts';
+import type { ConditionChange } from '../registry/overview/rows.ts';
 
 export const stripMs = 3_600_000;
 /** For each service: changes of its instances, and instances about which there is an entry. */

@@ -2,6 +2,7 @@
 // of its own. A record is removed only if nobody keeps it registered: a running process would
 // write it again.
 
+import { registeredNames } from '../access/acl/sight.ts';
 import { prefixRange } from '../common/client/prefix-range.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import { grantDiscoveryLease } from '../common/wire/api/discovery-lease.ts';
@@ -15,7 +16,6 @@ import {
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { createdAt, isUnchanged, put, remove } from '../common/wire/api/txn.ts';
-import { registeredNames } from '../registry/acl/sight.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import { noteOperation, withOptionalNote } from '../registry/model/change-note.ts';
 import {

@@ -2,11 +2,11 @@
 // those among them that nobody uses. Pure.
 
 import type { Steps } from '../common/runtime/steps.ts';
+import { nodesByAddress, refusalsOf } from '../network/intentions/refusals.ts';
+import type { GuardRecords } from '../network/intentions/review.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
-import type { GuardRecords } from '../registry/intentions/review.ts';
 import { labelOfService, nameMark } from '../registry/model/dns-label.ts';
 import type { ClusterUsage } from '../registry/usage/cluster-usage.ts';
-import { nodesByAddress, refusalsOf } from './intention-refusals.ts';
 import type { JudgedCaller, NameNode } from './usage-messages.ts';
 
 /** By the label of each service with an intention. The refused come first. */

@@ -6,12 +6,13 @@ import type { KeyValue, RequestOp } from '../common/wire/api/generated/messages.
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { isUnchanged, put, putWith, remove } from '../common/wire/api/txn.ts';
 import { commitKeeping, isRefusedWrite } from '../registry/kv/keep-values.ts';
+import { entryName, scopeOf } from '../registry/model/key-scope.ts';
 import { storedValue } from '../registry/model/kv-entry.ts';
 import { keyBytes, lockKey } from '../registry/model/kv-layout.ts';
+import { contentOf, type KeyAccess } from './key-access.ts';
 import { recordOperations } from './key-edits.ts';
 import { storedAt, valueAt } from './key-history.ts';
 import { type ChangeOutcome, entryBytesMax, type KeyEdit } from './key-messages.ts';
-import { contentOf, entryName, type KeyAccess, scopeOf } from './key-scope.ts';
 
 const nameBytesMax = 1_024;
 

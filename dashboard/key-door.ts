@@ -2,16 +2,16 @@
 // must ask `KeyRights` about each key that it names, shows or changes. Keys in a query are in base64url.
 
 import type { Context } from 'koa';
+import { type Need, toWrite } from '../access/acl/rights.ts';
+import { reads, writes } from '../access/acl/route-needs.ts';
 import type { BodyReader } from '../common/port/gateway/request-body.ts';
 import type { Handler, Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { isApiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import { type Need, toWrite } from '../registry/acl/rights.ts';
-import { reads, writes } from '../registry/acl/route-needs.ts';
 import { dataPrefix, defaultPrefix } from '../registry/model/key-kinds.ts';
+import { entryName, scopeOf } from '../registry/model/key-scope.ts';
 import type { PageCaller } from './dashboard.ts';
-import { entryName, scopeOf } from './key-scope.ts';
 import { toChangeKey, toSeeAnyBelow, toSeeKey } from './page-needs.ts';
 
 export interface HostKeys {

@@ -16,8 +16,9 @@ import {
 import { put, remove } from '../common/wire/api/txn.ts';
 import { actorCharsMax } from '../registry/model/journal-entry.ts';
 import { entryEditsPrefix, plainEditsPrefix } from '../registry/model/key-kinds.ts';
+import { scopeOf } from '../registry/model/key-scope.ts';
+import type { KeyAccess } from './key-access.ts';
 import { editVerbs, type KeyEdit } from './key-messages.ts';
-import { type KeyAccess, scopeOf } from './key-scope.ts';
 
 /** Below each of the two prefixes. */
 export const editsMax = 1_000;

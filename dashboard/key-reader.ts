@@ -3,10 +3,11 @@
 
 import { isUtf8 } from 'node:buffer';
 import { type KeyValue, LeaseTimeToLiveRequest, RangeRequest } from '../common/wire/api/generated/messages.ts';
+import { scopeOf } from '../registry/model/key-scope.ts';
+import { contentOf, type KeyAccess } from './key-access.ts';
 import { editsOfKey } from './key-edits.ts';
 import { earlierValues, storedAt } from './key-history.ts';
 import type { CurrentValue, KeyDetails, KeyValueText, LeaseDetails } from './key-messages.ts';
-import { contentOf, type KeyAccess, scopeOf } from './key-scope.ts';
 
 export { readLevel } from './folder-reader.ts';
 

@@ -6,14 +6,15 @@ import type { BodyReader } from '../common/port/gateway/request-body.ts';
 import type { Routes } from '../common/port/routes/routes.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { purgeKeys } from '../registry/kv/kept-store.ts';
+import { entryName, scopeOf } from '../registry/model/key-scope.ts';
 import { deletedKeys } from './deleted-keys.ts';
+import { contentOf } from './key-access.ts';
 import { changeKey, type KeyAction } from './key-changes.ts';
 import { type KeyRoutesOptions, keyDoor } from './key-door.ts';
 import { type EditedScope, latestEdits } from './key-edits.ts';
 import { valueAt } from './key-history.ts';
 import type { ShownKey } from './key-messages.ts';
 import { readKey, readRevision } from './key-reader.ts';
-import { contentOf, entryName, scopeOf } from './key-scope.ts';
 
 export function addKeyRoutes(router: Routes, options: KeyRoutesOptions): void {
   const { clock, keys } = options;

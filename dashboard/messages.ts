@@ -1,116 +1,24 @@
 // What the dashboard's page receives: types that the server and the page share. Times are
 // milliseconds since the Unix epoch, on the clock of the server.
 
+import type { ClusterFacts } from '../common/client/member-facts.ts';
 import type { AppliedRule } from '../registry/model/applied-rule.ts';
 import type { JournalEntry } from '../registry/model/journal-entry.ts';
 import type { ChainLink } from '../registry/model/verdict.ts';
-import type { Condition } from './condition.ts';
-import type { InstanceState } from './instance-state.ts';
+import type { InstanceState } from '../registry/overview/instance-state.ts';
+import type { ProxyErrors, ServiceRow, Timeline } from '../registry/overview/rows.ts';
 
 /** A page always hears something within this time, if the connection and the server are alive. */
 export const pulseMs = 1_500;
 
 /** The header with the secret of a session. Browsers never add it by themselves, and no other origin may set it. */
 export const sessionHeader = 'x-rollcall-session';
-/** In the address of a link, after `#`, which browsers do not send. The secret follows. */
-export const linkPath = '/sign-in/';
-
-/** The worst instance of a service, for the sentence at the top of the page. */
-export interface RowProblem {
-  readonly id: string;
-  readonly node: string;
-  readonly state: InstanceState;
-  /** Why, in one line; may be empty. */
-  readonly text: string;
-  readonly since?: number;
-}
-
-/** What proxies report about an instance that is available. */
-export interface ProxyErrors {
-  /** `3 of 4 hosts see errors: 52 % 5xx` */
-  readonly text: string;
-  readonly since: number;
-}
-
-export interface RowErrors extends ProxyErrors {
-  /** The position of the instance in the lists of its row. */
-  readonly index: number;
-}
-
-/** From this time on, a service was in this condition. */
-export type ConditionChange = readonly [atMs: number, condition: Condition];
-
-/** A service in the overview. The three lists are parallel. */
-export interface ServiceRow {
-  /** Unique: its DNS label. */
-  readonly label: string;
-  readonly name: string;
-  /** How many instances are answered, and how many there are; the lists may be shorter. */
-  readonly answered: number;
-  readonly total: number;
-  readonly ids: readonly string[];
-  readonly nodes: readonly string[];
-  /** One letter for each instance (`letterOf`). */
-  readonly states: string;
-  readonly tags: readonly string[];
-  readonly changed?: number;
-  readonly problem?: RowProblem;
-  /** The last hour, in parts of half a minute; absent if its condition did not change. */
-  readonly strip?: readonly ConditionChange[];
-  /** When it began to fail and recover again and again; absent if it does not. */
-  readonly flapsSince?: number;
-  /** The available instances that fail for proxies; absent if there are none. */
-  readonly errors?: readonly RowErrors[];
-  /** Since when it has had no instance; present only if it has callers, and is not retired. */
-  readonly vacantSince?: number;
-}
 
 export interface NodeRow {
   readonly name: string;
   readonly address: string;
   /** When its lease expired; absent while it is alive. */
   readonly gone?: number;
-}
-
-/** How much happened, for the time slider. */
-export interface Timeline {
-  /** The start of the first part. */
-  readonly startMs: number;
-  readonly partMs: number;
-  /** Numbers of events, and of those that took an instance out of the answers unwanted. */
-  readonly events: readonly number[];
-  readonly failures: readonly number[];
-}
-
-export interface MemberFacts {
-  /** Hexadecimal. */
-  readonly id: string;
-  readonly name: string;
-  /** `member`: it answers, but tells only root more. */
-  readonly role: 'leader' | 'follower' | 'learner' | 'member' | 'silent';
-  readonly url: string;
-  /** Entries of the log that it has not applied yet, compared with the member that has most. */
-  readonly lag?: number;
-  readonly bytes?: number;
-  readonly bytesInUse?: number;
-  readonly quotaBytes?: number;
-  /** Why it does not answer. */
-  readonly problem?: string;
-  /** When it stopped answering; absent if it was silent before the first page was opened. */
-  readonly silentSince?: number;
-}
-
-export interface ClusterFacts {
-  readonly at: number;
-  readonly members: readonly MemberFacts[];
-  /** Name of the leader; empty without one. */
-  readonly leader: string;
-  /** `NOSPACE`, `CORRUPT`, with the member. */
-  readonly alarms: readonly string[];
-  /** How many more voting members may fail before writes stop; negative if they have stopped. */
-  readonly spare: number;
-  /** Why the members cannot be read at the moment. */
-  readonly problem?: string;
 }
 
 export interface ZoneFacts {

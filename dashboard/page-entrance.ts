@@ -9,7 +9,7 @@ import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { defaultDatacenter } from '../registry/model/datacenter-record.ts';
 import { nodesPrefix } from '../registry/model/key-kinds.ts';
 import { parseNodeValue } from '../registry/model/node.ts';
-import type { KeyAccess } from './key-scope.ts';
+import type { KeyAccess } from './key-access.ts';
 import type { Home } from './messages.ts';
 
 const recordsMax = 200;

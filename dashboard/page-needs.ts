@@ -1,10 +1,10 @@
 // What the client of a page needs for each thing that it can see or do. Each need is stated for Consul's ACLs and
 // for etcd's permissions, so hosts and core nodes ask the same question. Pure.
 
-import { labelledKinds, type Need, toRead, toReadAll, toWrite, wholeCatalog } from '../registry/acl/rights.ts';
-import { keyLabel } from '../registry/acl/route-needs.ts';
+import { labelledKinds, type Need, toRead, toReadAll, toWrite, wholeCatalog } from '../access/acl/rights.ts';
+import { keyLabel } from '../access/acl/route-needs.ts';
 import * as kinds from '../registry/model/key-kinds.ts';
-import { entryName } from './key-scope.ts';
+import { entryName } from '../registry/model/key-scope.ts';
 
 /** Raw records that have other names than those of services and nodes. */
 const otherNames: ReadonlyMap<string | undefined, readonly Need[]> = new Map([

@@ -18,12 +18,18 @@ import { servicePrefix } from '../registry/model/key-layout.ts';
 import { portTexts } from '../registry/model/named-ports.ts';
 import { isMaintenance, nodeMaintenanceId, problemOf, whyStaysOut } from '../registry/model/verdict.ts';
 import { manualWords } from '../registry/model/wording.ts';
+import {
+  type InstanceState,
+  instanceStates,
+  isUnchecked,
+  severityOf,
+  stateOf,
+} from '../registry/overview/instance-state.ts';
+import { errorsOf } from '../registry/overview/service-row.ts';
 import { asAnswered } from '../registry/resolve/selector.ts';
 import type { Trouble } from '../registry/usage/troubles.ts';
 import type { InstanceAction } from './instance-actions.ts';
-import { type InstanceState, instanceStates, isUnchecked, severityOf, stateOf } from './instance-state.ts';
 import type { InstanceDetails, ServiceDetails } from './messages.ts';
-import { errorsOf } from './service-row.ts';
 
 /** If there are more, the worst are shown. */
 const instancesMax = 200;

@@ -2,8 +2,8 @@
 // Each answer has a bounded size, and is computed once however many pages ask. Pure.
 
 import type { Steps } from '../common/runtime/steps.ts';
+import type { GuardRecords } from '../network/intentions/review.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
-import type { GuardRecords } from '../registry/intentions/review.ts';
 import { type Caller, UsageIndex } from '../registry/usage/callers.ts';
 import type { ClusterUsage } from '../registry/usage/cluster-usage.ts';
 import { judgedCallers } from './judged-callers.ts';

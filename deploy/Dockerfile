@@ -4,6 +4,9 @@ WORKDIR /build
 COPY package.json package-lock.json tsconfig.json ./
 COPY common common
 COPY registry registry
+COPY access access
+COPY network network
+COPY edge edge
 COPY dashboard dashboard
 COPY server server
 COPY agent agent

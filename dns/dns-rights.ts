@@ -1,9 +1,9 @@
 // What ACLs let DNS answer. A query has no token, so the host's token for DNS counts for all clients.
 // Answers are cached, so this also says when its rights have changed.
 
-import type { Access } from '../registry/acl/access.ts';
-import type { Holder, HostAcls } from '../registry/acl/host-acls.ts';
-import { seesNothing } from '../registry/acl/sight.ts';
+import type { Access } from '../access/acl/access.ts';
+import type { Holder, HostAcls } from '../access/acl/host-acls.ts';
+import { seesNothing } from '../access/acl/sight.ts';
 import type { DnsLack } from '../registry/model/reader-record.ts';
 
 export class DnsRights {

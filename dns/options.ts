@@ -1,6 +1,7 @@
 // The settings of `rollcall dns`, and their conversion from text to addresses, names, whole
 // seconds, key layouts and bootstrap members. Invalid ones cause a UsageError that names the flag.
 
+import { aclOptions } from '../access/acl/acl-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { formatHostPort, type HostPort, parseHostPort, parseListenAddress } from '../common/config/host-port.ts';
 import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
@@ -9,7 +10,6 @@ import { addressOctets } from '../common/host/address-octets.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { formatDuration } from '../common/runtime/units.ts';
 import { wantsTls } from '../common/tls/server-tls.ts';
-import { aclOptions } from '../registry/acl/acl-options.ts';
 import { layoutsOf, registryOptions } from '../registry/catalog/registry-options.ts';
 import { topLabels } from '../registry/model/datacenter-record.ts';
 import { defaultDomain } from '../registry/model/default-domain.ts';

@@ -3,9 +3,9 @@
 // here: the response then is an error or waits, unless another reading of the name finds instances.
 // What ACLs hide does not exist.
 
-import { type Access, fullAccess } from '../registry/acl/access.ts';
-import { toRead } from '../registry/acl/rights.ts';
-import { limitsOf, seenWith, toSee } from '../registry/acl/sight.ts';
+import { type Access, fullAccess } from '../access/acl/access.ts';
+import { toRead } from '../access/acl/rights.ts';
+import { limitsOf, seenWith, toSee } from '../access/acl/sight.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import { emptySelection, type Selection, versioned } from '../registry/catalog/selection.ts';
 import type { Need, Obstacle } from '../registry/catalog/source.ts';

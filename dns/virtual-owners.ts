@@ -7,13 +7,13 @@
 //   geo-db.query.virtual          for geo-db.query
 //   _proxy.virtual                the address at which `doctor` tests the way to the proxy
 
+import { testLabel } from '../network/virtual/machine-setup.ts';
+import type { VirtualAddresses } from '../network/virtual/virtual-addresses.ts';
+import type { VirtualName } from '../network/virtual/virtual-name.ts';
 import type { Selection } from '../registry/catalog/selection.ts';
 import { dnsLabel } from '../registry/model/dns-label.ts';
 import { isTemplate } from '../registry/model/prepared-query.ts';
 import { byId, byTag } from '../registry/resolve/selector.ts';
-import { testLabel } from '../registry/virtual/machine-setup.ts';
-import type { VirtualAddresses } from '../registry/virtual/virtual-addresses.ts';
-import type { VirtualName } from '../registry/virtual/virtual-name.ts';
 import type { Refusal } from './answer.ts';
 import type { Name } from './name.ts';
 import { bare, emptyOwner, type Owner, owner, type Sources } from './owner.ts';

@@ -1,12 +1,12 @@
 // Adapter: makes the kernel refuse connections to the virtual addresses whose names have no available
 // instance. Such an address gets a sign: a listener on loopback, for which a rule of the set-up looks
-// (registry/virtual/DESIGN.md). Only addresses in use are followed.
+// (network/virtual/DESIGN.md). Only addresses in use are followed.
 
 import { createServer, type Server } from 'node:net';
 import { withinDescriptors } from '../common/port/listener/descriptor-limit.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import type { ThrottledLog } from '../common/throttled-log.ts';
-import { signAddressOf } from '../registry/virtual/machine-setup.ts';
+import { signAddressOf } from '../network/virtual/machine-setup.ts';
 import type { Destination } from './routes/destination.ts';
 import type { Vacancies } from './routes/vacancies.ts';
 

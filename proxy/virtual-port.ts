@@ -1,6 +1,6 @@
 // Adapter: the one socket at which the connections to all virtual addresses arrive. It finds out
 // which address a client has dialed, and serves it like a TCP route or like the HTTP port.
-// registry/virtual/DESIGN.md says how they get here.
+// network/virtual/DESIGN.md says how they get here.
 
 import type { Server, Socket } from 'node:net';
 import { formatHostPort, type HostPort } from '../common/config/host-port.ts';
@@ -14,10 +14,10 @@ import { codeOf } from '../common/runtime/error-text.ts';
 import { type RoleEnvironment, StartError } from '../common/runtime/role.ts';
 import { Task } from '../common/runtime/task.ts';
 import { ThrottledLog } from '../common/throttled-log.ts';
-import type { Sender } from '../registry/intentions/plan.ts';
-import { testGreeting } from '../registry/virtual/machine-setup.ts';
-import type { VirtualAddresses } from '../registry/virtual/virtual-addresses.ts';
-import { nameText } from '../registry/virtual/virtual-name.ts';
+import type { Sender } from '../network/intentions/plan.ts';
+import { testGreeting } from '../network/virtual/machine-setup.ts';
+import type { VirtualAddresses } from '../network/virtual/virtual-addresses.ts';
+import { nameText } from '../network/virtual/virtual-name.ts';
 import { ClosedAddresses } from './closed-addresses.ts';
 import type { HttpSides } from './http/http-sides.ts';
 import type { Destination } from './routes/balancer.ts';

@@ -23,7 +23,7 @@ import { labelOfService } from './model/dns-label.ts';
 import type { KeyLayout } from './model/key-layout.ts';
 import { type Reporter, reporterName } from './model/usage-keys.ts';
 import { Resolver } from './resolve/resolver.ts';
-import type { AccessTo } from './sites/remote-access.ts';
+import type { AccessTo } from './sites/site-access.ts';
 import { homeOf } from './sites/site-options.ts';
 import { type Answering, StatusReport } from './status-report.ts';
 import type { HostUsage } from './usage/host-usage.ts';

@@ -5,9 +5,9 @@ import type { Timer } from '../common/runtime/clock.ts';
 import type { TaskEnvironment } from '../common/runtime/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Catalog } from './catalog/catalog.ts';
+import type { RestoredRegistry } from './catalog/restored-registry.ts';
 import type { Freshness } from './catalog/source.ts';
 import { Datacenter } from './follow/datacenter.ts';
-import type { RestoredRegistry } from './follow/registry-copy.ts';
 import { defaultDatacenter } from './model/datacenter-record.ts';
 import { type KeyLayout, rollcallLayout } from './model/key-layout.ts';
 

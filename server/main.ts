@@ -2,7 +2,8 @@
 // them; open-store.ts opens the node's files, first-start.ts or join/ finds the cluster, and
 // peer-links.ts connects to the other members.
 
-import { exchange } from '../common/join/join-exchange.ts';
+import { exchange } from '../access/credentials/join-exchange.ts';
+import { remoteAccess } from '../access/credentials/remote-access.ts';
 import type { Logger } from '../common/log.ts';
 import { registerLimitMetric } from '../common/metrics/limit-metrics.ts';
 import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
@@ -21,7 +22,7 @@ import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 import type { ServerTls } from '../common/tls/server-tls.ts';
 import { apiVersion, productVersion } from '../common/version.ts';
 import { apiError } from '../common/wire/api/errors.ts';
-import { remoteAccess } from '../registry/sites/remote-access.ts';
+import { leftPortReach } from '../network/intentions/left-port-probe.ts';
 import { LoginLanes } from './auth/login-lanes.ts';
 import { passwordThread } from './auth/password-thread.ts';
 import { bcryptCosts, Passwords } from './auth/passwords.ts';
@@ -36,7 +37,6 @@ import { hadNotStarted } from './join/core-entry.ts';
 import { type EnteredCluster, enterCluster } from './join/enter-cluster.ts';
 import { HostConnections } from './join/host-connections.ts';
 import { type JoinedNode, openJoinedNode } from './join/joined-node.ts';
-import { leftPortReach } from './join/left-port-probe.ts';
 import type { RunningMember } from './join/rejoining.ts';
 import { rejoining } from './join/rejoining.ts';
 import { listenAddress, metricsAddress } from './listen-address.ts';

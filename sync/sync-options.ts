@@ -1,8 +1,8 @@
 // The settings that all syncs have, whatever their source.
 
+import { joinOptions } from '../access/credentials/join-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
-import { joinOptions } from '../common/join/join-options.ts';
 
 const section = 'Sync';
 

@@ -10,6 +10,9 @@ const root = join(import.meta.dirname, '..', '..');
 const folders = [
   'common',
   'registry',
+  'access',
+  'network',
+  'edge',
   'dashboard',
   'server',
   'agent',
@@ -58,12 +61,13 @@ const all = sources();
  * that lies beside them. Directories that are joined by `|` do not know each other.
  */
 const order: Readonly<Record<string, string>> = {
-  '.': 'common registry dashboard server|agent|dns|proxy|sync|cli|ui bin deploy',
-  common: 'runtime host files config x509 tls metrics http wire snapshot client port join|consul|kubernetes',
+  '.': 'common registry access network edge dashboard server|agent|dns|proxy|sync|cli|ui bin deploy',
+  common: 'runtime host files config x509 tls metrics http wire snapshot client port consul|kubernetes',
   'common/wire': 'protobuf api http2 grpc',
   'common/port': 'listener routes operations gateway v2-api serve',
-  registry:
-    'model sites kv presence keeper journal catalog publish|resolve|follow usage acl login queries virtual intentions etcd-roles identity join',
+  registry: 'model sites kv presence keeper journal catalog publish|resolve|follow usage queries overview',
+  access: 'credentials acl login etcd-roles identity join',
+  network: 'nft virtual|intentions',
   agent:
     'checks definitions store docker state publish kv sources requests webhooks|queries|forward|external|events|monitoring acl api exec',
   dns: 'recursion threads',
@@ -111,6 +115,14 @@ test('directories import one way, at every level', (t) => {
   const parents = new Set(['.', ...product.map(({ path }) => dirname(path))]);
   for (const parent of Object.keys(order)) parents.add(parent);
   t.deepEqual([...parents].flatMap(wrongImports), []);
+});
+
+test('commands import nothing from the dashboard', (t) => {
+  const commands = product.filter(({ path }) => path.startsWith('cli/'));
+  t.deepEqual(
+    commands.flatMap(({ imports }) => imports.filter((name) => name.startsWith('dashboard/'))),
+    [],
+  );
 });
 
 test('Raft and the catalog import nothing that does I/O', (t) => {
@@ -186,7 +198,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/client/dial.ts', 'connections to endpoints'],
   ['common/runtime/boot-id.ts', 'the id of this boot'],
   ['registry/keeper/tcp-reach.ts', 'connections to instances'],
-  ['server/join/left-port-probe.ts', 'packets to the ports of removed hosts'],
+  ['network/intentions/left-port-probe.ts', 'packets to the ports of removed hosts'],
   ['registry/keeper/quiet-socket.ts', 'connections to instances'],
   ['registry/keeper/repeat-check.ts', 'connections to instances'],
   ['registry/follow/registry-copy.ts', 'a file'],
@@ -203,16 +215,17 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/port/listener/kept-sockets.ts', 'listening sockets that systemd keeps'],
   ['common/port/listener/socket-store.ts', 'systemd'],
   ['common/port/listener/parcel-queue.ts', 'sockets and a file in memory'],
-  ['registry/virtual/network-tools.ts', 'ip, nft and the ledgers'],
-  ['registry/intentions/real-machine.ts', 'the users and sockets of this machine'],
-  ['registry/intentions/guard-socket.ts', 'the connection to the guard'],
-  ['registry/intentions/guard/host-port.ts', 'a listening socket'],
-  ['registry/intentions/guard/guard-files.ts', 'files'],
-  ['registry/virtual/nft-table.ts', 'nft'],
-  ['registry/intentions/guard/forwarded-connections.ts', 'the tracked connections'],
+  ['common/host/run-tool.ts', 'child processes'],
+  ['network/virtual/network-tools.ts', 'links, routes and the ledgers'],
+  ['network/intentions/real-machine.ts', 'the users and sockets of this machine'],
+  ['network/intentions/guard-socket.ts', 'the connection to the guard'],
+  ['network/intentions/guard/host-port.ts', 'a listening socket'],
+  ['network/intentions/guard/guard-files.ts', 'files'],
+  ['network/nft/nft.ts', 'nft'],
+  ['network/intentions/guard/forwarded-connections.ts', 'the tracked connections'],
   ['cli/resolver/machine-facts.ts', 'the settings of the resolver'],
   ['cli/resolver/real-system.ts', 'name lookups'],
-  ['cli/virtual/way-test.ts', 'a connection to the proxy'],
+  ['network/virtual/way-test.ts', 'a connection to the proxy'],
   ['proxy/closed-addresses.ts', 'listening sockets'],
   ['proxy/handover/connection-parcel.ts', 'sockets of other processes'],
   ['proxy/handover/handover.ts', 'sockets of other processes'],
@@ -226,7 +239,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/http/send-request.ts', 'HTTP requests'],
   ['common/kubernetes/find-access.ts', 'kubeconfig files'],
   ['common/kubernetes/exec-plugin.ts', 'a child process'],
-  ['common/join/machine-disk.ts', 'keys and certificates'],
+  ['access/credentials/machine-disk.ts', 'keys and certificates'],
   ['server/join/restore-founder.ts', 'the data directory'],
   ['server/join/first-secrets.ts', 'the files of --init-dir'],
   ['server/join/own-ports.ts', 'listening sockets'],
@@ -346,7 +359,7 @@ const networkAdapters: Readonly<Record<string, string>> = {
   'agent/webhooks/post-json.ts': 'postJson',
   'cli/local-agent.ts': 'openLocalAgent',
   'cli/resolver/real-system.ts': 'realSystem',
-  'cli/virtual/way-test.ts': 'testWay',
+  'network/virtual/way-test.ts': 'testWay',
   'common/client/dial.ts': 'tcpDial',
   'common/client/network-client.ts': 'networkClient',
   'common/client/role-client.ts': 'createRoleClient',
@@ -357,7 +370,7 @@ const networkAdapters: Readonly<Record<string, string>> = {
   'common/host/look-up-host.ts': 'lookUpHost',
   'common/host/system-lookup.ts': 'systemLookup systemAddresses',
   'common/http/send-request.ts': 'sendRequest sendPatiently fetchText',
-  'common/join/join-exchange.ts': 'exchange',
+  'access/credentials/join-exchange.ts': 'exchange',
   'common/kubernetes/api-client.ts': 'ApiClient',
   'common/tls/client-tls.ts': 'connectTls',
   'dns/recursion/exchange.ts': 'exchange',
@@ -367,11 +380,11 @@ const networkAdapters: Readonly<Record<string, string>> = {
   'registry/keeper/quiet-socket.ts': 'quietSockets',
   'registry/keeper/repeat-check.ts': 'failsCheck',
   'registry/keeper/tcp-reach.ts': 'probePort tcpReach',
-  'registry/login/fetch-keys.ts': 'fetchKeys',
-  'registry/sites/remote-access.ts': 'remoteAccess',
+  'access/login/fetch-keys.ts': 'fetchKeys',
+  'access/credentials/remote-access.ts': 'remoteAccess',
   'server/bootstrap/node-http.ts': 'nodeHttp',
   'server/bootstrap/node-names.ts': 'systemNames serverNames',
-  'server/join/left-port-probe.ts': 'leftPortReach',
+  'network/intentions/left-port-probe.ts': 'leftPortReach',
   'server/options/discovery-client.ts': 'createDiscoveryClient',
   'server/peer/web-socket.ts': 'webSocketDial',
 };
@@ -382,7 +395,7 @@ const networkRoots = [
   'agent/docker/docker-options.ts',
   'agent/run.ts',
   'agent/run-target.ts',
-  'registry/start-roles.ts',
+  'edge/start-roles.ts',
   'server/first-start.ts',
   'server/join/enter-cluster.ts',
   'server/join/joined-node.ts',
@@ -408,7 +421,7 @@ const hardwired: Readonly<Record<string, string>> = {
   'proxy/http/http2-upstream.ts': 'openInstance',
   'proxy/http/upstream-connection.ts': 'openInstance',
   'proxy/routes/tunnel.ts': 'openInstance',
-  'registry/intentions/guard/open-connections.ts': 'hostNetwork',
+  'network/intentions/guard/open-connections.ts': 'hostNetwork',
   'server/snapshot-file/restore-snapshot.ts': 'systemNames',
 };
 

@@ -2,7 +2,7 @@
 
 import { effect } from '@preact/signals';
 import { render } from 'preact';
-import { linkPath } from '../dashboard/messages.ts';
+import { linkPath } from '../access/login/sign-in-link.ts';
 // Drafts guard the tab in every view.
 import './browser/drafts.ts';
 import { connectAgain, follow } from './browser/follow.ts';

@@ -1,18 +1,12 @@
 // Turns the body of a request into the record to store. Pure.
 // All functions throw a FieldProblem.
 
-import { hiddenSecret, hiddenSecretText } from '../../common/consul/consul-api.ts';
-import { JsonFields } from '../../common/consul/json-fields.ts';
-import { FileProblem } from '../../common/files/file-problem.ts';
-import { parseDuration } from '../../common/runtime/units.ts';
-import { isUuid } from '../../common/runtime/uuid.ts';
 import {
   type AclList,
   type AclRecords,
   type AuthMethod,
   type BindingRule,
   builtInPolicies,
-  digestOf,
   isIdentityName,
   isPolicyName,
   isRoleName,
@@ -21,11 +15,17 @@ import {
   type Role,
   type Token,
   tokenLifeMs,
-} from '../../registry/acl/acl-records.ts';
-import type { AclTable } from '../../registry/acl/acl-table.ts';
-import { parseRules, rulesCharsMax } from '../../registry/acl/rule-text.ts';
-import { bindingFields, isMethodName, methodFields } from '../../registry/login/method-records.ts';
+} from '../../access/acl/acl-records.ts';
+import type { AclTable } from '../../access/acl/acl-table.ts';
+import { parseRules, rulesCharsMax } from '../../access/acl/rule-text.ts';
+import { bindingFields, isMethodName, methodFields } from '../../access/login/method-records.ts';
+import { hiddenSecret, hiddenSecretText } from '../../common/consul/consul-api.ts';
+import { JsonFields } from '../../common/consul/json-fields.ts';
+import { FileProblem } from '../../common/files/file-problem.ts';
+import { parseDuration } from '../../common/runtime/units.ts';
+import { isUuid } from '../../common/runtime/uuid.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
+import { digestOf } from '../../registry/model/token-digest.ts';
 
 const nameAdvice = 'expected letters, digits, "-" and "_"';
 const reservedIds = '00000000-0000-0000-0000-0000000000';

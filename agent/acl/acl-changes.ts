@@ -1,21 +1,21 @@
 // The changes that Consul's API makes to ACLs, and their limits. acl-bodies.ts judges what a client has sent.
 
-import { JsonFields } from '../../common/consul/json-fields.ts';
-import type { Holder } from '../../common/runtime/fair-share.ts';
-import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { newUuid } from '../../common/runtime/uuid.ts';
 import {
   type AclList,
   anonymousToken,
   builtInPolicies,
-  digestOf,
   managementPolicy,
   type Token,
-} from '../../registry/acl/acl-records.ts';
-import type { AclTable } from '../../registry/acl/acl-table.ts';
-import type { AclChange } from '../../registry/acl/acl-writes.ts';
-import type { HostAcls } from '../../registry/acl/host-acls.ts';
-import { toWrite } from '../../registry/acl/rights.ts';
+} from '../../access/acl/acl-records.ts';
+import type { AclTable } from '../../access/acl/acl-table.ts';
+import type { AclChange } from '../../access/acl/acl-writes.ts';
+import type { HostAcls } from '../../access/acl/host-acls.ts';
+import { toWrite } from '../../access/acl/rights.ts';
+import { JsonFields } from '../../common/consul/json-fields.ts';
+import type { Holder } from '../../common/runtime/fair-share.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { newUuid } from '../../common/runtime/uuid.ts';
+import { digestOf } from '../../registry/model/token-digest.ts';
 import { Refusal } from '../refusal.ts';
 import type { Caller } from '../requests/caller.ts';
 import { bindingIn, type Draft, methodIn, policyIn, roleIn, singular, tokenIn } from './acl-bodies.ts';

@@ -1,8 +1,8 @@
 // The lists of Consul's ACL API, narrowed by their query parameters. Pure.
 
-import type { AclList } from '../../registry/acl/acl-records.ts';
-import type { AclTable } from '../../registry/acl/acl-table.ts';
-import type { HostAcls } from '../../registry/acl/host-acls.ts';
+import type { AclList } from '../../access/acl/acl-records.ts';
+import type { AclTable } from '../../access/acl/acl-table.ts';
+import type { HostAcls } from '../../access/acl/host-acls.ts';
 import { first, type QueryFields } from '../requests/read-query.ts';
 import { bindingShape, methodShape, policyShape, roleShape, type Shape, tokenShape } from './acl-shapes.ts';
 

@@ -1,17 +1,17 @@
 // Consul's /v1/acl/…, and the tokens of the agent. While ACLs are off, all of them answer as a Consul without ACLs.
 
 import type { RouterContext } from '@koa/router';
+import { readLastUses } from '../../access/acl/acl-reads.ts';
+import { type AclList, aclLists, anonymousToken } from '../../access/acl/acl-records.ts';
+import type { AclTable } from '../../access/acl/acl-table.ts';
+import { toRead, toWrite } from '../../access/acl/rights.ts';
+import { reads, writes } from '../../access/acl/route-needs.ts';
 import { hiddenSecret, hiddenSecretText } from '../../common/consul/consul-api.ts';
 import { JsonFields } from '../../common/consul/json-fields.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Handler, Routes } from '../../common/port/routes/routes.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { readLastUses } from '../../registry/acl/acl-reads.ts';
-import { type AclList, aclLists, anonymousToken } from '../../registry/acl/acl-records.ts';
-import type { AclTable } from '../../registry/acl/acl-table.ts';
-import { toRead, toWrite } from '../../registry/acl/rights.ts';
-import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { Refusal } from '../refusal.ts';
 import { tokenIn } from '../requests/api-access.ts';

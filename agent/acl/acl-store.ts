@@ -1,6 +1,11 @@
 // The ACLs for those who manage them through this host. It reads the host's own table, once that has
 // caught up with the cluster, so a change is in force here when its client gets the answer.
 
+import { lostAdvice } from '../../access/acl/acl-problems.ts';
+import { aclKey } from '../../access/acl/acl-records.ts';
+import type { AclTable } from '../../access/acl/acl-table.ts';
+import { type AclChange, writeAcls } from '../../access/acl/acl-writes.ts';
+import type { FollowedAcls } from '../../access/acl/followed-acls.ts';
 import { ViewAge } from '../../common/client/view-age.ts';
 import { noAnswer } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -9,11 +14,6 @@ import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { waitUntil } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { lostAdvice } from '../../registry/acl/acl-problems.ts';
-import { aclKey } from '../../registry/acl/acl-records.ts';
-import type { AclTable } from '../../registry/acl/acl-table.ts';
-import { type AclChange, writeAcls } from '../../registry/acl/acl-writes.ts';
-import type { FollowedAcls } from '../../registry/acl/followed-acls.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
 import { aclModeKey, aclVersionKey } from '../../registry/model/key-kinds.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';

@@ -1,6 +1,15 @@
-// Logs workloads in and out, within the limits of a host. registry/login decides about the JWT, and
-// registry/acl/host-logins.ts keeps the tokens. registry/login/DESIGN.md has the rules.
+// Logs workloads in and out, within the limits of a host. access/login decides about the JWT, and
+// access/acl/host-logins.ts keeps the tokens. access/login/DESIGN.md has the rules.
 
+import type { AuthMethod, Token } from '../../access/acl/acl-records.ts';
+import type { Stored } from '../../access/acl/acl-table.ts';
+import type { HostAcls } from '../../access/acl/host-acls.ts';
+import { loginsMax } from '../../access/acl/host-logins.ts';
+import type { BoundLinks } from '../../access/login/binding.ts';
+import type { FetchKeys } from '../../access/login/fetch-keys.ts';
+import { LoginJudge } from '../../access/login/judge-login.ts';
+import { jwtCharsMax } from '../../access/login/jwt-verifier.ts';
+import type { LoginRefusal } from '../../access/login/login-refusal.ts';
 import { JsonFields } from '../../common/consul/json-fields.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
 import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
@@ -8,16 +17,8 @@ import { hiddenName, shownName } from '../../common/runtime/holder-names.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { TokenBucket } from '../../common/runtime/token-bucket.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
-import { type AuthMethod, digestOf, type Token } from '../../registry/acl/acl-records.ts';
-import type { Stored } from '../../registry/acl/acl-table.ts';
-import type { HostAcls } from '../../registry/acl/host-acls.ts';
-import { loginsMax } from '../../registry/acl/host-logins.ts';
-import type { BoundLinks } from '../../registry/login/binding.ts';
-import type { FetchKeys } from '../../registry/login/fetch-keys.ts';
-import { LoginJudge } from '../../registry/login/judge-login.ts';
-import { jwtCharsMax } from '../../registry/login/jwt-verifier.ts';
-import type { LoginRefusal } from '../../registry/login/login-refusal.ts';
 import type { ProblemList } from '../../registry/model/problem-list.ts';
+import { digestOf } from '../../registry/model/token-digest.ts';
 import type { ConsulUpstream } from '../forward/consul-upstream.ts';
 import { Refusal } from '../refusal.ts';
 import { unknownToken } from '../requests/caller.ts';

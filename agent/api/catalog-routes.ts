@@ -2,12 +2,12 @@
 // endpoints, with blocking queries.
 
 import type { Context } from 'koa';
+import { toRead } from '../../access/acl/rights.ts';
+import { reads } from '../../access/acl/route-needs.ts';
 import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
-import { toRead } from '../../registry/acl/rights.ts';
-import { reads } from '../../registry/acl/route-needs.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';

@@ -1,10 +1,10 @@
 // Consul's endpoints for the checks of this agent: registration, and reports for TTL checks.
 
 import type { Context } from 'koa';
+import { toRead } from '../../access/acl/rights.ts';
+import { reads, writes } from '../../access/acl/route-needs.ts';
 import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { toRead } from '../../registry/acl/rights.ts';
-import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { type CheckStatus, checkStatuses } from '../../registry/model/instance.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import { requestSource } from '../definitions/consul-registration.ts';

@@ -1,7 +1,12 @@
 // Reads of the registry for client commands whose user has no credentials for the cluster. The agent reads
-// with its own, and answers what the token may see (registry/acl/visible-registry.ts).
+// with its own, and answers what the token may see (access/acl/visible-registry.ts).
 
 import type { Context } from 'koa';
+import { leaseJson, type ReaderFacts, rangeJson, readPaths, statusHeader } from '../../access/acl/command-reads.ts';
+import { toRead, wholeCatalog } from '../../access/acl/rights.ts';
+import { reads } from '../../access/acl/route-needs.ts';
+import type { Sees } from '../../access/acl/visible-records.ts';
+import { visibleRegistry } from '../../access/acl/visible-registry.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -12,13 +17,8 @@ import type { Call } from '../../common/wire/api/call.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError } from '../../common/wire/api/status.ts';
-import { leaseJson, type ReaderFacts, rangeJson, readPaths, statusHeader } from '../../registry/acl/command-reads.ts';
-import { toRead, wholeCatalog } from '../../registry/acl/rights.ts';
-import { reads } from '../../registry/acl/route-needs.ts';
-import type { Sees } from '../../registry/acl/visible-records.ts';
-import { visibleRegistry } from '../../registry/acl/visible-registry.ts';
+import type { ListedAddress } from '../../network/virtual/listed-addresses.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
-import type { ListedAddress } from '../../registry/virtual/listed-addresses.ts';
 import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { datacenterIn, otherDatacenter } from '../requests/other-datacenters.ts';

@@ -2,8 +2,8 @@
 // what belongs to Consul's service mesh. Many clients ask for them without needing them, and would
 // take status 404 for a fault of the agent. Those of the catalog are in catalog-reads.ts.
 
+import { reads } from '../../access/acl/route-needs.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { reads } from '../../registry/acl/route-needs.ts';
 import { answerJson, clientSignal, setIndex } from '../requests/kv-answers.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { readQuery } from '../requests/read-query.ts';

@@ -2,9 +2,9 @@
 // /v1/catalog/deregister.
 
 import type { Context } from 'koa';
+import { writes } from '../../access/acl/route-needs.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { writes } from '../../registry/acl/route-needs.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import { callerOf } from '../requests/caller.ts';
 import { clientText } from '../requests/client-text.ts';

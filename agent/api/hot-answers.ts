@@ -3,7 +3,7 @@
 // catalog changes in a way that may concern them. Requests that wait go the usual way.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { FilteredRead } from '../../registry/acl/rights-indexes.ts';
+import type { FilteredRead } from '../../access/acl/rights-indexes.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { lastContactText } from '../requests/read-age.ts';
 import type { ReadUse } from '../requests/read-uses.ts';

@@ -1,9 +1,9 @@
 // Consul's key-value store: /v1/kv/KEY.
 
 import type { Context } from 'koa';
+import { type Need, toRead, toWrite } from '../../access/acl/rights.ts';
+import { keyLabel, reads, writes } from '../../access/acl/route-needs.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { type Need, toRead, toWrite } from '../../registry/acl/rights.ts';
-import { keyLabel, reads, writes } from '../../registry/acl/route-needs.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import type { KvEntry } from '../../registry/model/kv-entry.ts';
 import { dataKey } from '../../registry/model/kv-layout.ts';

@@ -1,9 +1,9 @@
 // The routes through which `rollcall run` registers a process with the rights of this agent.
 // sources/run-source.ts decides what a report does.
 
+import { reads, writes } from '../../access/acl/route-needs.ts';
 import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { reads, writes } from '../../registry/acl/route-needs.ts';
 import type { ControlOptions } from '../requests/agent-control.ts';
 import { callerOf } from '../requests/caller.ts';
 import { readJsonBody } from '../requests/json-body.ts';

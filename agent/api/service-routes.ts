@@ -1,10 +1,10 @@
 // Consul's endpoints for the services of this agent: registration, maintenance, and their health.
 
 import type { Context } from 'koa';
+import { type Need, toRead } from '../../access/acl/rights.ts';
+import { reads, writes } from '../../access/acl/route-needs.ts';
 import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { type Need, toRead } from '../../registry/acl/rights.ts';
-import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { Refusal, unknownService } from '../refusal.ts';
 import type { AgentControl, ControlOptions } from '../requests/agent-control.ts';

@@ -1,9 +1,9 @@
 // Consul's sessions: /v1/session/….
 
 import type { Context } from 'koa';
+import { toRead, toWrite } from '../../access/acl/rights.ts';
+import { reads, writes } from '../../access/acl/route-needs.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { toRead, toWrite } from '../../registry/acl/rights.ts';
-import { reads, writes } from '../../registry/acl/route-needs.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import { sessionsPrefix } from '../../registry/model/key-kinds.ts';
 import { nodeSessionsPrefix, sessionKey } from '../../registry/model/kv-layout.ts';

@@ -1,6 +1,7 @@
 // Consul's endpoints about its servers, for clients that use them as a health check. Ours are the
 // members of the cluster.
 
+import { reads } from '../../access/acl/route-needs.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { rollcallHeader } from '../../common/consul/consul-api.ts';
@@ -10,7 +11,6 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { productVersion } from '../../common/version.ts';
 import { MemberListRequest, StatusRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { reads } from '../../registry/acl/route-needs.ts';
 import { Refusal } from '../refusal.ts';
 import { peerAddress } from '../requests/consul-shapes.ts';
 

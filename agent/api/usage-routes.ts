@@ -1,11 +1,11 @@
 // The callers of a service, for clients that have a token instead of a user of the cluster.
 
+import { toRead } from '../../access/acl/rights.ts';
+import { reads } from '../../access/acl/route-needs.ts';
+import { registeredNames } from '../../access/acl/sight.ts';
 import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { toRead } from '../../registry/acl/rights.ts';
-import { reads } from '../../registry/acl/route-needs.ts';
-import { registeredNames } from '../../registry/acl/sight.ts';
 import { UsageIndex } from '../../registry/usage/callers.ts';
 import type { ClusterUsage } from '../../registry/usage/cluster-usage.ts';
 import type { UsageCache } from '../../registry/usage/usage-cache.ts';

@@ -12,7 +12,7 @@ import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
 import { sleep, toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
-import type { GuardedContainer } from '../../registry/intentions/callers.ts';
+import type { GuardedContainer } from '../../network/intentions/callers.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import type { ContainerMemory } from './container-memory.ts';
 import { type ContainerRules, type ContainerServices, containerServices } from './container-services.ts';

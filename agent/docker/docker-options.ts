@@ -6,7 +6,7 @@ import { parseUnixUrl } from '../../common/config/unix-url.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import type { GuardedContainer } from '../../registry/intentions/callers.ts';
+import type { GuardedContainer } from '../../network/intentions/callers.ts';
 import type { ProblemList } from '../../registry/model/problem-list.ts';
 import type { HostUsage } from '../../registry/usage/host-usage.ts';
 import type { DataFiles } from '../store/data-files.ts';

@@ -1,10 +1,10 @@
 // What intentions need to know of one container: which caller it is, and every port that leads to its
 // services. Neighbors can route to its own address, and a port can be published more than once. Pure.
 
-import type { GuardedContainer } from '../../registry/intentions/callers.ts';
-import type { Offer } from '../../registry/intentions/port-claims.ts';
+import { canonicalAddress } from '../../common/host/network.ts';
+import type { GuardedContainer } from '../../network/intentions/callers.ts';
+import type { Offer } from '../../network/intentions/port-claims.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
-import { canonicalAddress } from '../../registry/model/network.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import type { InspectedContainer } from './inspected-container.ts';
 

@@ -1,13 +1,13 @@
 // Consul's /v1/event/…: what a client may fire, and when a client that waits gets the list.
 
 import type { RouterContext } from '@koa/router';
+import { toRead, toWrite } from '../../access/acl/rights.ts';
+import { reads, writes } from '../../access/acl/route-needs.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { hiddenName } from '../../common/runtime/holder-names.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
-import { toRead, toWrite } from '../../registry/acl/rights.ts';
-import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { eventsPrefix } from '../../registry/model/key-kinds.ts';
 import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';

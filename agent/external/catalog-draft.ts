@@ -2,8 +2,8 @@
 // writes the changes, together with those of keys. Each operation sees the changes of those before
 // it.
 
+import { toWrite } from '../../access/acl/rights.ts';
 import type { TxnParts } from '../../common/wire/api/txn.ts';
-import { toWrite } from '../../registry/acl/rights.ts';
 import type { Revisions } from '../../registry/catalog/selection.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';

@@ -1,7 +1,7 @@
 // What ACLs demand for a change of the catalog. Pure. It goes by what really changes, so no field of a
 // request can claim another service's name.
 
-import { type Need, toWrite } from '../../registry/acl/rights.ts';
+import { type Need, toWrite } from '../../access/acl/rights.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { formatNode } from '../../registry/model/node.ts';
 import { givenNameOf } from '../../registry/model/service-name.ts';

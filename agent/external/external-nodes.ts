@@ -2,13 +2,13 @@
 // may change the same node at the same time, so a transaction compares every key that it changes
 // with the version on which the change is based.
 
+import { toWrite } from '../../access/acl/rights.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { type RequestOp, TxnRequest, type TxnResponse } from '../../common/wire/api/generated/messages.ts';
 import type { TxnParts } from '../../common/wire/api/txn.ts';
-import { toWrite } from '../../registry/acl/rights.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import { type ChangeNote, noteOperation, withOptionalNote } from '../../registry/model/change-note.ts';

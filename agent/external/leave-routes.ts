@@ -1,6 +1,8 @@
 // Consul's agent/leave and agent/force-leave: a host removes itself, or a script says that another is gone.
 // A host that is said to be gone may in fact run, so force-leave never removes what a lease still keeps.
 
+import { toWrite } from '../../access/acl/rights.ts';
+import { writes } from '../../access/acl/route-needs.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
@@ -8,8 +10,6 @@ import { sleep } from '../../common/runtime/wait.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { toWrite } from '../../registry/acl/rights.ts';
-import { writes } from '../../registry/acl/route-needs.ts';
 import { forgetNode, markAsLeft, wasMember } from '../../registry/forget-node.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { Refusal } from '../refusal.ts';

@@ -1,11 +1,11 @@
 // Consul's transactions: /v1/txn.
 
 import type { Context } from 'koa';
+import { type Need, toRead, toWrite } from '../../access/acl/rights.ts';
+import { keyLabel, writes } from '../../access/acl/route-needs.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { parseExactJson } from '../../common/wire/api/json-scanner.ts';
-import { type Need, toRead, toWrite } from '../../registry/acl/rights.ts';
-import { keyLabel, writes } from '../../registry/acl/route-needs.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';

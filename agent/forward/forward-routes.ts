@@ -4,13 +4,13 @@
 import type { IncomingMessage } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import type { Context } from 'koa';
+import type { HostAcls } from '../../access/acl/host-acls.ts';
+import { reads, writes } from '../../access/acl/route-needs.ts';
 import type { HttpResponse } from '../../common/http/send-request.ts';
 import type { Logger } from '../../common/log.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
-import type { HostAcls } from '../../registry/acl/host-acls.ts';
-import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { Refusal } from '../refusal.ts';
 import { tokenIn } from '../requests/api-access.ts';
 import { cleanPathOrRedirect } from '../requests/clean-path.ts';

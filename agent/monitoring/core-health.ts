@@ -2,7 +2,7 @@
 //
 // A member is healthy if it answers, follows the leader in its term, and is close to the leader's log.
 
-import { type AskedMember, isRefusal } from '../../dashboard/cluster-facts.ts';
+import { type AskedMember, isRefusal } from '../../common/client/cluster-facts.ts';
 import { peerAddress } from '../requests/consul-shapes.ts';
 
 /** Members are asked at slightly different moments, and a busy leader commits many entries in between. */

@@ -1,9 +1,9 @@
 // Consul's /v1/agent/metrics. Its JSON has only figures with Consul's names; Prometheus also gets all of /metrics.
 
+import { toRead } from '../../access/acl/rights.ts';
+import { reads } from '../../access/acl/route-needs.ts';
 import type { Audience } from '../../common/metrics/hidden-services.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { toRead } from '../../registry/acl/rights.ts';
-import { reads } from '../../registry/acl/route-needs.ts';
 import type { AgentControl } from '../requests/agent-control.ts';
 import { answerJson } from '../requests/kv-answers.ts';
 import { first } from '../requests/read-query.ts';

@@ -2,14 +2,14 @@
 // loses lines and is told how many, so it never delays the host.
 
 import type { ServerResponse } from 'node:http';
+import { toRead } from '../../access/acl/rights.ts';
+import { reads } from '../../access/acl/route-needs.ts';
 import type { LogLevel } from '../../common/log.ts';
 import { fieldsText, type LogFeed, type LogLine, lineJson } from '../../common/log-feed.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { FairShare } from '../../common/runtime/fair-share.ts';
 import type { LimitList } from '../../common/runtime/limit-list.ts';
-import { toRead } from '../../registry/acl/rights.ts';
-import { reads } from '../../registry/acl/route-needs.ts';
 import { Refusal } from '../refusal.ts';
 import { first } from '../requests/read-query.ts';
 import { clientOf } from '../requests/request-holder.ts';

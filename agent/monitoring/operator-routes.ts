@@ -1,11 +1,11 @@
 // Consul's /v1/operator/… for health scripts: the configuration of Raft, and the autopilot's health and state.
 // Each request asks every core node, and requests that arrive together share the answers.
 
+import { toRead } from '../../access/acl/rights.ts';
+import { reads } from '../../access/acl/route-needs.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { askMember } from '../../dashboard/cluster-watch.ts';
-import { toRead } from '../../registry/acl/rights.ts';
-import { reads } from '../../registry/acl/route-needs.ts';
 import { Refusal } from '../refusal.ts';
 import { answerJson } from '../requests/kv-answers.ts';
 import { readQuery } from '../requests/read-query.ts';

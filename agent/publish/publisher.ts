@@ -1,6 +1,7 @@
 // Hands the records of the table to the registrar, with that of the node. It decides when the first
 // list is complete, because the registrar deregisters whatever that lacks.
 
+import type { JoinedAccess } from '../../access/join/joined-host.ts';
 import type { HostAddress } from '../../common/client/host-address.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { AclReport } from '../../registry/model/acl-report.ts';
@@ -8,7 +9,6 @@ import type { NodeDetails } from '../../registry/model/node.ts';
 import type { ProblemList } from '../../registry/model/problem-list.ts';
 import type { RecordChanges } from '../../registry/publish/desired-record.ts';
 import type { Registrar } from '../../registry/publish/registrar.ts';
-import type { JoinedAccess } from '../../registry/start-roles.ts';
 import { isRecovered } from '../definitions/recovered-fields.ts';
 import { nodeRecord } from '../state/desired-records.ts';
 import type { ServiceTable } from '../state/service-table.ts';

@@ -1,12 +1,11 @@
 // Creates, replaces and deletes prepared queries: who may, and what is refused.
 
+import type { HostAcls } from '../../access/acl/host-acls.ts';
+import { type Need, toWrite } from '../../access/acl/rights.ts';
 import { JsonFields } from '../../common/consul/json-fields.ts';
 import type { Holder } from '../../common/runtime/fair-share.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
-import { digestOf } from '../../registry/acl/acl-records.ts';
-import type { HostAcls } from '../../registry/acl/host-acls.ts';
-import { type Need, toWrite } from '../../registry/acl/rights.ts';
 import type { QueryTable, StoredQuery } from '../../registry/catalog/query-table.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import {
@@ -17,6 +16,7 @@ import {
   queriesMax,
   readPreparedQuery,
 } from '../../registry/model/prepared-query.ts';
+import { digestOf } from '../../registry/model/token-digest.ts';
 import { filledIn } from '../../registry/queries/template.ts';
 import type { SessionStore } from '../kv/session-store.ts';
 import { Refusal } from '../refusal.ts';

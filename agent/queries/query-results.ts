@@ -2,9 +2,9 @@
 
 import { isIP } from 'node:net';
 import type { Context } from 'koa';
+import { toSee } from '../../access/acl/sight.ts';
 import { unmappedAddress } from '../../common/host/address-octets.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { toSee } from '../../registry/acl/sight.ts';
 import type { Selection } from '../../registry/catalog/selection.ts';
 import type { Source } from '../../registry/catalog/source.ts';
 import type { Instance } from '../../registry/model/instance.ts';

@@ -1,13 +1,13 @@
 // Consul's /v1/query/…
 
 import type { RouterContext } from '@koa/router';
+import { toRead, toWrite } from '../../access/acl/rights.ts';
+import { reads, writes } from '../../access/acl/route-needs.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
-import { toRead, toWrite } from '../../registry/acl/rights.ts';
-import { reads, writes } from '../../registry/acl/route-needs.ts';
 import type { QueryTable, StoredQuery } from '../../registry/catalog/query-table.ts';
 import { hiddenToken, isEmptyCollection, isUnnamed } from '../../registry/model/prepared-query.ts';
 import { type Caller, callerOf } from '../requests/caller.ts';

@@ -4,14 +4,14 @@
 // Consul's: status 403, and texts that its client libraries look for.
 
 import type { IncomingMessage } from 'node:http';
+import type { HostAcls } from '../../access/acl/host-acls.ts';
+import { isFromThisHost, tokenIn, tokenRights } from '../../access/acl/operations-sight.ts';
+import { labelledKinds, Rights } from '../../access/acl/rights.ts';
 import { hiddenSecret } from '../../common/consul/consul-api.ts';
 import type { AccessScope } from '../../common/port/serve/access-tokens.ts';
 import type { TokenSource } from '../../common/port/serve/token-source.ts';
 import { TransientListeners } from '../../common/runtime/transient-map.ts';
 import type { Changes } from '../../common/runtime/wait.ts';
-import type { HostAcls } from '../../registry/acl/host-acls.ts';
-import { isFromThisHost, tokenIn, tokenRights } from '../../registry/acl/operations-sight.ts';
-import { labelledKinds, Rights } from '../../registry/acl/rights.ts';
 import { Caller, unknownSecret } from './caller.ts';
 
 /** Under ACLs, a token of the host's file may do what it did before, which does not include managing them. */

@@ -4,12 +4,12 @@
 
 import type { RouterContext } from '@koa/router';
 import type { Context } from 'koa';
+import { toWrite } from '../../access/acl/rights.ts';
+import type { RouteNeeds } from '../../access/acl/route-needs.ts';
 import type { Guard } from '../../common/port/routes/routes.ts';
 import type { AccessScope } from '../../common/port/serve/access-tokens.ts';
 import { assert } from '../../common/runtime/assert.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { toWrite } from '../../registry/acl/rights.ts';
-import type { RouteNeeds } from '../../registry/acl/route-needs.ts';
 import { Refusal } from '../refusal.ts';
 import type { ApiAccess } from './api-access.ts';
 import { callerOf } from './caller.ts';

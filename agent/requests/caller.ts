@@ -2,13 +2,13 @@
 // a request that has waited gets no more than a new one would.
 
 import type { Context } from 'koa';
+import { type Access, fullAccess } from '../../access/acl/access.ts';
+import { anonymousToken } from '../../access/acl/acl-records.ts';
+import type { Holder, HostAcls } from '../../access/acl/host-acls.ts';
+import { type Need, needText, type Rights } from '../../access/acl/rights.ts';
+import type { FilteredRead, RightsStamp } from '../../access/acl/rights-indexes.ts';
 import { hiddenSecret, hiddenSecretText } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { type Access, fullAccess } from '../../registry/acl/access.ts';
-import { anonymousToken } from '../../registry/acl/acl-records.ts';
-import type { Holder, HostAcls } from '../../registry/acl/host-acls.ts';
-import { type Need, needText, type Rights } from '../../registry/acl/rights.ts';
-import type { FilteredRead, RightsStamp } from '../../registry/acl/rights-indexes.ts';
 import { Refusal } from '../refusal.ts';
 import type { Permit } from '../sources/local-needs.ts';
 

@@ -1,7 +1,7 @@
 // What each of Consul's catalog and health endpoints answers, and which part of the catalog wakes
 // its blocked clients. Pure: the catalog and the query in, JSON values out.
 
-import { type Need, toRead } from '../../registry/acl/rights.ts';
+import { type Need, toRead } from '../../access/acl/rights.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { CatalogPart } from '../../registry/catalog/catalog-parts.ts';
 import type { InstanceEntry, Selection } from '../../registry/catalog/selection.ts';

@@ -2,11 +2,11 @@
 // cannot save it: a service that works must be found. The client gets its answer when the disk has
 // it.
 
+import type { JoinedAccess } from '../../access/join/joined-host.ts';
 import type { Logger } from '../../common/log.ts';
 import type { ChangeNote } from '../../registry/model/change-note.ts';
 import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
-import type { JoinedAccess } from '../../registry/start-roles.ts';
 import { type ConsulRegistration, readConsulRegistration } from '../definitions/consul-registration.ts';
 import { formatProblem, isMapping, type Problem } from '../definitions/field-reader.ts';
 import { IgnoredFields } from '../definitions/ignored-fields.ts';

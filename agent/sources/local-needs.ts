@@ -1,6 +1,6 @@
 // What ACLs demand for a change of this agent's services and checks. Pure.
 
-import { type Need, toWrite } from '../../registry/acl/rights.ts';
+import { type Need, toWrite } from '../../access/acl/rights.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';
 import type { LocalService } from '../state/local-service.ts';
 import { maintenanceSubject, nodeSubject } from '../state/maintenance.ts';

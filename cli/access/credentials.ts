@@ -1,13 +1,13 @@
 // Finds the credentials that a cluster knows, says whose each one is, and how it ends. `access list` and
 // `access revoke` both read this, so the second ends exactly what the first shows.
 
+import { anonymousToken } from '../../access/acl/acl-records.ts';
+import { type HostRights, tokenState } from '../../access/credentials/join-records.ts';
+import { namedRole } from '../../access/etcd-roles/people-roles.ts';
+import { agentUser, rootName } from '../../access/etcd-roles/wanted-access.ts';
+import { parseHandMade, stillInUse } from '../../access/identity/hand-made.ts';
+import { KnownRecords } from '../../access/identity/known-records.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { anonymousToken } from '../../registry/acl/acl-records.ts';
-import { namedRole } from '../../registry/etcd-roles/people-roles.ts';
-import { agentUser, rootName } from '../../registry/etcd-roles/wanted-access.ts';
-import { parseHandMade, stillInUse } from '../../registry/identity/hand-made.ts';
-import { KnownRecords } from '../../registry/identity/known-records.ts';
-import { type HostRights, tokenState } from '../../registry/model/join-records.ts';
 import { handMadeKey, joinPrefix } from '../../registry/model/key-kinds.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';
 import { changeAcls, readTable } from '../acl/cluster-acls.ts';

@@ -1,10 +1,10 @@
 // `access grant`: gives named roles to a user, which it creates if necessary, or to a link of the dashboard.
-// registry/etcd-roles/people-roles.ts says what each role allows.
+// access/etcd-roles/people-roles.ts says what each role allows.
 
+import { namedRole, peopleAccess, permissionsOfRole } from '../../access/etcd-roles/people-roles.ts';
+import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
 import { AuthStatusRequest } from '../../common/wire/api/generated/messages.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
-import { namedRole, peopleAccess, permissionsOfRole } from '../../registry/etcd-roles/people-roles.ts';
-import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
 import { badArgs } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
 import { askNewPassword, readPassword } from '../secret-prompt.ts';

@@ -1,15 +1,15 @@
 // Creates the links that sign people in to the dashboard, and reads who is signed in. The cluster gets only the
 // digest of a link's secret; the link itself is printed once.
 
+import { namedRole } from '../../access/etcd-roles/people-roles.ts';
+import { rootName } from '../../access/etcd-roles/wanted-access.ts';
+import { linkPath } from '../../access/login/sign-in-link.ts';
+import { type NewSignIn, type SignIn, SignIns } from '../../access/login/sign-ins.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { serverFacts } from '../../common/client/server-facts.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
 import { MemberListRequest, PermissionType } from '../../common/wire/api/generated/messages.ts';
-import { linkPath } from '../../dashboard/messages.ts';
-import { type NewSignIn, type SignIn, SignIns } from '../../dashboard/sign-ins.ts';
-import { namedRole } from '../../registry/etcd-roles/people-roles.ts';
-import { rootName } from '../../registry/etcd-roles/wanted-access.ts';
 import { authorityKey, looksPrefix, passwordsKey } from '../../registry/model/key-kinds.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';

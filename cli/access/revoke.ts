@@ -1,11 +1,11 @@
 // `access revoke`: ends all access of a person or a machine, or takes named roles away. It succeeds only if
 // nothing of that is left, and otherwise names the commands that end the rest.
 
+import { storedRole } from '../../access/etcd-roles/people-roles.ts';
+import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
+import type { SignIn } from '../../access/login/sign-ins.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { AuthUserRevokeRoleRequest } from '../../common/wire/api/generated/messages.ts';
-import type { SignIn } from '../../dashboard/sign-ins.ts';
-import { storedRole } from '../../registry/etcd-roles/people-roles.ts';
-import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
 import type { Session } from '../session.ts';

@@ -1,9 +1,9 @@
 // How the `acl` verbs read and change the ACLs of the cluster, and print what they have done.
 
-import { readAcls } from '../../registry/acl/acl-reads.ts';
-import { type AclList, type AclMode, aclLists } from '../../registry/acl/acl-records.ts';
-import type { AclTable } from '../../registry/acl/acl-table.ts';
-import { type AclChange, writeAcls } from '../../registry/acl/acl-writes.ts';
+import { readAcls } from '../../access/acl/acl-reads.ts';
+import { type AclList, type AclMode, aclLists } from '../../access/acl/acl-records.ts';
+import type { AclTable } from '../../access/acl/acl-table.ts';
+import { type AclChange, writeAcls } from '../../access/acl/acl-writes.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { unsupported } from '../printers/printer.ts';
 import { usageError } from '../service-arguments.ts';

@@ -1,6 +1,7 @@
 // Reads all ACLs of a Consul, or rejects: an import removes what this read lacks. All but the tokens
 // are those of one moment, and each token is one that existed together with them.
 
+import { managementPolicy } from '../../access/acl/acl-records.ts';
 import {
   anonymousAccessor,
   type ConsulApi,
@@ -8,7 +9,6 @@ import {
   hiddenSecret,
   verifyConsul,
 } from '../../common/consul/consul-api.ts';
-import { managementPolicy } from '../../registry/acl/acl-records.ts';
 import type { ConsulQuery } from '../../registry/queries/consul-queries.ts';
 
 const attemptsMax = 3;
@@ -56,7 +56,7 @@ export interface ConsulToken extends ConsulLinks {
   readonly AuthMethod?: string;
 }
 
-/** registry/login/method-records.ts reads the other fields of these two. */
+/** access/login/method-records.ts reads the other fields of these two. */
 export interface ConsulAuthMethod {
   readonly Name: string;
   readonly CreateIndex: number;

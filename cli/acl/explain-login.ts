@@ -1,10 +1,10 @@
-// `acl explain --method`: tries a login with the hosts' own code (registry/login), on the ACLs that the
+// `acl explain --method`: tries a login with the hosts' own code (access/login), on the ACLs that the
 // cluster has now. It fetches the issuer's keys from this machine, which may reach it when a host does not.
 
+import { modeTexts } from '../../access/acl/acl-records.ts';
+import { type Judgement, LoginJudge } from '../../access/login/judge-login.ts';
 import { readTokenFile } from '../../common/consul/consul-options.ts';
 import { printableLine } from '../../common/printable-text.ts';
-import { modeTexts } from '../../registry/acl/acl-records.ts';
-import { type Judgement, LoginJudge } from '../../registry/login/judge-login.ts';
 import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
 import { exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';

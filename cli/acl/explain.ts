@@ -1,13 +1,14 @@
 // `acl explain`: names the rule that decides whether a token may do something. The decision is that of the
-// hosts (registry/acl/rights.ts), on the ACLs that the cluster has now.
+// hosts (access/acl/rights.ts), on the ACLs that the cluster has now.
 
+import { anonymousToken, modeTexts, ruleText, type Token } from '../../access/acl/acl-records.ts';
+import { type AclTable, isExpired } from '../../access/acl/acl-table.ts';
+import { type Decision, needText } from '../../access/acl/rights.ts';
 import { readTokenFile } from '../../common/consul/consul-options.ts';
 import { printableLine } from '../../common/printable-text.ts';
-import { anonymousToken, digestOf, modeTexts, ruleText, type Token } from '../../registry/acl/acl-records.ts';
-import { type AclTable, isExpired } from '../../registry/acl/acl-table.ts';
-import { type Decision, needText } from '../../registry/acl/rights.ts';
 import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
 import { givenNameOf, serviceNames } from '../../registry/model/service-name.ts';
+import { digestOf } from '../../registry/model/token-digest.ts';
 import { exitCodes } from '../exit-error.ts';
 import { readRegistry, readServiceNames } from '../reads/registry-read.ts';
 import { usageError } from '../service-arguments.ts';

@@ -2,11 +2,11 @@
 // so a method is taken over with all of its rules and their roles, or not at all. Pure.
 
 import { hash } from 'node:crypto';
+import type { AuthMethod, BindingRule } from '../../access/acl/acl-records.ts';
+import type { AclTable } from '../../access/acl/acl-table.ts';
+import { mayBind } from '../../access/login/binding.ts';
+import { bindingFields, methodFields } from '../../access/login/method-records.ts';
 import { FieldProblem, JsonFields } from '../../common/consul/json-fields.ts';
-import type { AuthMethod, BindingRule } from '../../registry/acl/acl-records.ts';
-import type { AclTable } from '../../registry/acl/acl-table.ts';
-import { mayBind } from '../../registry/login/binding.ts';
-import { bindingFields, methodFields } from '../../registry/login/method-records.ts';
 import type { ConsulAcls, ConsulAuthMethod } from './consul-acls.ts';
 
 export interface ImportedMethod {

@@ -1,21 +1,20 @@
 // Decides which of Consul's records the cluster gets, and in which form. A rule can also take a right away,
 // so a role or token is taken over with all of its links, or not at all. Pure.
 
-import { FileProblem } from '../../common/files/file-problem.ts';
 import {
   type AclList,
   type AclRecords,
   builtInPolicies,
-  digestOf,
   type Links,
   type Policy,
   parseAclRecord,
-  queryMark,
   type Role,
   type Token,
-} from '../../registry/acl/acl-records.ts';
-import type { AclTable } from '../../registry/acl/acl-table.ts';
-import { parseRules } from '../../registry/acl/rule-text.ts';
+} from '../../access/acl/acl-records.ts';
+import type { AclTable } from '../../access/acl/acl-table.ts';
+import { parseRules } from '../../access/acl/rule-text.ts';
+import { FileProblem } from '../../common/files/file-problem.ts';
+import { digestOf, queryMark } from '../../registry/model/token-digest.ts';
 import type { ConsulAcls, ConsulLinks, ConsulPolicy, ConsulRole, ConsulToken } from './consul-acls.ts';
 import { importedMethod } from './import-methods.ts';
 import { hasLinks, linkedIds, tokenText } from './token-links.ts';

@@ -1,9 +1,9 @@
 // `acl status`: the mode, how many records there are, and what the hosts have denied lately.
 
+import { aclKey, aclLists, modeTexts } from '../../access/acl/acl-records.ts';
+import type { AclTable } from '../../access/acl/acl-table.ts';
+import { type Denial, parseDenials } from '../../access/acl/acl-use.ts';
 import { printableLine } from '../../common/printable-text.ts';
-import { aclKey, aclLists, modeTexts } from '../../registry/acl/acl-records.ts';
-import type { AclTable } from '../../registry/acl/acl-table.ts';
-import { type Denial, parseDenials } from '../../registry/acl/acl-use.ts';
 import { denialsPrefix } from '../../registry/model/key-kinds.ts';
 import { columns } from '../format/columns.ts';
 import { timeText } from '../format/wall-time.ts';

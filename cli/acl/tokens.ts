@@ -1,7 +1,7 @@
 // `acl tokens`: the tokens with their links and their last use, the oldest first. It shows no digest.
 
-import { readLastUses } from '../../registry/acl/acl-reads.ts';
-import { isExpired } from '../../registry/acl/acl-table.ts';
+import { readLastUses } from '../../access/acl/acl-reads.ts';
+import { isExpired } from '../../access/acl/acl-table.ts';
 import { orExit } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
 import { printService } from '../service-output.ts';

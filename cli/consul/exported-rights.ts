@@ -1,8 +1,8 @@
 // The rules for nodes that miss a host once Consul lists it under its exported name. Tokens could then see its
 // instances although they were denied, or lose them. Pure.
 
-import type { AclTable } from '../../registry/acl/acl-table.ts';
-import { Rights, toRead } from '../../registry/acl/rights.ts';
+import type { AclTable } from '../../access/acl/acl-table.ts';
+import { Rights, toRead } from '../../access/acl/rights.ts';
 import { exportedNodeName } from '../../registry/model/consul-bridge.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 

@@ -1,12 +1,12 @@
 // `sync consul --remove`: takes all that a stopped bridge has written out of both registries. The keys
 // of `--copy-keys` belong to their users, and stay.
 
+import { endLeases } from '../../access/etcd-roles/change-access.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type ConsulApi, ConsulError } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isAbsent, remove } from '../../common/wire/api/txn.ts';
-import { endLeases } from '../../registry/etcd-roles/change-access.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import { exportMeta, identityKey, isBridgeSource, isExportOf, unmarked } from '../../registry/model/consul-bridge.ts';
 import { syncLeaderKey, syncPrefix } from '../../registry/model/sync-records.ts';

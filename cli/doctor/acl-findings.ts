@@ -1,8 +1,8 @@
 // Whether ACLs protect what an operator expects them to: on every host, with all their records, and
 // against changes by others. Pure.
 
-import { aclKey, aclLists, anonymousToken } from '../../registry/acl/acl-records.ts';
-import type { AclTable } from '../../registry/acl/acl-table.ts';
+import { aclKey, aclLists, anonymousToken } from '../../access/acl/acl-records.ts';
+import type { AclTable } from '../../access/acl/acl-table.ts';
 import type { StoredQuery } from '../../registry/catalog/query-table.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import type { LeaseRecord } from '../../registry/model/lease-record.ts';

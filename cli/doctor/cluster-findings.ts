@@ -1,6 +1,8 @@
 // What is wrong with the cluster, from the answers of its endpoints and members. Pure.
 
+import { type AskedMember, clusterFacts, hiddenLeader } from '../../common/client/cluster-facts.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
+import type { ClusterFacts, MemberFacts } from '../../common/client/member-facts.ts';
 import type { ServerFacts } from '../../common/client/server-facts.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
@@ -9,8 +11,6 @@ import { endsSoon, type Validity } from '../../common/tls/validity.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { StatusResponse } from '../../common/wire/api/generated/messages.ts';
 import { always } from '../../common/x509/issue-certificate.ts';
-import { type AskedMember, clusterFacts, hiddenLeader } from '../../dashboard/cluster-facts.ts';
-import type { ClusterFacts, MemberFacts } from '../../dashboard/messages.ts';
 import { timeText } from '../format/wall-time.ts';
 import type { MachineAdvice } from '../settings-hint.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';

@@ -1,14 +1,14 @@
 // What keeps intentions from being enforced. What a host reports about its own guard and
 // ports is not repeated here. A cluster without intentions and open machines has no findings.
 
+import { type HostRights, tokenState } from '../../access/credentials/join-records.ts';
+import { KnownRecords } from '../../access/identity/known-records.ts';
 import { shellWord } from '../../common/shell-word.ts';
-import { guardAdvice } from '../../dashboard/intention-refusals.ts';
-import { KnownRecords } from '../../registry/identity/known-records.ts';
-import type { GuardRecords } from '../../registry/intentions/review.ts';
+import { guardAdvice } from '../../network/intentions/refusals.ts';
+import type { GuardRecords } from '../../network/intentions/review.ts';
 import { noNode } from '../../registry/model/guard-records.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { Intention } from '../../registry/model/intention.ts';
-import { type HostRights, tokenState } from '../../registry/model/join-records.ts';
 import { intentionsPrefix, joinPrefix } from '../../registry/model/key-kinds.ts';
 import type { Node } from '../../registry/model/node.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';

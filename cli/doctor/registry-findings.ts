@@ -2,7 +2,7 @@
 // clocks of agents, and names that this host cannot resolve. Pure.
 
 import { isBridgeUnit, resolvedUnitPath } from '../../common/config/forwarding-rules.ts';
-import { guardAdvice } from '../../dashboard/intention-refusals.ts';
+import { guardAdvice } from '../../network/intentions/refusals.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { parseLimitProblem } from '../../registry/model/limit-problems.ts';
 import { deniedServices, type Node } from '../../registry/model/node.ts';

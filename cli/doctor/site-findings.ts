@@ -1,12 +1,12 @@
 // What is wrong with zones, other datacenters and policies. A cluster without them has no findings.
 
+import { accessPath } from '../../access/credentials/remote-access.ts';
 import type { RoutingTable } from '../../registry/catalog/routing-table.ts';
 import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { intentionsPrefix, rulesPrefix } from '../../registry/model/key-kinds.ts';
 import type { Node } from '../../registry/model/node.ts';
 import { everyService, policyName } from '../../registry/model/routing-keys.ts';
-import { accessPath } from '../../registry/sites/remote-access.ts';
 import type { Session } from '../session.ts';
 import { placeInstances } from '../sites/placed-instances.ts';
 import { linkProblem } from '../sites/remote-session.ts';

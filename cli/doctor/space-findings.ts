@@ -1,11 +1,11 @@
 // What takes the room of the store, and how long the rest will last. Core nodes report that to root.
 // For other users, and for an etcd, only the share of the quota is known. Pure.
 
+import type { AskedMember } from '../../common/client/cluster-facts.ts';
 import { limitMetric } from '../../common/metrics/limit-metrics.ts';
 import { nearShare } from '../../common/runtime/limit-list.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { type PrefixWeight, type SpaceReport, storeLimitName } from '../../common/wire/api/space-report.ts';
-import type { AskedMember } from '../../dashboard/cluster-facts.ts';
 import { keyKinds } from '../../registry/model/key-kinds.ts';
 import { type Finding, ok, warning } from './finding.ts';
 import { samplesOf } from './metric-samples.ts';

@@ -1,11 +1,11 @@
 // What `doctor` says about the way from a virtual name to the proxy, and about the firewall on it. Pure.
 
-import type { Setup } from '../../registry/virtual/machine-setup.ts';
-import { rangeRisk } from '../../registry/virtual/range.ts';
+import type { ClosedChain } from '../../network/nft/closed-chains.ts';
+import { closedChains } from '../../network/nft/closed-chains.ts';
+import type { Setup } from '../../network/virtual/machine-setup.ts';
+import { rangeRisk } from '../../network/virtual/range.ts';
+import type { TestedWay } from '../../network/virtual/way-test.ts';
 import { listed } from '../format/columns.ts';
-import type { ClosedChain } from '../virtual/closed-chains.ts';
-import { closedChains } from '../virtual/closed-chains.ts';
-import type { TestedWay } from '../virtual/way-test.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
 
 const subject = 'virtual addresses';

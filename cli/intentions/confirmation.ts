@@ -2,7 +2,7 @@
 
 import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import { type GuardRecords, unconfirmedNodes } from '../../registry/intentions/review.ts';
+import { type GuardRecords, unconfirmedNodes } from '../../network/intentions/review.ts';
 import type { Intention, StoredIntention } from '../../registry/model/intention.ts';
 import { type IntentionChange, intentionChangeText } from '../../registry/model/intention-change.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';

@@ -1,4 +1,4 @@
-// Sets the mode `enforce`, after checking that it cuts nobody (registry/intentions/DESIGN.md, rule 10).
+// Sets the mode `enforce`, after checking that it cuts nobody (network/intentions/DESIGN.md, rule 10).
 
 import { sleep } from '../../common/runtime/wait.ts';
 import { sightingKeptMs } from '../../registry/model/guard-records.ts';

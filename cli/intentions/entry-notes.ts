@@ -1,10 +1,10 @@
 // Where allowing or revoking one entry does less than an operator expects. Pure.
 
-import { guardAdvice } from '../../dashboard/intention-refusals.ts';
-import { type GuardRecords, noReport } from '../../registry/intentions/review.ts';
+import { contains, memberTest, parseNetwork } from '../../common/host/network.ts';
+import { guardAdvice } from '../../network/intentions/refusals.ts';
+import { type GuardRecords, noReport } from '../../network/intentions/review.ts';
 import type { GuardReport } from '../../registry/model/guard-records.ts';
 import type { Intention } from '../../registry/model/intention.ts';
-import { contains, memberTest, parseNetwork } from '../../registry/model/network.ts';
 import { listed } from '../format/columns.ts';
 import { guardOf } from './guard-state.ts';
 import type { Entry } from './input-checks.ts';

@@ -2,8 +2,8 @@
 // away, and instances without a guard. Pure.
 
 import { shellWord } from '../../common/shell-word.ts';
-import { guardAdvice, type ReviewedIntention } from '../../dashboard/intention-refusals.ts';
-import { type GuardRecords, noReport } from '../../registry/intentions/review.ts';
+import { guardAdvice, type ReviewedIntention } from '../../network/intentions/refusals.ts';
+import { type GuardRecords, noReport } from '../../network/intentions/review.ts';
 import type { GuardReport } from '../../registry/model/guard-records.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';

@@ -1,8 +1,8 @@
 // `intention list`: one row for each service that has an intention.
 
 import { printableLine } from '../../common/printable-text.ts';
-import { nodesByAddress, refusalsOf } from '../../dashboard/intention-refusals.ts';
-import { unconfirmedNodes } from '../../registry/intentions/review.ts';
+import { nodesByAddress, refusalsOf } from '../../network/intentions/refusals.ts';
+import { unconfirmedNodes } from '../../network/intentions/review.ts';
 import { entriesOf } from '../../registry/model/intention-change.ts';
 import { intentionsPrefix } from '../../registry/model/key-kinds.ts';
 import { listed } from '../format/columns.ts';

@@ -1,8 +1,8 @@
 // How an intention stands in the cluster: whom it refuses, and what keeps hosts from enforcing it.
 // `intention show` prints that, and `intention mode … enforce` is decided by it.
 
-import { nodesByAddress, type Refusal, refusalsOf } from '../../dashboard/intention-refusals.ts';
-import { type GuardRecords, unconfirmedNodes } from '../../registry/intentions/review.ts';
+import { nodesByAddress, type Refusal, refusalsOf } from '../../network/intentions/refusals.ts';
+import { type GuardRecords, unconfirmedNodes } from '../../network/intentions/review.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { StoredIntention } from '../../registry/model/intention.ts';

@@ -1,6 +1,6 @@
 // `auth passwords`: shows or changes whether clients with a password need a certificate as well.
 
-import { changeRecords } from '../../registry/join/end-access.ts';
+import { changeRecords } from '../../access/join/end-access.ts';
 import { passwordsKey } from '../../registry/model/key-kinds.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import { defineVerb, noOptions } from '../verb.ts';

@@ -1,13 +1,13 @@
-// `cert rotate`: asks the leader to replace the CA (registry/identity/upkeep.ts), and shows how far it is.
+// `cert rotate`: asks the leader to replace the CA (access/identity/upkeep.ts), and shows how far it is.
 // The cluster goes on if this command is interrupted.
 
-import { type Authority, digestOf } from '../../common/join/authority.ts';
+import { type Authority, digestOf } from '../../access/credentials/authority.ts';
+import { handMadeMax, parseHandMade, stillInUse } from '../../access/identity/hand-made.ts';
+import type { KnownRecords } from '../../access/identity/known-records.ts';
+import { rotationReport } from '../../access/identity/rotation-report.ts';
 import { firstNames } from '../../common/printable-text.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { PutRequest } from '../../common/wire/api/generated/messages.ts';
-import { handMadeMax, parseHandMade, stillInUse } from '../../registry/identity/hand-made.ts';
-import type { KnownRecords } from '../../registry/identity/known-records.ts';
-import { rotationReport } from '../../registry/identity/rotation-report.ts';
 import { handMadeKey, rotationKey } from '../../registry/model/key-kinds.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { goQuote } from '../format/go-quote.ts';

@@ -1,10 +1,10 @@
 // Reads the records of joining for the commands that manage it.
 
-import type { Authority } from '../../common/join/authority.ts';
+import type { Authority } from '../../access/credentials/authority.ts';
+import { KnownRecords } from '../../access/identity/known-records.ts';
+import { JoinStore } from '../../access/join/join-store.ts';
 import type { Member } from '../../common/wire/api/generated/messages.ts';
 import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
-import { KnownRecords } from '../../registry/identity/known-records.ts';
-import { JoinStore } from '../../registry/join/join-store.ts';
 import { joinPrefix } from '../../registry/model/key-kinds.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { readRows } from '../reads/registry-read.ts';

@@ -1,14 +1,14 @@
 // `join-token`: creates, lists and revokes the tokens with which machines join. The cluster gets
 // only the digest of a secret; the token itself is printed once.
 
-import { digestOf } from '../../common/join/authority.ts';
-import { formatToken, parseToken, tokenIdOf, useOf } from '../../common/join/join-token.ts';
+import { digestOf } from '../../access/credentials/authority.ts';
+import * as records from '../../access/credentials/join-records.ts';
+import { formatToken, parseToken, tokenIdOf, useOf } from '../../access/credentials/join-token.ts';
+import type { KnownRecords } from '../../access/identity/known-records.ts';
+import { dependents } from '../../access/identity/removal.ts';
+import { revokeToken } from '../../access/join/end-access.ts';
 import { newSecret } from '../../common/runtime/random.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import type { KnownRecords } from '../../registry/identity/known-records.ts';
-import { dependents } from '../../registry/identity/removal.ts';
-import { revokeToken } from '../../registry/join/end-access.ts';
-import * as records from '../../registry/model/join-records.ts';
 import { segmentProblem } from '../../registry/model/key-layout.ts';
 import { syncNameProblem } from '../../registry/model/sync-records.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';

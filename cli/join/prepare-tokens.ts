@@ -2,9 +2,9 @@
 // Secrets of Kubernetes.
 
 import { join } from 'node:path';
+import { clusterOf, digestOf, newGeneration } from '../../access/credentials/authority.ts';
+import { formatToken, type JoinToken } from '../../access/credentials/join-token.ts';
 import { formatHostPort, parseHostPort } from '../../common/config/host-port.ts';
-import { clusterOf, digestOf, newGeneration } from '../../common/join/authority.ts';
-import { formatToken, type JoinToken } from '../../common/join/join-token.ts';
 import { ApiClient } from '../../common/kubernetes/api-client.ts';
 import { findAccess, kubernetesOptions } from '../../common/kubernetes/find-access.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';

@@ -1,10 +1,10 @@
 // Reads what the cluster knows about its ACLs, and about the processes that must enforce them.
 
+import { type AclProblem, type AclReporter, aclProblems } from '../../access/acl/acl-problems.ts';
+import { AclTable, aclRowOf } from '../../access/acl/acl-table.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { AuthStatusRequest } from '../../common/wire/api/generated/messages.ts';
-import { type AclProblem, type AclReporter, aclProblems } from '../../registry/acl/acl-problems.ts';
-import { AclTable, aclRowOf } from '../../registry/acl/acl-table.ts';
 import { aclPrefix, nodesPrefix, readersPrefix } from '../../registry/model/key-kinds.ts';
 import { parseNodeValue } from '../../registry/model/node.ts';
 import type { ReaderRecord } from '../../registry/model/reader-record.ts';

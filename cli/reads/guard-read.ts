@@ -6,7 +6,8 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher } from '../../common/client/watcher.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { EventEventType } from '../../common/wire/api/generated/messages.ts';
-import { type GuardRecords, guardPrefix, guardRecordsOf } from '../../registry/intentions/review.ts';
+import { type GuardRecords, guardRecordsOf } from '../../network/intentions/review.ts';
+import { guardPrefix } from '../../registry/model/guard-records.ts';
 import type { Session } from '../session.ts';
 import { readRows } from './registry-read.ts';
 

@@ -5,7 +5,6 @@ import { isDenied } from '../../common/client/is-denied.ts';
 import { eachKey, type ReadPage } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { isUnchecked } from '../../dashboard/instance-state.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
 import { drainedPrefix } from '../../registry/model/drained-instances.ts';
 import { heldKey, heldPrefix } from '../../registry/model/held-record.ts';
@@ -17,6 +16,7 @@ import {
   servicesPrefix,
 } from '../../registry/model/key-kinds.ts';
 import { instanceKey, parseKey, rollcallLayout, servicePrefix } from '../../registry/model/key-layout.ts';
+import { isUnchecked } from '../../registry/overview/instance-state.ts';
 import { asAnswered } from '../../registry/resolve/selector.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';

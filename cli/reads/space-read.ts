@@ -1,9 +1,9 @@
 // Asks the leader what takes the room of its store. Only the leader knows when it last compacted early.
 
+import type { AskedMember } from '../../common/client/cluster-facts.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { StatusRequest } from '../../common/wire/api/generated/messages.ts';
 import { type SpaceReport, spaceReportIn, spaceReportName } from '../../common/wire/api/space-report.ts';
-import type { AskedMember } from '../../dashboard/cluster-facts.ts';
 import type { Session } from '../session.ts';
 
 /** The member looks at every key. */

@@ -3,11 +3,11 @@
 
 import type { Responder } from '../../common/config/forwarding-rules.ts';
 import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
+import type { Command } from '../../common/host/run-tool.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { sleep } from '../../common/runtime/wait.ts';
-import type { Command } from '../../registry/virtual/network-tools.ts';
+import { scriptOf } from '../../network/virtual/setup-plan.ts';
 import type { SessionEnvironment } from '../session.ts';
-import { scriptOf } from '../virtual/setup-plan.ts';
 import { choose, type Machine } from './choice.ts';
 import { type Change, commandsOf, type Files, isDone, isMarked, partNames, parts, reversed } from './parts.ts';
 

@@ -2,8 +2,8 @@
 
 import { constants, existsSync } from 'node:fs';
 import { access, readdir, readFile, readlink } from 'node:fs/promises';
+import { runTool } from '../../common/host/run-tool.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
-import { runTool } from '../../registry/virtual/network-tools.ts';
 import type { Machine } from './choice.ts';
 import { type Files, partNames, parts } from './parts.ts';
 

@@ -3,7 +3,7 @@
 
 import { posix } from 'node:path';
 import { resolvedUnitPath } from '../../common/config/forwarding-rules.ts';
-import type { Command } from '../../registry/virtual/network-tools.ts';
+import type { Command } from '../../common/host/run-tool.ts';
 
 export const mark = '# Written by "rollcall resolver setup". Its flag --undo removes this file.';
 /** Where dnsmasq listens. */

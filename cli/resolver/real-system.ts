@@ -3,7 +3,7 @@
 import { Resolver } from 'node:dns/promises';
 import { formatHostPort } from '../../common/config/host-port.ts';
 import { lookUpHost } from '../../common/host/look-up-host.ts';
-import { runTool } from '../../registry/virtual/network-tools.ts';
+import { runTool } from '../../common/host/run-tool.ts';
 import type { System } from './connect.ts';
 import { readMachine } from './machine-facts.ts';
 

@@ -1,9 +1,9 @@
 // What a restore does about the mode of the ACLs, and says about it. An online restore brings back a mode
 // that is missing, but never changes one, and never one that is weaker than what hosts still enforce.
 
+import { modeTexts } from '../../access/acl/acl-records.ts';
 import { openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
 import { keyChangesOf } from '../../common/snapshot/key-changes.ts';
-import { modeTexts } from '../../registry/acl/acl-records.ts';
 import { type AclMode, aclModes } from '../../registry/model/acl-report.ts';
 import { aclModeKey, aclPrefix, defaultPrefix } from '../../registry/model/key-kinds.ts';
 import { changeAcls } from '../acl/cluster-acls.ts';

@@ -1,8 +1,8 @@
 // `service list`: all services with the number of passing instances and the worst problem, now or
 // at a time that the journal covers.
 
-import { rowsAt } from '../../dashboard/past.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
+import { rowsAt } from '../../registry/overview/past.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
 import type { ListedInstance } from '../reads/registry-read.ts';

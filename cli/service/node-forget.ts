@@ -1,16 +1,16 @@
 // `node forget`: takes a host that is gone for good out of the lists of failed hosts. A host that has
 // joined also loses its access, even while it runs.
 
+import { hostRecordKey, tokenState } from '../../access/credentials/join-records.ts';
+import { endLeases } from '../../access/etcd-roles/change-access.ts';
+import { leftBehind } from '../../access/identity/removal.ts';
+import { forgetHosts } from '../../access/join/end-access.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { nearestNames } from '../../common/config/nearest.ts';
 import { isAbsent } from '../../common/wire/api/txn.ts';
-import { endLeases } from '../../registry/etcd-roles/change-access.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
-import { leftBehind } from '../../registry/identity/removal.ts';
-import { forgetHosts } from '../../registry/join/end-access.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
-import { hostRecordKey, tokenState } from '../../registry/model/join-records.ts';
 import { joinPrefix } from '../../registry/model/key-kinds.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';

@@ -8,8 +8,8 @@ import {
   type ReviewedIntention,
   type Stranger,
   strangerOf,
-} from '../../dashboard/intention-refusals.ts';
-import { admissionTest, noReport, refusedCallers, type Visitor } from '../../registry/intentions/review.ts';
+} from '../../network/intentions/refusals.ts';
+import { admissionTest, noReport, refusedCallers, type Visitor } from '../../network/intentions/review.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { Intention } from '../../registry/model/intention.ts';
 import { ownNodeName } from '../../registry/model/own-node-name.ts';

@@ -1,9 +1,6 @@
 // Summaries of the services for `service list`, `explain` and `doctor`. As on the dashboard, they
 // include the instances that disappeared in the last day without being deregistered. Pure.
 
-import { absenceNote, type Condition, conditionOf } from '../../dashboard/condition.ts';
-import type { ServiceRow } from '../../dashboard/messages.ts';
-import { serviceRow } from '../../dashboard/service-row.ts';
 import type { RulesTable } from '../../registry/catalog/rules-table.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
 import { goneInstances } from '../../registry/journal/journal-queries.ts';
@@ -11,6 +8,9 @@ import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { isLost, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import { reasonIn, type Wording } from '../../registry/model/wording.ts';
+import { absenceNote, type Condition, conditionOf } from '../../registry/overview/condition.ts';
+import type { ServiceRow } from '../../registry/overview/rows.ts';
+import { serviceRow } from '../../registry/overview/service-row.ts';
 import { timeText } from '../format/wall-time.ts';
 import type { ListedInstance } from '../reads/registry-read.ts';
 

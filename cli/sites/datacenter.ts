@@ -1,7 +1,9 @@
 // `datacenter add`, `list` and `remove`: the other datacenters that the hosts of this cluster know.
 
-import { readJoinToken } from '../../common/join/join-options.ts';
-import type { JoinToken } from '../../common/join/join-token.ts';
+import { readJoinToken } from '../../access/credentials/join-options.ts';
+import type { JoinToken } from '../../access/credentials/join-token.ts';
+import { addLink } from '../../access/join/add-link.ts';
+import { JoinStore } from '../../access/join/join-store.ts';
 import { silentLogger } from '../../common/log.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import {
@@ -11,8 +13,6 @@ import {
   LeaseTimeToLiveRequest,
   PutRequest,
 } from '../../common/wire/api/generated/messages.ts';
-import { addLink } from '../../registry/join/add-link.ts';
-import { JoinStore } from '../../registry/join/join-store.ts';
 import {
   type DatacenterRecord,
   datacenterLimits,

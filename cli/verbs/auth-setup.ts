@@ -1,17 +1,12 @@
 // `auth setup`: users and roles for hosts, agents, DNS responders, proxies and readers, each
-// limited to its part of the registry (registry/etcd-roles/wanted-access.ts).
+// limited to its part of the registry (access/etcd-roles/wanted-access.ts).
 
 import { join } from 'node:path';
-import { eachKey } from '../../common/client/pages.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
-import { printableLine } from '../../common/printable-text.ts';
-import { newSecret } from '../../common/runtime/random.ts';
-import * as m from '../../common/wire/api/generated/messages.ts';
-import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
-import type { ExistingAccess } from '../../registry/etcd-roles/access-plan.ts';
-import { type AccessStep, planAccess } from '../../registry/etcd-roles/access-plan.ts';
-import { takeStep } from '../../registry/etcd-roles/change-access.ts';
-import type { WantedAccess } from '../../registry/etcd-roles/wanted-access.ts';
+import type { SharedRights } from '../../access/credentials/join-records.ts';
+import type { ExistingAccess } from '../../access/etcd-roles/access-plan.ts';
+import { type AccessStep, planAccess } from '../../access/etcd-roles/access-plan.ts';
+import { takeStep } from '../../access/etcd-roles/change-access.ts';
+import type { WantedAccess } from '../../access/etcd-roles/wanted-access.ts';
 import {
   type AgentServices,
   agentAccess,
@@ -22,10 +17,15 @@ import {
   keeperRole,
   rootName,
   sharedAccess,
-} from '../../registry/etcd-roles/wanted-access.ts';
-import { noteGrant } from '../../registry/join/note-grant.ts';
+} from '../../access/etcd-roles/wanted-access.ts';
+import { noteGrant } from '../../access/join/note-grant.ts';
+import { eachKey } from '../../common/client/pages.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import { printableLine } from '../../common/printable-text.ts';
+import { newSecret } from '../../common/runtime/random.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
-import type { SharedRights } from '../../registry/model/join-records.ts';
 import { defaultPrefix } from '../../registry/model/key-kinds.ts';
 import { parseKey } from '../../registry/model/key-layout.ts';
 import { nodeNameProblem } from '../../registry/model/node-name.ts';

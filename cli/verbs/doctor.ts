@@ -2,6 +2,9 @@
 // It works as far as it can while the cluster is away.
 
 import { isIP } from 'node:net';
+import { KnownRecords } from '../../access/identity/known-records.ts';
+import { rotationReport } from '../../access/identity/rotation-report.ts';
+import { type AskedMember, isRefusal, isStoreFull } from '../../common/client/cluster-facts.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { serverFacts, serverMetrics } from '../../common/client/server-facts.ts';
 import { printableLine } from '../../common/printable-text.ts';
@@ -17,9 +20,7 @@ import {
   type StatusResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { type AskedMember, isRefusal, isStoreFull } from '../../dashboard/cluster-facts.ts';
-import { KnownRecords } from '../../registry/identity/known-records.ts';
-import { rotationReport } from '../../registry/identity/rotation-report.ts';
+import { testWay } from '../../network/virtual/way-test.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
 import { dnsLabel, labelOfService } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
@@ -90,7 +91,6 @@ import type { Session } from '../session.ts';
 import type { MachineAdvice } from '../settings-hint.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb, textFlag } from '../verb.ts';
-import { testWay } from '../virtual/way-test.ts';
 
 const answerMs = 3_000;
 /** A busy member gets a second, longer chance. */

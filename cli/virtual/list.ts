@@ -2,10 +2,10 @@
 // so for root and the user of the host, they work while the host or the cluster is away.
 
 import { printableLine } from '../../common/printable-text.ts';
+import { type ListedAddress, listAddresses } from '../../network/virtual/listed-addresses.ts';
+import type { Setup } from '../../network/virtual/machine-setup.ts';
+import { readSetup } from '../../network/virtual/network-tools.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
-import { type ListedAddress, listAddresses } from '../../registry/virtual/listed-addresses.ts';
-import type { Setup } from '../../registry/virtual/machine-setup.ts';
-import { readSetup } from '../../registry/virtual/network-tools.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { columns } from '../format/columns.ts';
 import { usageError } from '../service-arguments.ts';

@@ -1,19 +1,26 @@
 // `virtual setup`: checks that a range and its interfaces fit this machine, and only then changes it.
 
+import type { Command } from '../../common/host/run-tool.ts';
+import { runTool } from '../../common/host/run-tool.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import type { IpRoute, Setup } from '../../network/virtual/machine-setup.ts';
+import { aliasOf, describedSetup, isNamedBy, overlapsOf, overlapText } from '../../network/virtual/machine-setup.ts';
+import { hasBridge, ledgerDirectories, readLinks, readRoutes } from '../../network/virtual/network-tools.ts';
+import type { VirtualRange } from '../../network/virtual/range.ts';
+import { parseRange, rangeRisk } from '../../network/virtual/range.ts';
+import { rulesetOf } from '../../network/virtual/ruleset.ts';
+import {
+  guardedPort,
+  privilegedPort,
+  scriptOf,
+  setupCommands,
+  undoCommands,
+} from '../../network/virtual/setup-plan.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
-import type { IpRoute, Setup } from '../../registry/virtual/machine-setup.ts';
-import { aliasOf, describedSetup, isNamedBy, overlapsOf, overlapText } from '../../registry/virtual/machine-setup.ts';
-import type { Command } from '../../registry/virtual/network-tools.ts';
-import { hasBridge, ledgerDirectories, readLinks, readRoutes, runTool } from '../../registry/virtual/network-tools.ts';
-import type { VirtualRange } from '../../registry/virtual/range.ts';
-import { parseRange, rangeRisk } from '../../registry/virtual/range.ts';
-import { rulesetOf } from '../../registry/virtual/ruleset.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, textFlag, type Verb } from '../verb.ts';
-import { guardedPort, privilegedPort, scriptOf, setupCommands, undoCommands } from './setup-plan.ts';
 
 /** The user of the package's unit. */
 const packageUser = 'rollcall';

@@ -2,7 +2,7 @@
 // http1-request.ts and http2-request.ts implement it.
 
 import type { Socket } from 'node:net';
-import type { Sender } from '../../registry/intentions/plan.ts';
+import type { Sender } from '../../network/intentions/plan.ts';
 import type { ClientBytes } from '../routes/client-bytes.ts';
 import type { Destination } from '../routes/destination.ts';
 import type { SavedDialogue } from '../routes/dialogue.ts';

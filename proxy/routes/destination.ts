@@ -1,6 +1,7 @@
 // Where a route or a request leads, as a question to the resolver, and why there may be no instance
 // for it. Pure.
 
+import type { VirtualName } from '../../network/virtual/virtual-name.ts';
 import type { Obstacle } from '../../registry/catalog/source.ts';
 import { dnsLabel } from '../../registry/model/dns-label.ts';
 import { executionOf } from '../../registry/queries/execution.ts';
@@ -8,7 +9,6 @@ import { atPortNumber } from '../../registry/resolve/port-number.ts';
 import type { Known, Query, Resolution, Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { atPortNamed, byId, byTag, narrowed, type Selector } from '../../registry/resolve/selector.ts';
-import type { VirtualName } from '../../registry/virtual/virtual-name.ts';
 
 export interface Destination extends VirtualName {
   /** The service that a route says its clients are. */

@@ -6,7 +6,7 @@ import { createSocket } from 'node:dgram';
 import { isIPv4, type Socket } from 'node:net';
 import { isLoopback } from '../../common/config/host-port.ts';
 import { isMarked, isMarkedHere, plainAddress } from '../../common/port/listener/port-marks.ts';
-import type { Block } from '../../registry/virtual/range.ts';
+import type { Block } from '../../network/virtual/range.ts';
 
 /** How long a place where something listens, and for which there is no mark, stays unmarked. */
 const knownMs = 1_000;

@@ -1,8 +1,8 @@
 // What a protocol and the loop of attempts (attempts.ts) know about each other.
 
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { Gate } from '../../registry/intentions/gate.ts';
-import type { Sender } from '../../registry/intentions/plan.ts';
+import type { Gate } from '../../network/intentions/gate.ts';
+import type { Sender } from '../../network/intentions/plan.ts';
 import type { AccessLog, AccessRecord } from '../access-log.ts';
 import type { Absence, Balancer, Destination } from './balancer.ts';
 import type { BulkTurns } from './bulk-turns.ts';

@@ -3,7 +3,8 @@
 // used does not get better.
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import type { Legacy, RegistryCopy, RestoredRegistry } from './registry-copy.ts';
+import type { RestoredRegistry } from '../catalog/restored-registry.ts';
+import type { Legacy, RegistryCopy } from './registry-copy.ts';
 
 /** How long the cluster gets. Most restarts happen while it works. */
 const loadMsMax = 1_000;

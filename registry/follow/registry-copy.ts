@@ -21,6 +21,7 @@ import { realDisk } from '../../common/runtime/real-disk.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
 import type { RegistryValues } from '../catalog/registry-options.ts';
+import type { RestoredRegistry } from '../catalog/restored-registry.ts';
 import type { RoutingRow } from '../catalog/routing-table.ts';
 import type { CatalogEntry } from '../catalog/stored-entries.ts';
 import { labelOfService } from '../model/dns-label.ts';
@@ -78,20 +79,6 @@ export interface Legacy {
   readonly used: readonly string[];
   /** Empty if the copy is of another cluster. */
   readonly routing: readonly RoutingRow[];
-}
-
-/** The registry as an earlier process knew it. */
-export interface RestoredRegistry {
-  readonly entries: readonly CatalogEntry[];
-  readonly routing: readonly RoutingRow[];
-  readonly revision: number;
-  /** The key layouts that it has. */
-  readonly prefixes: readonly string[];
-  readonly isWhole: boolean;
-  /** Labels of services that are known to have no instances. */
-  readonly empty: readonly string[];
-  /** How long ago it was last in sync with the cluster. */
-  readonly ageMs: number;
 }
 
 type FollowedRegistry = Pick<

@@ -7,7 +7,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { DatacenterRecord } from '../model/datacenter-record.ts';
 import type { KeyLayout } from '../model/key-layout.ts';
 import { remoteReading } from '../model/remote-reading.ts';
-import type { RemoteAccess } from '../sites/remote-access.ts';
+import type { RemoteAccess } from '../sites/site-access.ts';
 import { Datacenter } from './datacenter.ts';
 import { type CopyMedium, type CopySource, openRegistryCopy } from './registry-copy.ts';
 

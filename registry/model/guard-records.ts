@@ -2,9 +2,9 @@
 // reports. Services and callers are DNS labels here. A value that cannot be read admits nobody. Pure.
 
 import { isIPv4 } from 'node:net';
+import { canonicalAddress } from '../../common/host/network.ts';
 import { isWholeIn } from '../../common/runtime/parsed-values.ts';
-import { guardCallersPrefix, guardPlacesPrefix } from './key-kinds.ts';
-import { canonicalAddress } from './network.ts';
+import { defaultPrefix, guardCallersPrefix, guardPlacesPrefix } from './key-kinds.ts';
 import { countOf, type Fields, fieldsOf, listOf, parseFields, textOf } from './stored-json.ts';
 
 /** The segment size that the SYN of a probe announces. No link has it, and firewalls take only smaller ones for attacks. */
@@ -169,3 +169,5 @@ function textsOf(list: unknown): string[] {
 function rowsOf(list: unknown): Fields[] {
   return listOf(list, listMax).map(fieldsOf);
 }
+
+export const guardPrefix = `${defaultPrefix}guard/`;

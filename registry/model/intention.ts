@@ -3,9 +3,9 @@
 //
 //     /rollcall/routing/intentions/db   {"mode":"log","callers":["billing"],"networks":["10.9.0.0/24"]}
 
+import { parseNetwork } from '../../common/host/network.ts';
 import { labelOfService, quoted } from './dns-label.ts';
 import type { Instance, InstanceCheck } from './instance.ts';
-import { parseNetwork } from './network.ts';
 import { isTextList, type Parsed, parseFields } from './routing-value.ts';
 import { unguardedCheckId } from './verdict-advice.ts';
 

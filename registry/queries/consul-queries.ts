@@ -2,7 +2,6 @@
 
 import { JsonFields } from '../../common/consul/json-fields.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
-import { digestOf, queryMark } from '../acl/acl-records.ts';
 import { quoted } from '../model/dns-label.ts';
 import {
   formatQuery,
@@ -12,6 +11,7 @@ import {
   queriesMax,
   readPreparedQuery,
 } from '../model/prepared-query.ts';
+import { digestOf, queryMark } from '../model/token-digest.ts';
 import { filledIn } from './template.ts';
 
 export interface ConsulQuery {

@@ -4,10 +4,10 @@
 
 import type { KeyObject } from 'node:crypto';
 import { type JWTPayload, jwtVerify, SignJWT } from 'jose';
+import { authRevisionStep } from '../../access/identity/after-restore.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
-import { authRevisionStep } from '../../registry/identity/after-restore.ts';
 import type { Requester } from '../commands/generated/commands.ts';
 import type { IssuedToken, Tokens } from './tokens.ts';
 

@@ -2,6 +2,9 @@
 // that the API would accept. Each question about that person is decided by the permissions of its moment.
 
 import type { IncomingMessage } from 'node:http';
+import { type Access, accessOf, fullAccess, type Lack } from '../../access/acl/access.ts';
+import { wholeCatalog } from '../../access/acl/rights.ts';
+import { namedRole } from '../../access/etcd-roles/people-roles.ts';
 import { callToken } from '../../common/client/call-token.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { isLoopback } from '../../common/config/host-port.ts';
@@ -11,9 +14,6 @@ import { addressOf } from '../../common/wire/api/caller-path.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { PageCaller } from '../../dashboard/dashboard.ts';
-import { type Access, accessOf, fullAccess, type Lack } from '../../registry/acl/access.ts';
-import { wholeCatalog } from '../../registry/acl/rights.ts';
-import { namedRole } from '../../registry/etcd-roles/people-roles.ts';
 import type { AuditOptions } from '../audit/audited-service.ts';
 import type { UserRanges } from '../auth/user-ranges.ts';
 import { keyBytes } from '../mvcc/key-range.ts';

@@ -17,7 +17,7 @@ import { type DatacenterRecord, parseDatacenter } from '../../registry/model/dat
 import { datacentersPrefix } from '../../registry/model/key-kinds.ts';
 import type { KeyLayout } from '../../registry/model/key-layout.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
-import type { AccessTo } from '../../registry/sites/remote-access.ts';
+import type { AccessTo } from '../../registry/sites/site-access.ts';
 import type { AuditOptions } from '../audit/audited-service.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
 import type { CoreNode } from '../node/core-node.ts';

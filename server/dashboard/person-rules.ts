@@ -1,10 +1,10 @@
-// The permissions of a user or of a link, as the rules by which registry/acl/access.ts decides. Pure.
+// The permissions of a user or of a link, as the rules by which access/acl/access.ts decides. Pure.
 
+import type { Need, Rules } from '../../access/acl/rights.ts';
+import { peopleAccess, viewedPrefixes } from '../../access/etcd-roles/people-roles.ts';
+import type { SignInRecord } from '../../access/login/sign-ins.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type Permission, PermissionType } from '../../common/wire/api/generated/messages.ts';
-import type { SignInRecord } from '../../dashboard/sign-ins.ts';
-import type { Need, Rules } from '../../registry/acl/rights.ts';
-import { peopleAccess, viewedPrefixes } from '../../registry/etcd-roles/people-roles.ts';
 import { dataPrefix, joinPrefix, looksPrefix, ownPrefixes } from '../../registry/model/key-kinds.ts';
 import { coveredBy, type UserRanges } from '../auth/user-ranges.ts';
 import { type KeyRange, keyBytes, keyRange } from '../mvcc/key-range.ts';

@@ -4,6 +4,7 @@
 import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
+import { type NewSignIn, type SignIn, SignIns } from '../../access/login/sign-ins.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { parseHostPort } from '../../common/config/host-port.ts';
@@ -20,7 +21,6 @@ import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import { AuthenticateRequest } from '../../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { sessionHeader } from '../../dashboard/messages.ts';
-import { type NewSignIn, type SignIn, SignIns } from '../../dashboard/sign-ins.ts';
 import { signInsPrefix } from '../../registry/model/key-kinds.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
 import type { Requester } from '../commands/generated/commands.ts';

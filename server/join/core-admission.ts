@@ -1,20 +1,20 @@
 // Answers core nodes: gives a member the keys of the CA without needing a leader, and otherwise takes the
-// steps that registry/identity/admit-core.ts decides on. upkeep.ts promotes the learners.
+// steps that access/identity/admit-core.ts decides on. upkeep.ts promotes the learners.
 
+import { coreRecordKey, tokenRecordKey } from '../../access/credentials/join-records.ts';
+import type { CoreAnswer, CoreRequest } from '../../access/credentials/join-routes.ts';
+import { JoinDelayed } from '../../access/credentials/join-routes.ts';
+import { tokenIdOf } from '../../access/credentials/join-token.ts';
+import { endpointsOf } from '../../access/credentials/machine-files.ts';
+import type { CoreCase, KnownMember } from '../../access/identity/admit-core.ts';
+import { admitCore, namesakeOf } from '../../access/identity/admit-core.ts';
+import type { Received } from '../../access/identity/host-case.ts';
+import type { KnownRecords } from '../../access/identity/known-records.ts';
+import type { JoinStore } from '../../access/join/join-store.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import type { CoreAnswer, CoreRequest } from '../../common/join/join-routes.ts';
-import { JoinDelayed } from '../../common/join/join-routes.ts';
-import { tokenIdOf } from '../../common/join/join-token.ts';
-import { endpointsOf } from '../../common/join/machine-files.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import type { CoreCase, KnownMember } from '../../registry/identity/admit-core.ts';
-import { admitCore, namesakeOf } from '../../registry/identity/admit-core.ts';
-import type { Received } from '../../registry/identity/host-case.ts';
-import type { KnownRecords } from '../../registry/identity/known-records.ts';
-import type { JoinStore } from '../../registry/join/join-store.ts';
-import { coreRecordKey, tokenRecordKey } from '../../registry/model/join-records.ts';
 import { coresPrefix } from '../../registry/model/key-kinds.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { CoreIdentity } from './core-identity.ts';

@@ -1,16 +1,17 @@
 // Puts together what a core node does because it has joined, without any socket or thread: its entrance,
 // its upkeep and its links. joined-node.ts adds the rest; the simulator runs this part as it is.
 
+import type { JoinEnvironment } from '../../access/credentials/join-exchange.ts';
+import { joinedEndpoints } from '../../access/credentials/join-records.ts';
+import { rootName } from '../../access/etcd-roles/wanted-access.ts';
+import { JoinStore } from '../../access/join/join-store.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { TaskOptions } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
 import type { Call } from '../../common/wire/api/call.ts';
-import { rootName } from '../../registry/etcd-roles/wanted-access.ts';
-import { JoinStore } from '../../registry/join/join-store.ts';
-import { joinedEndpoints } from '../../registry/model/join-records.ts';
+import { staleCallersEveryMs, withdrawStaleCallers } from '../../network/intentions/stale-callers.ts';
 import { authorityKey, coresPrefix, expulsionKey } from '../../registry/model/key-kinds.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { decorated } from '../service/decorated-service.ts';
@@ -19,7 +20,6 @@ import { Entrance } from './entrance.ts';
 import type { HostConnections } from './host-connections.ts';
 import { JoinView } from './join-view.ts';
 import { linkRounds, linksEveryMs } from './links.ts';
-import { staleCallersEveryMs, withdrawStaleCallers } from './stale-callers.ts';
 import type { UpkeepParts } from './upkeep.ts';
 import { questionPauses, Upkeep } from './upkeep.ts';
 

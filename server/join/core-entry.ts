@@ -1,15 +1,15 @@
 // How a core node gets its first state: from a CA of its own, or from the cluster that it joins. It opens no
 // port and no store; enter-cluster.ts decides which of the two applies.
 
-import { trustedPem } from '../../common/join/authority.ts';
-import { askUntilDecided } from '../../common/join/join-client.ts';
-import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
-import type { CoreAnswer, CoreRequest } from '../../common/join/join-routes.ts';
-import { joinPaths } from '../../common/join/join-routes.ts';
-import type { JoinToken } from '../../common/join/join-token.ts';
-import type { MachineFiles } from '../../common/join/machine-files.ts';
+import { trustedPem } from '../../access/credentials/authority.ts';
+import { askUntilDecided } from '../../access/credentials/join-client.ts';
+import type { JoinEnvironment } from '../../access/credentials/join-exchange.ts';
+import type { CoreAnswer, CoreRequest } from '../../access/credentials/join-routes.ts';
+import { joinPaths } from '../../access/credentials/join-routes.ts';
+import type { JoinToken } from '../../access/credentials/join-token.ts';
+import type { MachineFiles } from '../../access/credentials/machine-files.ts';
+import type { CoreState } from '../../access/identity/core-machine.ts';
 import { StartError } from '../../common/runtime/role.ts';
-import type { CoreState } from '../../registry/identity/core-machine.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { FirstMembers } from '../node/durable-state.ts';
 import type { GivenAuthority } from './first-secrets.ts';

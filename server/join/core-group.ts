@@ -3,12 +3,12 @@
 // the first one founds only when every other one says that it has none.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
-import { signed, signerOf, trustedPem } from '../../common/join/authority.ts';
-import { claimsOf } from '../../common/join/join-client.ts';
-import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
-import { joinPaths } from '../../common/join/join-routes.ts';
-import type { JoinToken } from '../../common/join/join-token.ts';
-import { pemOf } from '../../common/join/machine-files.ts';
+import { signed, signerOf, trustedPem } from '../../access/credentials/authority.ts';
+import { claimsOf } from '../../access/credentials/join-client.ts';
+import type { JoinEnvironment } from '../../access/credentials/join-exchange.ts';
+import { joinPaths } from '../../access/credentials/join-routes.ts';
+import type { JoinToken } from '../../access/credentials/join-token.ts';
+import { pemOf } from '../../access/credentials/machine-files.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import type { ListenUrl } from '../options/server-config.ts';
 import type { GivenAuthority } from './first-secrets.ts';

@@ -1,8 +1,8 @@
-// Keeps what a core node knows (registry/identity/core-machine.ts) in its files, and signs its own
+// Keeps what a core node knows (access/identity/core-machine.ts) in its files, and signs its own
 // certificates with that, so it can start after any time.
 
 import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
-import type { Signer, Subject } from '../../common/join/authority.ts';
+import type { Signer, Subject } from '../../access/credentials/authority.ts';
 import {
   digestOf,
   keyDigest,
@@ -11,14 +11,14 @@ import {
   signed,
   signerOf,
   trustedPem,
-} from '../../common/join/authority.ts';
-import type { FileContents } from '../../common/join/machine-disk.ts';
-import type { MachineFiles } from '../../common/join/machine-files.ts';
+} from '../../access/credentials/authority.ts';
+import type { FileContents } from '../../access/credentials/machine-disk.ts';
+import type { MachineFiles } from '../../access/credentials/machine-files.ts';
+import { coreUser, rootName } from '../../access/etcd-roles/wanted-access.ts';
+import type { CoreState } from '../../access/identity/core-machine.ts';
+import { learned } from '../../access/identity/core-machine.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { StartError } from '../../common/runtime/role.ts';
-import { coreUser, rootName } from '../../registry/etcd-roles/wanted-access.ts';
-import type { CoreState } from '../../registry/identity/core-machine.ts';
-import { learned } from '../../registry/identity/core-machine.ts';
 
 export interface CoreIdentityOptions extends Pick<RoleEnvironment, 'clock' | 'random'> {
   readonly files: MachineFiles<CoreState>;

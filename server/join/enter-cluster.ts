@@ -3,16 +3,16 @@
 // joined before asks nobody.
 
 import type { KeyObject } from 'node:crypto';
+import { digestOf, newGeneration } from '../../access/credentials/authority.ts';
+import type { JoinEnvironment } from '../../access/credentials/join-exchange.ts';
+import { readJoinToken, refuseOtherCluster } from '../../access/credentials/join-options.ts';
+import type { JoinToken } from '../../access/credentials/join-token.ts';
+import { endpointsOf, endpointUrl, MachineFiles } from '../../access/credentials/machine-files.ts';
+import type { CoreState } from '../../access/identity/core-machine.ts';
 import { findAddress } from '../../common/host/find-address.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
-import { digestOf, newGeneration } from '../../common/join/authority.ts';
-import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
-import { readJoinToken, refuseOtherCluster } from '../../common/join/join-options.ts';
-import type { JoinToken } from '../../common/join/join-token.ts';
-import { endpointsOf, endpointUrl, MachineFiles } from '../../common/join/machine-files.ts';
 import { randomMark } from '../../common/runtime/random.ts';
 import { type RoleEnvironment, StartError, UsageError } from '../../common/runtime/role.ts';
-import type { CoreState } from '../../registry/identity/core-machine.ts';
 import { ownNodeName } from '../../registry/model/own-node-name.ts';
 import type { FirstMembers } from '../node/durable-state.ts';
 import {

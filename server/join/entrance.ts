@@ -1,18 +1,18 @@
 // The entrance of a core node, without its port: gives each request of the join routes
-// (common/join/join-routes.ts) to its admission, limits how many are in progress, and turns refusals into replies.
+// (access/credentials/join-routes.ts) to its admission, limits how many are in progress, and turns refusals into replies.
 
 import type { KeyObject } from 'node:crypto';
+import { keyDigest } from '../../access/credentials/authority.ts';
+import type { Reply } from '../../access/credentials/join-exchange.ts';
+import type { AuthoritiesAnswer, RefusalBody } from '../../access/credentials/join-routes.ts';
+import { JoinDelayed, JoinRefused, joinPaths, UnknownSecret } from '../../access/credentials/join-routes.ts';
+import type { Received } from '../../access/identity/host-case.ts';
 import { peerNetwork } from '../../common/host/peer-network.ts';
-import { keyDigest } from '../../common/join/authority.ts';
-import type { Reply } from '../../common/join/join-exchange.ts';
-import type { AuthoritiesAnswer, RefusalBody } from '../../common/join/join-routes.ts';
-import { JoinDelayed, JoinRefused, joinPaths, UnknownSecret } from '../../common/join/join-routes.ts';
 import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
 import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import { ApiError } from '../../common/wire/api/status.ts';
-import type { Received } from '../../registry/identity/host-case.ts';
 import type { Fields } from '../../registry/model/stored-json.ts';
 import type { CoreParts } from './core-admission.ts';
 import { CoreAdmission } from './core-admission.ts';

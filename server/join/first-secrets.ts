@@ -4,15 +4,15 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { whyUnfit, whyUnusable } from '../../common/join/adopted-authority.ts';
-import type { Generation } from '../../common/join/authority.ts';
-import { digestOf, firstAuthority, lineageIn, unlimited } from '../../common/join/authority.ts';
-import { readTokenText, tokenIn } from '../../common/join/join-options.ts';
-import type { JoinToken } from '../../common/join/join-token.ts';
-import { pemOf } from '../../common/join/machine-files.ts';
+import { whyUnfit, whyUnusable } from '../../access/credentials/adopted-authority.ts';
+import type { Generation } from '../../access/credentials/authority.ts';
+import { digestOf, firstAuthority, lineageIn, unlimited } from '../../access/credentials/authority.ts';
+import { readTokenText, tokenIn } from '../../access/credentials/join-options.ts';
+import type { JoinToken } from '../../access/credentials/join-token.ts';
+import { pemOf } from '../../access/credentials/machine-files.ts';
+import type { CoreState } from '../../access/identity/core-machine.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { certificatesOf, keyOf, readAtStart } from '../../common/tls/pem-file.ts';
-import type { CoreState } from '../../registry/identity/core-machine.ts';
 
 /** The PEM certificates in a file; none for an empty path. Throws a StartError. */
 export function readCertificates(flag: string, path: string): string[] {

@@ -1,16 +1,16 @@
 // Notes in the cluster which hand-made certificates connect to this core node: each at its first use, and
-// then once a day while it is used. registry/identity/hand-made.ts has the list.
+// then once a day while it is used. access/identity/hand-made.ts has the list.
 
 import { X509Certificate } from 'node:crypto';
-import { digestOf } from '../../common/join/authority.ts';
+import { digestOf } from '../../access/credentials/authority.ts';
+import { coreUser } from '../../access/etcd-roles/wanted-access.ts';
+import { type HandMade, handMadeMax, parseHandMade, stillInUse } from '../../access/identity/hand-made.ts';
+import type { JoinStore } from '../../access/join/join-store.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
 import { commonNameOf } from '../../common/tls/certificate-rules.ts';
 import { validityOf } from '../../common/tls/validity.ts';
 import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isUnchanged, put } from '../../common/wire/api/txn.ts';
-import { coreUser } from '../../registry/etcd-roles/wanted-access.ts';
-import { type HandMade, handMadeMax, parseHandMade, stillInUse } from '../../registry/identity/hand-made.ts';
-import type { JoinStore } from '../../registry/join/join-store.ts';
 import { handMadeKey } from '../../registry/model/key-kinds.ts';
 import { type CoreIdentity, coreNodeMark } from './core-identity.ts';
 

@@ -1,27 +1,27 @@
-// Answers hosts and links: reads what registry/identity/admit-host.ts needs to know, takes the steps that it
+// Answers hosts and links: reads what access/identity/admit-host.ts needs to know, takes the steps that it
 // decides on, and signs the certificate.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
+import { keyDigest, renewalAfterMs, trustedPem } from '../../access/credentials/authority.ts';
+import type { HostRecord } from '../../access/credentials/join-records.ts';
+import { hostRecordKey, removalKey, tokenRecordKey } from '../../access/credentials/join-records.ts';
+import type { HostAnswer, HostRequest, ReaderRequest } from '../../access/credentials/join-routes.ts';
+import { JoinDelayed, JoinRefused } from '../../access/credentials/join-routes.ts';
+import { tokenIdOf } from '../../access/credentials/join-token.ts';
+import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
+import { admitHost, holderOf, leave } from '../../access/identity/admit-host.ts';
+import type { HostCase, HostStep, Received } from '../../access/identity/host-case.ts';
+import type { KnownRecords } from '../../access/identity/known-records.ts';
+import { claimKey, claimOfKey, foldedName } from '../../access/identity/known-records.ts';
+import { admitReader } from '../../access/identity/link.ts';
+import { clearHost } from '../../access/join/end-access.ts';
+import type { JoinStore } from '../../access/join/join-store.ts';
 import { mayWrite } from '../../common/client/may-write.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { keyDigest, renewalAfterMs, trustedPem } from '../../common/join/authority.ts';
-import type { HostAnswer, HostRequest, ReaderRequest } from '../../common/join/join-routes.ts';
-import { JoinDelayed, JoinRefused } from '../../common/join/join-routes.ts';
-import { tokenIdOf } from '../../common/join/join-token.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
-import { admitHost, holderOf, leave } from '../../registry/identity/admit-host.ts';
-import type { HostCase, HostStep, Received } from '../../registry/identity/host-case.ts';
-import type { KnownRecords } from '../../registry/identity/known-records.ts';
-import { claimKey, claimOfKey, foldedName } from '../../registry/identity/known-records.ts';
-import { admitReader } from '../../registry/identity/link.ts';
-import { clearHost } from '../../registry/join/end-access.ts';
-import type { JoinStore } from '../../registry/join/join-store.ts';
-import type { HostRecord } from '../../registry/model/join-records.ts';
-import { hostRecordKey, removalKey, tokenRecordKey } from '../../registry/model/join-records.ts';
 import { claimsPrefix, failedNodesPrefix } from '../../registry/model/key-kinds.ts';
 import { nodeKey } from '../../registry/model/key-layout.ts';
 import { readerRecordsOf } from '../../registry/model/reader-record.ts';

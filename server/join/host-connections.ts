@@ -2,16 +2,16 @@
 // connections when that ends. Its user alone would not do: a successor has one with the same name.
 
 import type { X509Certificate } from 'node:crypto';
+import { keyDigest } from '../../access/credentials/authority.ts';
+import { type HostRecord, hostRecordKey, parseJoinRecord } from '../../access/credentials/join-records.ts';
+import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
+import type { JoinStore } from '../../access/join/join-store.ts';
 import { type FollowedKeys, followKeys } from '../../common/client/follow-keys.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
-import { keyDigest } from '../../common/join/authority.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { commonNameOf } from '../../common/tls/certificate-rules.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
-import type { JoinStore } from '../../registry/join/join-store.ts';
-import { type HostRecord, hostRecordKey, parseJoinRecord } from '../../registry/model/join-records.ts';
 import { hostsPrefix } from '../../registry/model/key-kinds.ts';
 import { HandMadeUses } from './hand-made-uses.ts';
 

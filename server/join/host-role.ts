@@ -1,16 +1,14 @@
 // Gives a joined host its user and role, the right to each service that it asks for, and takes away what an
 // earlier token gave. They are the same that `rollcall auth setup` would make.
-// registry/identity/host-rights.ts decides.
+// access/identity/host-rights.ts decides.
 
-import type { KeyRange } from '../../common/client/prefix-range.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
-import type { RightsAnswer, RightsRequest } from '../../common/join/join-routes.ts';
-import { JoinRefused } from '../../common/join/join-routes.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import type { Permission } from '../../common/wire/api/generated/messages.ts';
-import { agentUser, guardAccess, type WantedAccess } from '../../registry/etcd-roles/wanted-access.ts';
-import { notRecorded } from '../../registry/identity/admit-host.ts';
-import type { Received } from '../../registry/identity/host-case.ts';
+import type { HostRecord } from '../../access/credentials/join-records.ts';
+import { allowsService, hostRecordKey, removalKey, serviceNamesLimit } from '../../access/credentials/join-records.ts';
+import type { RightsAnswer, RightsRequest } from '../../access/credentials/join-routes.ts';
+import { JoinRefused } from '../../access/credentials/join-routes.ts';
+import { agentUser, guardAccess, type WantedAccess } from '../../access/etcd-roles/wanted-access.ts';
+import { notRecorded } from '../../access/identity/admit-host.ts';
+import type { Received } from '../../access/identity/host-case.ts';
 import {
   afterGrant,
   allowsGuarded,
@@ -18,13 +16,15 @@ import {
   excessIn,
   guardedIn,
   servicesIn,
-} from '../../registry/identity/host-rights.ts';
-import { changeRecords } from '../../registry/join/end-access.ts';
-import type { JoinStore } from '../../registry/join/join-store.ts';
+} from '../../access/identity/host-rights.ts';
+import { changeRecords } from '../../access/join/end-access.ts';
+import type { JoinStore } from '../../access/join/join-store.ts';
+import type { KeyRange } from '../../common/client/prefix-range.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Permission } from '../../common/wire/api/generated/messages.ts';
 import { drainedKey } from '../../registry/model/drained-instances.ts';
 import { instancePrefix } from '../../registry/model/instance-slot.ts';
-import type { HostRecord } from '../../registry/model/join-records.ts';
-import { allowsService, hostRecordKey, removalKey, serviceNamesLimit } from '../../registry/model/join-records.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';
 import { syncServicesMax } from '../../registry/model/sync-records.ts';
 

@@ -2,7 +2,7 @@
 // throws JoinRefused.
 
 import { createPublicKey } from 'node:crypto';
-import * as join from '../../common/join/join-routes.ts';
+import * as join from '../../access/credentials/join-routes.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import { segmentProblem } from '../../registry/model/key-layout.ts';
 import { nodeNameProblem } from '../../registry/model/node-name.ts';

@@ -1,6 +1,7 @@
 // This member's copy of the records of joining, and of the names of the registered hosts, so that its
 // upkeep can look at them often without reading anything.
 
+import { foldedName, KnownRecords, NameIndex } from '../../access/identity/known-records.ts';
 import type { FollowedKeys } from '../../common/client/follow-keys.ts';
 import { followKeys } from '../../common/client/follow-keys.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
@@ -9,7 +10,6 @@ import { silentLogger } from '../../common/log.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { foldedName, KnownRecords, NameIndex } from '../../registry/identity/known-records.ts';
 import { joinPrefix, nodesPrefix } from '../../registry/model/key-kinds.ts';
 
 export class JoinView {

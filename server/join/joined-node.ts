@@ -2,12 +2,14 @@
 // routes, the guests, the probes of removed hosts, and the candidacy for the keeper.
 
 import type { TLSSocket } from 'node:tls';
+import type { JoinEnvironment } from '../../access/credentials/join-exchange.ts';
+import { joinPaths } from '../../access/credentials/join-routes.ts';
+import { endpointUrl } from '../../access/credentials/machine-files.ts';
+import type { JoinStore } from '../../access/join/join-store.ts';
+import { dropLeftPlaces, leftPlacesEveryMs, type Silences } from '../../access/join/left-places.ts';
 import { serverFacts } from '../../common/client/server-facts.ts';
 import { formatHostPort } from '../../common/config/host-port.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
-import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
-import { joinPaths } from '../../common/join/join-routes.ts';
-import { endpointUrl } from '../../common/join/machine-files.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import type { BodyProblem } from '../../common/port/gateway/request-body.ts';
 import { BodyReader } from '../../common/port/gateway/request-body.ts';
@@ -17,8 +19,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import { Task } from '../../common/runtime/task.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
-import type { JoinStore } from '../../registry/join/join-store.ts';
-import { dropLeftPlaces, leftPlacesEveryMs, type Silences } from '../../registry/join/left-places.ts';
+import type { leftPortReach } from '../../network/intentions/left-port-probe.ts';
 import { passwordsKey } from '../../registry/model/key-kinds.ts';
 import { registerVacancyMetric } from '../../registry/usage/vacancy-metric.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
@@ -32,7 +33,6 @@ import { machinePaths } from './entrance.ts';
 import { GuestAccess } from './guest-access.ts';
 import type { HostConnections } from './host-connections.ts';
 import { startKeeperThread } from './keeper-thread.ts';
-import type { leftPortReach } from './left-port-probe.ts';
 import { offerToOwnHost } from './own-host.ts';
 
 export interface JoinedNodeOptions extends EnteredCluster, JoinEnvironment {

@@ -1,20 +1,20 @@
 // The leader keeps the links to other datacenters valid: it asks each of them regularly, and writes what has
-// changed there into the record that hosts follow. registry/identity/link.ts decides.
+// changed there into the record that hosts follow. access/identity/link.ts decides.
 
-import { askCluster } from '../../common/join/join-client.ts';
-import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
-import type { HostAnswer } from '../../common/join/join-routes.ts';
-import { JoinRefused } from '../../common/join/join-routes.ts';
+import { askCluster } from '../../access/credentials/join-client.ts';
+import type { JoinEnvironment } from '../../access/credentials/join-exchange.ts';
+import { linkKey } from '../../access/credentials/join-records.ts';
+import type { HostAnswer } from '../../access/credentials/join-routes.ts';
+import { JoinRefused } from '../../access/credentials/join-routes.ts';
+import { linkedRecord, linkQuestion, linkUpdate } from '../../access/identity/link.ts';
+import { readKnownTo } from '../../access/join/add-link.ts';
+import { changeRecords } from '../../access/join/end-access.ts';
+import type { JoinStore } from '../../access/join/join-store.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
 import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
-import { linkedRecord, linkQuestion, linkUpdate } from '../../registry/identity/link.ts';
-import { readKnownTo } from '../../registry/join/add-link.ts';
-import { changeRecords } from '../../registry/join/end-access.ts';
-import type { JoinStore } from '../../registry/join/join-store.ts';
 import { formatDatacenter, parseDatacenter } from '../../registry/model/datacenter-record.ts';
-import { linkKey } from '../../registry/model/join-records.ts';
 import { datacentersPrefix, departureKey, expulsionKey } from '../../registry/model/key-kinds.ts';
 import type { JoinView } from './join-view.ts';
 

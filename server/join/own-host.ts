@@ -3,14 +3,14 @@
 // host read the file.
 
 import { dirname } from 'node:path';
-import { digestOf } from '../../common/join/authority.ts';
-import { formatToken, secretDigest, tokenIdOf } from '../../common/join/join-token.ts';
+import { digestOf } from '../../access/credentials/authority.ts';
+import { type TokenRecord, tokenRecordKey, tokenState } from '../../access/credentials/join-records.ts';
+import { formatToken, secretDigest, tokenIdOf } from '../../access/credentials/join-token.ts';
+import type { CoreState } from '../../access/identity/core-machine.ts';
+import type { JoinStore } from '../../access/join/join-store.ts';
 import { makeDirectory, removeFile, replaceFile } from '../../common/runtime/durable-files.ts';
 import { newSecret } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import type { CoreState } from '../../registry/identity/core-machine.ts';
-import type { JoinStore } from '../../registry/join/join-store.ts';
-import { type TokenRecord, tokenRecordKey, tokenState } from '../../registry/model/join-records.ts';
 import type { CoreIdentity } from './core-identity.ts';
 
 const lifeMs = 3_600_000;

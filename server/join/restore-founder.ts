@@ -3,7 +3,9 @@
 
 import { readdir, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import type { Authority } from '../../common/join/authority.ts';
+import type { Authority } from '../../access/credentials/authority.ts';
+import { parseJoinRecord } from '../../access/credentials/join-records.ts';
+import { reconciled } from '../../access/identity/core-machine.ts';
 import { syncDirectory } from '../../common/runtime/durable-files.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
@@ -12,8 +14,6 @@ import { StartError } from '../../common/runtime/role.ts';
 import { openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
 import { checkHash } from '../../common/snapshot/integrity-hash.ts';
 import { keyChangesOf } from '../../common/snapshot/key-changes.ts';
-import { reconciled } from '../../registry/identity/core-machine.ts';
-import { parseJoinRecord } from '../../registry/model/join-records.ts';
 import { authorityKey } from '../../registry/model/key-kinds.ts';
 import type { ServerConfig } from '../options/server-config.ts';
 import type { ServerValues } from '../options/server-options.ts';

@@ -1,28 +1,33 @@
 // What a core node that has joined does by itself, several times a second: it takes the steps that
-// registry/identity/upkeep.ts decides on, and asks its peers for keys that it lacks.
+// access/identity/upkeep.ts decides on, and asks its peers for keys that it lacks.
 
+import { digestOf, newGeneration, trustedPem, withSuccessor } from '../../access/credentials/authority.ts';
+import { askCluster } from '../../access/credentials/join-client.ts';
+import type { JoinEnvironment } from '../../access/credentials/join-exchange.ts';
+import type { HostRecord } from '../../access/credentials/join-records.ts';
+import {
+  coreRecordKey,
+  hostRecordKey,
+  joinedEndpoints,
+  tokenRecordKey,
+} from '../../access/credentials/join-records.ts';
+import type { CoreAnswer, CoreRequest } from '../../access/credentials/join-routes.ts';
+import { JoinRefused, joinPaths } from '../../access/credentials/join-routes.ts';
+import type { JoinToken } from '../../access/credentials/join-token.ts';
+import { secretDigest, tokenIdOf } from '../../access/credentials/join-token.ts';
+import { peopleAccess } from '../../access/etcd-roles/people-roles.ts';
+import { combinedAccess, coreAccess, rootAccess } from '../../access/etcd-roles/wanted-access.ts';
+import { heard, learned, mustAskPeers, reconciled } from '../../access/identity/core-machine.ts';
+import type { Change } from '../../access/identity/known-records.ts';
+import { KnownRecords } from '../../access/identity/known-records.ts';
+import type { UpkeepFacts, UpkeepStep } from '../../access/identity/upkeep.ts';
+import { leaderSteps, ownStep, publication } from '../../access/identity/upkeep.ts';
+import { clearHost } from '../../access/join/end-access.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { digestOf, newGeneration, trustedPem, withSuccessor } from '../../common/join/authority.ts';
-import { askCluster } from '../../common/join/join-client.ts';
-import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
-import type { CoreAnswer, CoreRequest } from '../../common/join/join-routes.ts';
-import { JoinRefused, joinPaths } from '../../common/join/join-routes.ts';
-import type { JoinToken } from '../../common/join/join-token.ts';
-import { secretDigest, tokenIdOf } from '../../common/join/join-token.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
 import { newSecret, randomMark } from '../../common/runtime/random.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { peopleAccess } from '../../registry/etcd-roles/people-roles.ts';
-import { combinedAccess, coreAccess, rootAccess } from '../../registry/etcd-roles/wanted-access.ts';
-import { heard, learned, mustAskPeers, reconciled } from '../../registry/identity/core-machine.ts';
-import type { Change } from '../../registry/identity/known-records.ts';
-import { KnownRecords } from '../../registry/identity/known-records.ts';
-import type { UpkeepFacts, UpkeepStep } from '../../registry/identity/upkeep.ts';
-import { leaderSteps, ownStep, publication } from '../../registry/identity/upkeep.ts';
-import { clearHost } from '../../registry/join/end-access.ts';
-import type { HostRecord } from '../../registry/model/join-records.ts';
-import { coreRecordKey, hostRecordKey, joinedEndpoints, tokenRecordKey } from '../../registry/model/join-records.ts';
 import { authorityKey, readersPrefix, rotationKey } from '../../registry/model/key-kinds.ts';
 import { readerOfKey } from '../../registry/model/reader-record.ts';
 import type { CoreNode } from '../node/core-node.ts';

@@ -1,9 +1,9 @@
 // Lets a core node remove expired earlier values while it leads, by ordinary calls as root.
 
+import { rootName } from '../../access/etcd-roles/wanted-access.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Task, TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Call } from '../../common/wire/api/call.ts';
-import { rootName } from '../../registry/etcd-roles/wanted-access.ts';
 import { sweepOnCore } from '../../registry/kv/kept-sweep.ts';
 import type { CoreNode } from './core-node.ts';
 

@@ -2,11 +2,11 @@
 // ordinary settings that they stand for. server/join does the work.
 
 import { isIP } from 'node:net';
+import { checkJoinValues, joinOptions } from '../../access/credentials/join-options.ts';
+import type { ClientFiles } from '../../access/credentials/machine-files.ts';
 import { formatHostPort, parseHostPort } from '../../common/config/host-port.ts';
 import { defineOptions } from '../../common/config/option.ts';
 import { isUnspecified } from '../../common/host/find-address.ts';
-import { checkJoinValues, joinOptions } from '../../common/join/join-options.ts';
-import type { ClientFiles } from '../../common/join/machine-files.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { parseAddress } from '../../registry/model/instance-value.ts';
 import type { ServerValues } from './server-options.ts';

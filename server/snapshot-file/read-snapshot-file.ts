@@ -3,13 +3,13 @@
 // are not restored. Invalid content is refused, naming its revision or bucket, before it can become
 // part of the state.
 
+import { afterRestore, authRevisionStep } from '../../access/identity/after-restore.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import type { BoltBucket, BoltReader, BoltRow } from '../../common/snapshot/bbolt/bolt-reader.ts';
 import { authKeys, buckets, decodeRevision, metaKeys, type RevisionBytes } from '../../common/snapshot/etcd-schema.ts';
 import { storageRefusal } from '../../common/snapshot/storage-version.ts';
 import { AlarmMember, AlarmType, KeyValue, Role, User } from '../../common/wire/api/generated/messages.ts';
 import { type Codec, encode } from '../../common/wire/protobuf/codec.ts';
-import { afterRestore, authRevisionStep } from '../../registry/identity/after-restore.ts';
 import { LeaseRow } from '../commands/generated/commands.ts';
 import { compactRevisionKey, currentRevisionKey, scrubbedRevisionKey } from '../mvcc/mvcc-store.ts';
 import { encodePutRow, encodeTombstoneRow } from '../mvcc/revision-row.ts';

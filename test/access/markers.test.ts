@@ -5,9 +5,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { digestOf } from '../../registry/acl/acl-records.ts';
 import { journalEntry, packEntry } from '../../registry/model/journal-entry.ts';
 import { dataPrefix, journalPrefix, keyKinds } from '../../registry/model/key-kinds.ts';
+import { digestOf } from '../../registry/model/token-digest.ts';
 import { eventually } from '../harness/eventually.ts';
 import { temporaryDirectory } from '../harness/rollcall.ts';
 import { idOf, linkedSites, peopleOf, putInstance, startHost, type Visitor } from './people.ts';

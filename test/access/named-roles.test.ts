@@ -8,7 +8,7 @@ import { dataPrefix, keyKinds } from '../../registry/model/key-kinds.ts';
 import { eventually } from '../harness/eventually.ts';
 import { foundCluster } from '../harness/joined-cluster.ts';
 import { spawnRollcall, temporaryDirectory } from '../harness/rollcall.ts';
-import { holderRows, modeRow } from '../registry/acl/records.ts';
+import { holderRows, modeRow } from './acl/records.ts';
 import { idOf, peopleOf, putInstance, startHost } from './people.ts';
 
 const keys = { app: `${dataPrefix}app/`, other: `${dataPrefix}other/`, plain: '/config/' };

@@ -40,5 +40,5 @@ test('the profile of a process shows the parts of the source', (t) => {
   // At the default interval of a millisecond, such a short run has only a few samples in our own
   // modules.
   t.is(spawnSync(command, ['--cpu-prof-interval=50', ...prefix, '--help']).status, 0);
-  t.regex(describeProfiles(directory), /^(server|common|registry|cli|bin)\b/m);
+  t.regex(describeProfiles(directory), /^(server|common|registry|access|edge|cli|bin)\b/m);
 });

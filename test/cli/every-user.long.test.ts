@@ -4,11 +4,11 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import test from 'ava';
+import { holderRows, modeRow } from '../access/acl/records.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { foundCluster, hostNode } from '../harness/joined-cluster.ts';
 import { memoryDirectory } from '../harness/rollcall.ts';
-import { holderRows, modeRow } from '../registry/acl/records.ts';
 import { runToEnd, type VerbOptions } from './verb-run.ts';
 
 function closedFile(): never {

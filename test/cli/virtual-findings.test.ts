@@ -1,8 +1,8 @@
 import test from 'ava';
 import { virtualFindings } from '../../cli/doctor/virtual-findings.ts';
-import type { TestedWay } from '../../cli/virtual/way-test.ts';
-import type { VirtualRange } from '../../registry/virtual/range.ts';
-import { parseRange } from '../../registry/virtual/range.ts';
+import type { VirtualRange } from '../../network/virtual/range.ts';
+import { parseRange } from '../../network/virtual/range.ts';
+import type { TestedWay } from '../../network/virtual/way-test.ts';
 import { execute, rollcallBin } from '../harness/rollcall.ts';
 
 const range = parseRange('198.18.0.0/28') as VirtualRange;

@@ -2,10 +2,10 @@
 
 import { batchKey, formatBatch } from '../../registry/journal/journal-batch.ts';
 import { journalEntry } from '../../registry/model/journal-entry.ts';
+import { putRows } from '../access/acl/records.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { execute, memoryDirectory, rollcallBin, serverArgs, startRollcall } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
-import { putRows } from '../registry/acl/records.ts';
 import { runToEnd } from './verb-run.ts';
 
 const passing = { status: 'passing', isServing: true } as const;

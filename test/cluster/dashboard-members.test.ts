@@ -2,7 +2,8 @@
 // dead.
 
 import test from 'ava';
-import type { ClusterFacts, Update } from '../../dashboard/messages.ts';
+import type { ClusterFacts } from '../../common/client/member-facts.ts';
+import type { Update } from '../../dashboard/messages.ts';
 import { readEvents } from '../../ui/browser/event-stream.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';

@@ -2,9 +2,9 @@
 // Consul. Both must show the same services, in the API and in DNS. The dashboard and commands must agree with the API.
 
 import { randomUUID } from 'node:crypto';
+import { anonymousToken } from '../../access/acl/acl-records.ts';
+import { readPaths } from '../../access/acl/command-reads.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
-import { anonymousToken } from '../../registry/acl/acl-records.ts';
-import { readPaths } from '../../registry/acl/command-reads.ts';
 import { linkedSites, putInstance } from '../access/people.ts';
 import { dnsClient } from '../harness/dns-client.ts';
 import { eventually } from '../harness/eventually.ts';

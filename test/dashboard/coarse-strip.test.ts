@@ -1,6 +1,6 @@
 import test from 'ava';
 import { coarseStrip, partMs } from '../../dashboard/coarse-strip.ts';
-import type { ConditionChange } from '../../dashboard/messages.ts';
+import type { ConditionChange } from '../../registry/overview/rows.ts';
 import { stripParts, stripText, stripWidth } from '../../ui/model/strip.ts';
 
 const hourMs = 3_600_000;

@@ -1,16 +1,16 @@
 // How many views a process keeps, and for how long.
 
 import test from 'ava';
+import { Rights } from '../../access/acl/rights.ts';
 import { silentLogger } from '../../common/log.ts';
 import { LimitList } from '../../common/runtime/limit-list.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { DashboardViews, viewIdleMs, viewsMax } from '../../dashboard/dashboard-views.ts';
-import { Rights } from '../../registry/acl/rights.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
+import { rule } from '../access/acl/records.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { noNetwork } from '../harness/no-network.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
-import { rule } from '../registry/acl/records.ts';
 
 const of = (service: string, token = 'token a') => ({
   holder: ['address 127.0.0.1', token] as const,

@@ -1,6 +1,8 @@
 // The limits of earlier values, on a core node with a simulated clock: age, size, space and purges.
 
 import test from 'ava';
+import { rootAccess } from '../../access/etcd-roles/wanted-access.ts';
+import { JoinStore } from '../../access/join/join-store.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { silentLogger } from '../../common/log.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
@@ -9,8 +11,6 @@ import { changeKey } from '../../dashboard/key-changes.ts';
 import { valueAt } from '../../dashboard/key-history.ts';
 import { plainBytesMax } from '../../dashboard/key-messages.ts';
 import { readKey } from '../../dashboard/key-reader.ts';
-import { rootAccess } from '../../registry/etcd-roles/wanted-access.ts';
-import { JoinStore } from '../../registry/join/join-store.ts';
 import { keptLimits } from '../../registry/kv/kept-records.ts';
 import { historiesBelow, purgeKeys } from '../../registry/kv/kept-store.ts';
 import { sweepArea, sweepOnHost } from '../../registry/kv/kept-sweep.ts';

@@ -2,10 +2,10 @@
 
 import test from 'ava';
 import { History } from '../../dashboard/history.ts';
-import { rowsAt, timelineOf } from '../../dashboard/past.ts';
 import type { Instance, InstanceStatus } from '../../registry/model/instance.ts';
 import { type JournalEntry, journalEntry, keeperName, type RecordedState } from '../../registry/model/journal-entry.ts';
 import { parseInstance } from '../../registry/model/key-layout.ts';
+import { rowsAt, timelineOf } from '../../registry/overview/past.ts';
 
 const nowMs = 1_800_000_000_000;
 const minute = 60_000;

@@ -3,11 +3,11 @@
 import test from 'ava';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { put } from '../../common/wire/api/txn.ts';
+import type { KeyAccess } from '../../dashboard/key-access.ts';
 import { changeKey, type KeyAction } from '../../dashboard/key-changes.ts';
 import { editsMax, latestEdits } from '../../dashboard/key-edits.ts';
 import { entryBytesMax } from '../../dashboard/key-messages.ts';
 import { readKey } from '../../dashboard/key-reader.ts';
-import type { KeyAccess } from '../../dashboard/key-scope.ts';
 import { entryEditsPrefix, keyKinds, plainEditsPrefix } from '../../registry/model/key-kinds.ts';
 import { readStoredValue, storedValue } from '../../registry/model/kv-entry.ts';
 import { dataKey, lockKey } from '../../registry/model/kv-layout.ts';

@@ -2,9 +2,9 @@
 
 import test from 'ava';
 import type { KeyLevel } from '../../dashboard/folder-messages.ts';
+import type { KeyAccess } from '../../dashboard/key-access.ts';
 import type { KeyDetails } from '../../dashboard/key-messages.ts';
 import { readKey, readLevel } from '../../dashboard/key-reader.ts';
-import type { KeyAccess } from '../../dashboard/key-scope.ts';
 import { TestNode, testCall } from '../harness/test-node.ts';
 
 async function start() {

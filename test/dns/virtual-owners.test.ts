@@ -1,8 +1,8 @@
 import test from 'ava';
+import { accessOf } from '../../access/acl/access.ts';
+import { Rights } from '../../access/acl/rights.ts';
 import { ServiceNames } from '../../proxy/http/service-names.ts';
-import { accessOf } from '../../registry/acl/access.ts';
-import { Rights } from '../../registry/acl/rights.ts';
-import { TableWorld } from '../registry/virtual/table-world.ts';
+import { TableWorld } from '../network/virtual/table-world.ts';
 import { buildQuery } from './harness/build-query.ts';
 import { decodeMessage } from './harness/decode-message.ts';
 import { TestZone } from './harness/zone-view.ts';

@@ -3,6 +3,11 @@
 
 import assert from 'node:assert/strict';
 import { parse as parseQuery } from 'node:querystring';
+import { mapClaims } from '../../access/login/binding.ts';
+import { checkClaims } from '../../access/login/check-claims.ts';
+import { readJwtSettings } from '../../access/login/jwt-settings.ts';
+import { LoginRefusal } from '../../access/login/login-refusal.ts';
+import { bindingFields, methodFields } from '../../access/login/method-records.ts';
 import { bodyMessage } from '../../agent/checks/body-message.ts';
 import { probeOutput } from '../../agent/checks/probe.ts';
 import { readConsulRegistration } from '../../agent/definitions/consul-registration.ts';
@@ -21,11 +26,6 @@ import { parseFilter } from '../../common/consul/filter-expression.ts';
 import { FieldProblem, JsonFields } from '../../common/consul/json-fields.ts';
 import { FilterProblem } from '../../common/consul/linear-pattern.ts';
 import { JsonError, parseExactJson } from '../../common/wire/api/json-scanner.ts';
-import { mapClaims } from '../../registry/login/binding.ts';
-import { checkClaims } from '../../registry/login/check-claims.ts';
-import { readJwtSettings } from '../../registry/login/jwt-settings.ts';
-import { LoginRefusal } from '../../registry/login/login-refusal.ts';
-import { bindingFields, methodFields } from '../../registry/login/method-records.ts';
 import { readStoredValue } from '../../registry/model/kv-entry.ts';
 import { inspectResponse } from '../agent/docker/fake-engine.ts';
 import { type FuzzTarget, jsonTarget, textTarget } from './target.ts';

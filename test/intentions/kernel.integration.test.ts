@@ -3,9 +3,9 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { messagesOf } from '../../registry/intentions/guard-socket.ts';
-import { digestOf, emptyPlan } from '../../registry/intentions/plan.ts';
-import { Verdicts } from '../../registry/intentions/verdict.ts';
+import { messagesOf } from '../../network/intentions/guard-socket.ts';
+import { digestOf, emptyPlan } from '../../network/intentions/plan.ts';
+import { Verdicts } from '../../network/intentions/verdict.ts';
 import { probeSegmentBytes } from '../../registry/model/guard-records.ts';
 import { eventually } from '../harness/eventually.ts';
 import fc from '../harness/fast-check.ts';

@@ -1,6 +1,10 @@
 // The limits of the agent, for host-limits.test.ts.
 
 import type { Context } from 'koa';
+import { aclKey } from '../../access/acl/acl-records.ts';
+import { readPaths } from '../../access/acl/command-reads.ts';
+import { HostAcls } from '../../access/acl/host-acls.ts';
+import { fetchKeys } from '../../access/login/fetch-keys.ts';
 import { AclStore } from '../../agent/acl/acl-store.ts';
 import { Logins } from '../../agent/acl/logins.ts';
 import { addCommandRoutes, type CommandRoutesOptions } from '../../agent/api/command-routes.ts';
@@ -20,12 +24,8 @@ import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { realDisk } from '../../common/runtime/real-disk.ts';
 import { publicTls } from '../../common/tls/client-tls.ts';
-import { aclKey } from '../../registry/acl/acl-records.ts';
-import { readPaths } from '../../registry/acl/command-reads.ts';
-import { HostAcls } from '../../registry/acl/host-acls.ts';
 import { QueryTable } from '../../registry/catalog/query-table.ts';
 import { registryDefaults } from '../../registry/catalog/registry-options.ts';
-import { fetchKeys } from '../../registry/login/fetch-keys.ts';
 import { nodeSessionsPrefix } from '../../registry/model/kv-layout.ts';
 import { formatQuery, readPreparedQuery } from '../../registry/model/prepared-query.ts';
 import { ProblemList } from '../../registry/model/problem-list.ts';

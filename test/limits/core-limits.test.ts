@@ -4,8 +4,8 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { get, type IncomingMessage } from 'node:http';
 import test, { type ExecutionContext } from 'ava';
+import { joinPaths } from '../../access/credentials/join-routes.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { joinPaths } from '../../common/join/join-routes.ts';
 import { silentLogger } from '../../common/log.ts';
 import { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import { serveService } from '../../common/port/serve/serve-service.ts';

@@ -1,10 +1,10 @@
 // For how long callers filter the ports of a removed host. intentions/hosts.integration.test.ts has the packets.
 
 import test from 'ava';
+import { JoinStore } from '../../access/join/join-store.ts';
+import { dropLeftPlaces, leavePlaces } from '../../access/join/left-places.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
-import { JoinStore } from '../../registry/join/join-store.ts';
-import { dropLeftPlaces, leavePlaces } from '../../registry/join/left-places.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 

@@ -2,6 +2,9 @@
 // something to do, and `fault` decides what becomes of each write.
 
 import { buffer } from 'node:stream/consumers';
+import { AclTable, aclRowOf } from '../../access/acl/acl-table.ts';
+import { SavedAcls } from '../../access/acl/saved-acls.ts';
+import { UseReports } from '../../access/acl/use-reports.ts';
 import { ProbeGate } from '../../agent/checks/probe-gate.ts';
 import { openDataDirectory } from '../../agent/data-directory.ts';
 import { openAgent } from '../../agent/open-agent.ts';
@@ -18,12 +21,9 @@ import { TaskList } from '../../common/runtime/task-list.ts';
 import type { PutRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { KeyValue, Member, MemberListResponse, StatusResponse } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { AclTable, aclRowOf } from '../../registry/acl/acl-table.ts';
-import { SavedAcls } from '../../registry/acl/saved-acls.ts';
-import { UseReports } from '../../registry/acl/use-reports.ts';
+import { MemberAnnouncements } from '../../edge/member-announcements.ts';
 import { registryDefaults } from '../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../registry/host-registry.ts';
-import { MemberAnnouncements } from '../../registry/member-announcements.ts';
 import type { KeyKind } from '../../registry/model/key-kinds.ts';
 import { aclModeKey, kindOf, looksPrefix } from '../../registry/model/key-kinds.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';

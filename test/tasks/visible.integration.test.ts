@@ -1,7 +1,7 @@
 // What an operator sees of a host that lacks a right, and what `node forget` leaves of it.
 
 import test from 'ava';
-import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
+import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
 import { agentMemoryKey } from '../../registry/model/keeper-keys.ts';
 import { callersPrefix, denialsPrefix, kindOf, readersPrefix } from '../../registry/model/key-kinds.ts';
 import { eventually } from '../harness/eventually.ts';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { ServiceRow } from '../../dashboard/messages.ts';
+import type { ServiceRow } from '../../registry/overview/rows.ts';
 import { parseFilter } from '../../ui/model/filter.ts';
 
 function row(name: string, states: string, rest: Partial<ServiceRow> = {}): ServiceRow {

@@ -6,13 +6,13 @@ import type { Locator, Page } from 'playwright-core';
 import type { KeyLevel } from '../../dashboard/folder-messages.ts';
 import type { KeyEdit, ShownKey } from '../../dashboard/key-messages.ts';
 import { keyId, keyName } from '../../ui/model/key-ids.ts';
+import { holderRows, modeRow, putRows } from '../access/acl/records.ts';
 import { runToEnd } from '../cli/verb-run.ts';
 import { axeViolations, closeBrowser, openPage } from '../harness/browser.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { memoryDirectory, type Scope, serverArgs, startRollcall } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
-import { holderRows, modeRow, putRows } from '../registry/acl/records.ts';
 
 const withChromium = withTools('chromium').serial;
 const teardowns: Parameters<Scope['teardown']>[0][] = [];

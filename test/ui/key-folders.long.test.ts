@@ -4,12 +4,12 @@ import { readFileSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import type { Page } from 'playwright-core';
 import { folderItem, keyId } from '../../ui/model/key-ids.ts';
+import { holderRows, modeRow, putRows } from '../access/acl/records.ts';
 import { axeViolations, closeBrowser, openPage } from '../harness/browser.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { foundCluster } from '../harness/joined-cluster.ts';
 import { execute, memoryDirectory, serverArgs, startRollcall } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
-import { holderRows, modeRow, putRows } from '../registry/acl/records.ts';
 
 const withChromium = withTools('chromium').serial;
 test.after.always(closeBrowser);

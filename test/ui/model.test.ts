@@ -1,7 +1,7 @@
 // The rest of what the page computes, without a browser.
 
 import test from 'ava';
-import { instanceStates, letterOf, stateOfLetter } from '../../dashboard/instance-state.ts';
+import { instanceStates, letterOf, stateOfLetter } from '../../registry/overview/instance-state.ts';
 import { bytesText } from '../../ui/model/bytes-text.ts';
 import { clusterFlags } from '../../ui/model/cli-command.ts';
 import { drainText } from '../../ui/model/drain-text.ts';

@@ -8,6 +8,7 @@ import test from 'ava';
 import { fetchText } from '../../common/http/send-request.ts';
 import { pemTls } from '../../common/tls/client-tls.ts';
 import { sessionHeader } from '../../dashboard/messages.ts';
+import { holderRows, modeRow, policyRow } from '../access/acl/records.ts';
 import { axeViolations, closeBrowser, openPage } from '../harness/browser.ts';
 import { certificates } from '../harness/certificates.ts';
 import { eventually } from '../harness/eventually.ts';
@@ -15,7 +16,6 @@ import { freePorts } from '../harness/free-ports.ts';
 import { foundCluster, hostNode, type Machine } from '../harness/joined-cluster.ts';
 import { nextEvent } from '../harness/next-event.ts';
 import { withTools } from '../harness/tools.ts';
-import { holderRows, modeRow, policyRow } from '../registry/acl/records.ts';
 
 test.after.always(closeBrowser);
 

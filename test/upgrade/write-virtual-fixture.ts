@@ -6,7 +6,7 @@
 import { writeFileSync } from 'node:fs';
 import { join, resolve as resolvePath } from 'node:path';
 import { SignJWT } from 'jose';
-import { anonymousToken } from '../../registry/acl/acl-records.ts';
+import { anonymousToken } from '../../access/acl/acl-records.ts';
 import { eventually } from '../harness/eventually.ts';
 import { type Scope, temporaryDirectory } from '../harness/rollcall.ts';
 import { resolve } from '../virtual/virtual-world.ts';

@@ -2,8 +2,8 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { rulesetOf, scriptOf } from '../../registry/intentions/guard/ruleset.ts';
-import { emptyPlan } from '../../registry/intentions/plan.ts';
+import { rulesetOf, scriptOf } from '../../network/intentions/guard/ruleset.ts';
+import { emptyPlan } from '../../network/intentions/plan.ts';
 import { eventually } from '../harness/eventually.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
 import { temporaryDirectory } from '../harness/rollcall.ts';

@@ -2,9 +2,9 @@
 
 import test from 'ava';
 import { seededRandom } from '../../common/runtime/random.ts';
-import { parseRange, type VirtualRange } from '../../registry/virtual/range.ts';
-import { rulesetOf } from '../../registry/virtual/ruleset.ts';
-import { TableRepair } from '../../registry/virtual/table-repair.ts';
+import { parseRange, type VirtualRange } from '../../network/virtual/range.ts';
+import { rulesetOf } from '../../network/virtual/ruleset.ts';
+import { TableRepair } from '../../network/virtual/table-repair.ts';
 import { RecordingLogger } from '../harness/recording-logger.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 

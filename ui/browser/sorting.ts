@@ -2,7 +2,7 @@
 // list that changes all the time is sorted every few seconds only: nobody could read it otherwise.
 
 import { effect, type ReadonlySignal, type Signal, signal } from '@preact/signals';
-import type { ServiceRow } from '../../dashboard/messages.ts';
+import type { ServiceRow } from '../../registry/overview/rows.ts';
 import { steadyOrder, worstFirst } from '../model/steady-order.ts';
 
 const pauseMs = 3_000;

@@ -2,7 +2,8 @@
 // is. Views read these and nothing else.
 
 import { computed, signal } from '@preact/signals';
-import type { Hello, Home, Past, ServiceRow } from '../../dashboard/messages.ts';
+import type { Hello, Home, Past } from '../../dashboard/messages.ts';
+import type { ServiceRow } from '../../registry/overview/rows.ts';
 import type { AgentAccess } from '../model/agent-command.ts';
 import { clusterFlags } from '../model/cli-command.ts';
 import { type Connection, headline, headlineAt } from '../model/headline.ts';

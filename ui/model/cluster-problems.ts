@@ -1,7 +1,7 @@
 // What is wrong with the cluster itself, for the sentence at the top: members that do not answer,
 // and alarms.
 
-import type { ClusterFacts, MemberFacts } from '../../dashboard/messages.ts';
+import type { ClusterFacts, MemberFacts } from '../../common/client/member-facts.ts';
 import type { Problem } from './headline.ts';
 import { clockText } from './time-text.ts';
 

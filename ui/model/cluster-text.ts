@@ -1,6 +1,6 @@
 // Whether the cluster can lose a member, in words.
 
-import type { ClusterFacts } from '../../dashboard/messages.ts';
+import type { ClusterFacts } from '../../common/client/member-facts.ts';
 
 /** `3 of 3, can lose 1` */
 export function clusterSentence({ members, spare }: ClusterFacts): string {

@@ -1,7 +1,7 @@
 // What proxies report about available instances, in words.
 
-import { type InstanceState, stateOfLetter } from '../../dashboard/instance-state.ts';
-import type { ProxyErrors, ServiceRow } from '../../dashboard/messages.ts';
+import { type InstanceState, stateOfLetter } from '../../registry/overview/instance-state.ts';
+import type { ProxyErrors, ServiceRow } from '../../registry/overview/rows.ts';
 import { line, short } from './shown-text.ts';
 
 /** `passing, but 3 of 4 hosts see errors: 52 % 5xx` */

@@ -1,8 +1,8 @@
 // What a user types to find services: `tag:v1 node:host-3 is:failing cart`. All words must match; a
 // word without a colon is part of the name of the service, or of the id of an instance.
 
-import { type Condition, conditions, deliberateNote } from '../../dashboard/condition.ts';
-import type { ServiceRow } from '../../dashboard/messages.ts';
+import { type Condition, conditions, deliberateNote } from '../../registry/overview/condition.ts';
+import type { ServiceRow } from '../../registry/overview/rows.ts';
 import { rowCondition } from './row-condition.ts';
 
 export interface Filter {

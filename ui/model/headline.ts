@@ -1,9 +1,10 @@
 // The sentence at the top: what a user wants to know first. If the page does not know, it says so
 // before anything else, and it never reports success from old data.
 
-import { type Condition, conditionRank, countStates } from '../../dashboard/condition.ts';
-import { letterOf } from '../../dashboard/instance-state.ts';
-import type { NodeRow, ServiceRow } from '../../dashboard/messages.ts';
+import type { NodeRow } from '../../dashboard/messages.ts';
+import { type Condition, conditionRank, countStates } from '../../registry/overview/condition.ts';
+import { letterOf } from '../../registry/overview/instance-state.ts';
+import type { ServiceRow } from '../../registry/overview/rows.ts';
 import { clusterProblems } from './cluster-problems.ts';
 import { errorsSentence } from './errors-text.ts';
 import type { Overview } from './overview.ts';

@@ -2,8 +2,8 @@
 // may show thousands of marks. Each state has a shape of its own, so that nobody needs to see
 // colors.
 
-import { instanceStates, stateOfLetter } from '../../dashboard/instance-state.ts';
-import type { ServiceRow } from '../../dashboard/messages.ts';
+import { instanceStates, stateOfLetter } from '../../registry/overview/instance-state.ts';
+import type { ServiceRow } from '../../registry/overview/rows.ts';
 
 /** From best to worst. `errors`: the instance is available, but fails for proxies. */
 const allMarks = [...instanceStates, 'errors'] as const;

@@ -1,7 +1,7 @@
 // What runs on which node, from the rows of the services.
 
-import { conditionRank } from '../../dashboard/condition.ts';
-import { letterOf } from '../../dashboard/instance-state.ts';
+import { conditionRank } from '../../registry/overview/condition.ts';
+import { letterOf } from '../../registry/overview/instance-state.ts';
 import { errorsLetter, type Mark, markLetters, markOfLetter, markSeverity } from './mark-shapes.ts';
 import type { Overview } from './overview.ts';
 import { rowCondition } from './row-condition.ts';

@@ -1,6 +1,8 @@
 // What the page knows: the sum of the updates that it has received. Pure.
 
-import type { ClusterFacts, NodeRow, ServiceRow, SiteFacts, Timeline, Update } from '../../dashboard/messages.ts';
+import type { ClusterFacts } from '../../common/client/member-facts.ts';
+import type { NodeRow, SiteFacts, Update } from '../../dashboard/messages.ts';
+import type { ServiceRow, Timeline } from '../../registry/overview/rows.ts';
 
 export interface Overview {
   readonly services: ReadonlyMap<string, ServiceRow>;

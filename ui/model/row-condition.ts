@@ -1,8 +1,8 @@
 // The condition of a service, computed once for each row that has arrived: the list, the headline
 // and the filter ask for it with every update.
 
-import { type Condition, conditionOf } from '../../dashboard/condition.ts';
-import type { ServiceRow } from '../../dashboard/messages.ts';
+import { type Condition, conditionOf } from '../../registry/overview/condition.ts';
+import type { ServiceRow } from '../../registry/overview/rows.ts';
 import type { Mark } from './mark-shapes.ts';
 
 /** The shape and the word for each condition. */

@@ -2,8 +2,8 @@
 // find another one under the pointer: while the list is held, rows keep their places, new ones come
 // last, and removed ones stay as empty places.
 
-import { conditionRank } from '../../dashboard/condition.ts';
-import type { ServiceRow } from '../../dashboard/messages.ts';
+import { conditionRank } from '../../registry/overview/condition.ts';
+import type { ServiceRow } from '../../registry/overview/rows.ts';
 import { rowCondition } from './row-condition.ts';
 
 /** `svc-2` comes before `svc-10`. */

@@ -1,8 +1,8 @@
 // The last hour of a service as a strip. The height shows how bad it was, so that nobody needs to
 // see colors.
 
-import { type Condition, conditionOf } from '../../dashboard/condition.ts';
-import type { ServiceRow } from '../../dashboard/messages.ts';
+import { type Condition, conditionOf } from '../../registry/overview/condition.ts';
+import type { ServiceRow } from '../../registry/overview/rows.ts';
 import { spanText } from './time-text.ts';
 
 const hourMs = 3_600_000;

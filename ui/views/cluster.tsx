@@ -1,7 +1,7 @@
 // The members of the cluster: who leads, who lags, how full the stores are, and whether one more
 // may fail.
 
-import type { ClusterFacts, MemberFacts } from '../../dashboard/messages.ts';
+import type { ClusterFacts, MemberFacts } from '../../common/client/member-facts.ts';
 import { cluster as facts } from '../browser/state.ts';
 import { bytesText } from '../model/bytes-text.ts';
 import { line } from '../model/shown-text.ts';

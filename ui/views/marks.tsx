@@ -1,6 +1,6 @@
 // Instances as marks, and a single state as a shape with its word.
 
-import type { ServiceRow } from '../../dashboard/messages.ts';
+import type { ServiceRow } from '../../registry/overview/rows.ts';
 import {
   countMarks,
   type Mark,

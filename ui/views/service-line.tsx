@@ -2,8 +2,8 @@
 // to four updates a second.
 
 import { useMemo } from 'preact/hooks';
-import { absenceNote } from '../../dashboard/condition.ts';
-import type { ServiceRow } from '../../dashboard/messages.ts';
+import { absenceNote } from '../../registry/overview/condition.ts';
+import type { ServiceRow } from '../../registry/overview/rows.ts';
 import { hashOf } from '../model/place.ts';
 import { conditionWords, rowCondition } from '../model/row-condition.ts';
 import { line } from '../model/shown-text.ts';

@@ -1,4 +1,4 @@
-import type { ServiceRow } from '../../dashboard/messages.ts';
+import type { ServiceRow } from '../../registry/overview/rows.ts';
 import { stripHeight, stripParts, stripText, stripWidth } from '../model/strip.ts';
 
 export function Strip({ row, nowMs }: { readonly row: ServiceRow; readonly nowMs: number }) {

@@ -1,6 +1,9 @@
 // Logins and changes of ACLs on a full disk, or after a full store. login.long.test.ts has logins on real hosts.
 
 import test from 'ava';
+import { readAcls } from '../../../access/acl/acl-reads.ts';
+import { aclKey } from '../../../access/acl/acl-records.ts';
+import { HostAcls } from '../../../access/acl/host-acls.ts';
 import { AclChanges } from '../../../agent/acl/acl-changes.ts';
 import { AclStore } from '../../../agent/acl/acl-store.ts';
 import { Logins } from '../../../agent/acl/logins.ts';
@@ -8,15 +11,12 @@ import { silentLogger } from '../../../common/log.ts';
 import type { Disk } from '../../../common/runtime/disk.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { realDisk } from '../../../common/runtime/real-disk.ts';
-import { readAcls } from '../../../registry/acl/acl-reads.ts';
-import { aclKey } from '../../../registry/acl/acl-records.ts';
-import { HostAcls } from '../../../registry/acl/host-acls.ts';
 import { ProblemList } from '../../../registry/model/problem-list.ts';
+import { modeRow, tokenRow } from '../../access/acl/records.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { noNetwork } from '../../harness/no-network.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
-import { modeRow, tokenRow } from '../../registry/acl/records.ts';
 import { pemOf, rsaKey, sign } from '../../registry/login/issuer.ts';
 import { DistantCluster } from '../publish/distant-cluster.ts';
 

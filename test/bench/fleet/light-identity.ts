@@ -3,16 +3,16 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { createSecureContext, type SecureContext } from 'node:tls';
+import { type Authority, digestOf } from '../../../access/credentials/authority.ts';
+import { exchange } from '../../../access/credentials/join-exchange.ts';
+import type { MachineDisk } from '../../../access/credentials/machine-disk.ts';
+import { newKey, pemOf } from '../../../access/credentials/machine-files.ts';
+import { isDue } from '../../../access/identity/host-machine.ts';
+import { HostIdentity } from '../../../access/join/host-identity.ts';
 import { clientOptions } from '../../../common/config/client-options.ts';
 import { defaultValues } from '../../../common/config/load-options.ts';
-import { type Authority, digestOf } from '../../../common/join/authority.ts';
-import { exchange } from '../../../common/join/join-exchange.ts';
-import type { MachineDisk } from '../../../common/join/machine-disk.ts';
-import { newKey, pemOf } from '../../../common/join/machine-files.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { protocolOptions } from '../../../common/tls/protocol.ts';
-import { isDue } from '../../../registry/identity/host-machine.ts';
-import { HostIdentity } from '../../../registry/join/host-identity.ts';
 import { environment } from './access.ts';
 import { handshakeTurn } from './handshake-turns.ts';
 import { type Identity, nodeName, serviceName } from './layout.ts';

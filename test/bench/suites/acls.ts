@@ -2,9 +2,9 @@
 // another of 10,000 tokens. One agent enforces them, and the other ignores them.
 
 import { randomUUID } from 'node:crypto';
+import { modeRow, policyRow, putRows, type Row, tokenRow } from '../../access/acl/records.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
-import { modeRow, policyRow, putRows, type Row, tokenRow } from '../../registry/acl/records.ts';
 import { scattered } from '../numbered.ts';
 import { residentBytes } from '../processor-time.ts';
 import { missingOf } from '../products.ts';

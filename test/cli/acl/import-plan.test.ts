@@ -1,16 +1,16 @@
 // What an import decides, for records that the Consul of the other tests cannot have, and batch by batch.
 
 import test from 'ava';
+import { aclKey, anonymousToken, managementPolicy } from '../../../access/acl/acl-records.ts';
+import { AclTable } from '../../../access/acl/acl-table.ts';
+import { toWrite } from '../../../access/acl/rights.ts';
 import { type ConsulAcls, readConsulAcls } from '../../../cli/acl/consul-acls.ts';
 import { settingsWarnings } from '../../../cli/acl/consul-settings.ts';
 import { planImport } from '../../../cli/acl/import-plan.ts';
 import { selectRecords } from '../../../cli/acl/import-records.ts';
 import { type ConsulApi, ConsulError } from '../../../common/consul/consul-api.ts';
-import { aclKey, anonymousToken, managementPolicy } from '../../../registry/acl/acl-records.ts';
-import { AclTable } from '../../../registry/acl/acl-table.ts';
-import { toWrite } from '../../../registry/acl/rights.ts';
+import { type Row, tokenRow } from '../../access/acl/records.ts';
 import fc from '../../harness/fast-check.ts';
-import { type Row, tokenRow } from '../../registry/acl/records.ts';
 
 const idOf = (kind: number, at: number): string => `${kind}0000000-0000-0000-0000-${String(at).padStart(12, '0')}`;
 const nothing: ConsulAcls = {

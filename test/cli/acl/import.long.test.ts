@@ -1,12 +1,12 @@
 // `acl import` from a real Consul into a core node, and a host that enforces the result.
 
 import type { ExecutionContext } from 'ava';
+import { managementPolicy } from '../../../access/acl/acl-records.ts';
 import { anonymousAccessor } from '../../../common/consul/consul-api.ts';
-import { managementPolicy } from '../../../registry/acl/acl-records.ts';
+import { policyRow, putRows, tokenRow } from '../../access/acl/records.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { memoryDirectory, startRollcall } from '../../harness/rollcall.ts';
 import { withTools } from '../../harness/tools.ts';
-import { policyRow, putRows, tokenRow } from '../../registry/acl/records.ts';
 import { startBoth } from '../consul/both-registries.ts';
 import { runToEnd } from '../verb-run.ts';
 

@@ -3,13 +3,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { aclKey } from '../../../access/acl/acl-records.ts';
+import { lastUseKey } from '../../../access/acl/acl-use.ts';
+import { needText } from '../../../access/acl/rights.ts';
 import { questionOf } from '../../../cli/acl/question.ts';
-import { aclKey } from '../../../registry/acl/acl-records.ts';
-import { lastUseKey } from '../../../registry/acl/acl-use.ts';
-import { needText } from '../../../registry/acl/rights.ts';
 import { denialsPrefix } from '../../../registry/model/key-kinds.ts';
+import { holderRows, putRows, type Row, tokenRow } from '../../access/acl/records.ts';
 import { temporaryDirectory } from '../../harness/rollcall.ts';
-import { holderRows, putRows, type Row, tokenRow } from '../../registry/acl/records.ts';
 import { startCoreNode } from '../core-node.ts';
 import { runToEnd } from '../verb-run.ts';
 

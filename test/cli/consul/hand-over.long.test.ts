@@ -3,9 +3,9 @@
 import type { ExecutionContext } from 'ava';
 import { exportedNodeName, handOverPrefix } from '../../../registry/model/consul-bridge.ts';
 import { formatSyncStatus, syncLeaderKey, syncStatusKey } from '../../../registry/model/sync-records.ts';
+import { policyRow } from '../../access/acl/records.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { withTools } from '../../harness/tools.ts';
-import { policyRow } from '../../registry/acl/records.ts';
 import { startBoth } from './both-registries.ts';
 
 const test = withTools('consul');

@@ -1,17 +1,17 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { aclProblems } from '../../../access/acl/acl-problems.ts';
+import { aclKey } from '../../../access/acl/acl-records.ts';
+import { AclTable } from '../../../access/acl/acl-table.ts';
 import { type AclFacts, aclFindings } from '../../../cli/doctor/acl-findings.ts';
-import { aclProblems } from '../../../registry/acl/acl-problems.ts';
-import { aclKey } from '../../../registry/acl/acl-records.ts';
-import { AclTable } from '../../../registry/acl/acl-table.ts';
 import { aclVersionKey } from '../../../registry/model/key-kinds.ts';
 import type { LeaseRecord } from '../../../registry/model/lease-record.ts';
 import type { ReaderRecord } from '../../../registry/model/reader-record.ts';
+import { modeRow, policyRow, putRows, type Row, tokenRow } from '../../access/acl/records.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { startRollcall, temporaryDirectory } from '../../harness/rollcall.ts';
-import { modeRow, policyRow, putRows, type Row, tokenRow } from '../../registry/acl/records.ts';
 import { runToEnd } from '../verb-run.ts';
 
 function lines(rows: readonly Row[], more: Partial<AclFacts> = {}): string[] {

@@ -12,13 +12,13 @@ import {
   resolverUnitFindings,
 } from '../../../cli/doctor/registry-findings.ts';
 import { shareFindings, spaceFindings } from '../../../cli/doctor/space-findings.ts';
+import { isStoreFull } from '../../../common/client/cluster-facts.ts';
 import { serverFacts } from '../../../common/client/server-facts.ts';
 import { resolvedUnit } from '../../../common/config/forwarding-rules.ts';
 import { defaultClientTls } from '../../../common/tls/client-tls.ts';
 import { serverProblem } from '../../../common/tls/tls-problem.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import { Member, ResponseHeader, StatusResponse } from '../../../common/wire/api/generated/messages.ts';
-import { isStoreFull } from '../../../dashboard/cluster-facts.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { Etcd, etcdctl } from '../../harness/etcd.ts';
 import { eventually } from '../../harness/eventually.ts';

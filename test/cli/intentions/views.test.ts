@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import test from 'ava';
 import { ownAdmission } from '../../../cli/service/own-admission.ts';
-import { nodesByAddress } from '../../../dashboard/intention-refusals.ts';
-import { noReport } from '../../../registry/intentions/review.ts';
+import { nodesByAddress } from '../../../network/intentions/refusals.ts';
+import { noReport } from '../../../network/intentions/review.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { hostNode } from '../../harness/joined-cluster.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';

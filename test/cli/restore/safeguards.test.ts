@@ -6,8 +6,8 @@ import { offlineWarning } from '../../../cli/restore/acl-mode.ts';
 import { decide, restoredValue, savedState } from '../../../cli/restore/key-rules.ts';
 import { aclVersionKey, dataPrefix } from '../../../registry/model/key-kinds.ts';
 import { readStoredValue, storedValue } from '../../../registry/model/kv-entry.ts';
+import { holderRows, modeRow } from '../../access/acl/records.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
-import { holderRows, modeRow } from '../../registry/acl/records.ts';
 import { runToEnd } from '../verb-run.ts';
 import { BackedUpCluster, numberedKeys } from './backed-up-cluster.ts';
 

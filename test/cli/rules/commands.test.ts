@@ -2,9 +2,9 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
+import { toRead } from '../../../access/acl/rights.ts';
+import { visibleValue } from '../../../access/acl/visible-records.ts';
 import { splitRefusals, splitWarnings } from '../../../cli/rules/split-review.ts';
-import { toRead } from '../../../registry/acl/rights.ts';
-import { visibleValue } from '../../../registry/acl/visible-records.ts';
 import { batchKey, formatBatch, parseBatch } from '../../../registry/journal/journal-batch.ts';
 import { journalEntry } from '../../../registry/model/journal-entry.ts';
 import { rulesPrefix } from '../../../registry/model/key-kinds.ts';

@@ -1,19 +1,19 @@
 // What hosts and syncs of a secured cluster may do with ACLs and prepared queries.
 
 import test from 'ava';
+import { lastUseKey } from '../../../access/acl/acl-use.ts';
+import { exchange } from '../../../access/credentials/join-exchange.ts';
+import { hostRecordKey } from '../../../access/credentials/join-records.ts';
+import { HostIdentity, type JoinedHostOptions } from '../../../access/join/host-identity.ts';
 import { mayWrite } from '../../../common/client/may-write.ts';
-import { exchange } from '../../../common/join/join-exchange.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
-import { lastUseKey } from '../../../registry/acl/acl-use.ts';
-import { HostIdentity, type JoinedHostOptions } from '../../../registry/join/host-identity.ts';
-import { hostRecordKey } from '../../../registry/model/join-records.ts';
 import { aclModeKey, denialsPrefix, queriesPrefix } from '../../../registry/model/key-kinds.ts';
+import { holderRows, modeRow } from '../../access/acl/records.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { call, foundCluster, hostNode, type Machine } from '../../harness/joined-cluster.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
-import { holderRows, modeRow } from '../../registry/acl/records.ts';
 
 async function rightsOf(host: Machine, { endpoint }: Machine): Promise<string[]> {
   const client = host.client([endpoint]);

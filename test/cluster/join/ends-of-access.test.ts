@@ -3,9 +3,9 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
+import { pemOf } from '../../../access/credentials/machine-files.ts';
+import { keyOfLink } from '../../../access/credentials/shared-key.ts';
 import { fetchText } from '../../../common/http/send-request.ts';
-import { pemOf } from '../../../common/join/machine-files.ts';
-import { keyOfLink } from '../../../common/join/shared-key.ts';
 import { pemTls } from '../../../common/tls/client-tls.ts';
 import { AlarmRequest, AlarmRequestAlarmAction, AlarmType } from '../../../common/wire/api/generated/messages.ts';
 import type { LinkAccess } from '../../../registry/model/datacenter-record.ts';

@@ -2,6 +2,7 @@
 
 import { connect } from 'node:http2';
 import test from 'ava';
+import { remoteAccess } from '../../../access/credentials/remote-access.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { fetchText } from '../../../common/http/send-request.ts';
 import { silentLogger } from '../../../common/log.ts';
@@ -11,7 +12,6 @@ import { pemTls } from '../../../common/tls/client-tls.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import { AuthenticateResponse, PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { parseDatacenter } from '../../../registry/model/datacenter-record.ts';
-import { remoteAccess } from '../../../registry/sites/remote-access.ts';
 import { LoginLanes } from '../../../server/auth/login-lanes.ts';
 import { GuestAccess } from '../../../server/join/guest-access.ts';
 import { runToEnd } from '../../cli/verb-run.ts';

@@ -2,12 +2,12 @@
 
 import { createHmac } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
-import { aclKey, noLinks } from '../../../registry/acl/acl-records.ts';
-import { AclTable } from '../../../registry/acl/acl-table.ts';
-import { mayBind, ruleProblem } from '../../../registry/login/binding.ts';
-import { fetchKeys } from '../../../registry/login/fetch-keys.ts';
-import { LoginJudge } from '../../../registry/login/judge-login.ts';
-import { readJwtSettings } from '../../../registry/login/jwt-settings.ts';
+import { aclKey, noLinks } from '../../../access/acl/acl-records.ts';
+import { AclTable } from '../../../access/acl/acl-table.ts';
+import { mayBind, ruleProblem } from '../../../access/login/binding.ts';
+import { fetchKeys } from '../../../access/login/fetch-keys.ts';
+import { LoginJudge } from '../../../access/login/judge-login.ts';
+import { readJwtSettings } from '../../../access/login/jwt-settings.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { ecKey, pemOf, rsaKey, sign, startIssuer, variable } from './issuer.ts';
 

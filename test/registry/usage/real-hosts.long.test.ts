@@ -7,6 +7,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import test, { type ExecutionContext } from 'ava';
+import { holderRows, modeRow, putRows, tokenRow } from '../../access/acl/records.ts';
 import { startFakeEngine } from '../../agent/docker/fake-engine.ts';
 import { Etcd } from '../../harness/etcd.ts';
 import { eventually } from '../../harness/eventually.ts';
@@ -15,7 +16,6 @@ import { nextEvent } from '../../harness/next-event.ts';
 import { withConsulPrometheus } from '../../harness/prometheus.ts';
 import { memoryDirectory, spawnProgram, spawnRollcall } from '../../harness/rollcall.ts';
 import { withEtcd } from '../../harness/tools.ts';
-import { holderRows, modeRow, putRows, tokenRow } from '../acl/records.ts';
 import { commands, startCore, startHost, startWeb } from '../sites/real-sites.ts';
 
 async function serve(t: ExecutionContext, listener: RequestListener): Promise<number> {

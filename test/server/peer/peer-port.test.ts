@@ -1,9 +1,9 @@
 import { connect } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
+import type { KnownMember } from '../../../access/identity/admit-core.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { StartError } from '../../../common/runtime/role.ts';
-import type { KnownMember } from '../../../registry/identity/admit-core.ts';
 import { membersJson, openPeerPort, type PeerPort, type PeerPortOptions } from '../../../server/peer/peer-port.ts';
 
 const members: KnownMember[] = [

@@ -1,9 +1,9 @@
 // The promises about ACLs: no reader falls open, each follows the cluster when it can, and says so when
 // it cannot. watcher.ts checks that a change of rights ends a blocking query.
 
+import type { AclTable } from '../../../access/acl/acl-table.ts';
 import type { Random } from '../../../common/runtime/random.ts';
-import { digestOf } from '../../../registry/acl/acl-records.ts';
-import type { AclTable } from '../../../registry/acl/acl-table.ts';
+import { digestOf } from '../../../registry/model/token-digest.ts';
 import { demand } from '../journal.ts';
 import { AclOperator, secret } from './acl-operator.ts';
 import { aclExcuses } from './excuses.ts';

@@ -1,6 +1,11 @@
 // The operator of the ACLs, who changes what a token may read, deletes the ACLs by mistake, and restores
 // them online. A restore decides about the mode with the code of `snapshot restore`.
 
+import { readAcls } from '../../../access/acl/acl-reads.ts';
+import { aclKey, anonymousToken, type Policy, type Token } from '../../../access/acl/acl-records.ts';
+import type { AclTable } from '../../../access/acl/acl-table.ts';
+import { type AclChange, writeAcls } from '../../../access/acl/acl-writes.ts';
+import type { Rule } from '../../../access/acl/rights.ts';
 import { planMode, withMode } from '../../../cli/restore/acl-mode.ts';
 import type { RestorePlan } from '../../../cli/restore/restore-plan.ts';
 import type { Session } from '../../../cli/session.ts';
@@ -9,12 +14,8 @@ import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { put, remove } from '../../../common/wire/api/txn.ts';
-import { readAcls } from '../../../registry/acl/acl-reads.ts';
-import { aclKey, anonymousToken, digestOf, type Policy, type Token } from '../../../registry/acl/acl-records.ts';
-import type { AclTable } from '../../../registry/acl/acl-table.ts';
-import { type AclChange, writeAcls } from '../../../registry/acl/acl-writes.ts';
-import type { Rule } from '../../../registry/acl/rights.ts';
 import { aclModeKey, aclPrefix } from '../../../registry/model/key-kinds.ts';
+import { digestOf } from '../../../registry/model/token-digest.ts';
 import { type Life, Machine } from './machine.ts';
 import { Trouble } from './trouble.ts';
 

@@ -1,5 +1,7 @@
 // Bugs that are planted on purpose, to show that each invariant of the edge can fail.
 
+import { AclTable } from '../../../access/acl/acl-table.ts';
+import { RightsIndexes } from '../../../access/acl/rights-indexes.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { DurableMap } from '../../../common/runtime/durable-map.ts';
 import {
@@ -9,8 +11,6 @@ import {
   RequestOp,
 } from '../../../common/wire/api/generated/messages.ts';
 import { Rotation, type Wish } from '../../../proxy/routes/rotation.ts';
-import { AclTable } from '../../../registry/acl/acl-table.ts';
-import { RightsIndexes } from '../../../registry/acl/rights-indexes.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { RoutingTable } from '../../../registry/catalog/routing-table.ts';
 import { SilentInstances } from '../../../registry/catalog/silent-instances.ts';

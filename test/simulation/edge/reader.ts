@@ -2,7 +2,7 @@
 // and then, and one for each service waits in a blocking query. One more waits with an ACL token.
 
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { HostAcls } from '../../../registry/acl/host-acls.ts';
+import { HostAcls } from '../../../access/acl/host-acls.ts';
 import type { Catalog } from '../../../registry/catalog/catalog.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import type { CopyMedium } from '../../../registry/follow/registry-copy.ts';

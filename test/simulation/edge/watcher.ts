@@ -1,8 +1,8 @@
 // The clients of one service at one process. Some ask now and then. One waits in a blocking query:
 // it takes another answer only if it is notified and the index is greater than that of its own.
 
-import type { HostAcls } from '../../../registry/acl/host-acls.ts';
-import { seenWith } from '../../../registry/acl/sight.ts';
+import type { HostAcls } from '../../../access/acl/host-acls.ts';
+import { seenWith } from '../../../access/acl/sight.ts';
 import type { Query } from '../../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../../registry/resolve/resolver.ts';
 import { atPort, wholeService } from '../../../registry/resolve/selector.ts';

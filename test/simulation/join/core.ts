@@ -1,15 +1,15 @@
 // A core node of the join simulator: the real node with the real duties of one that has joined. Only the order
 // of its start is written again here, without the ports of server/join/enter-cluster.ts.
 
+import { JoinRefused } from '../../../access/credentials/join-routes.ts';
+import type { JoinToken } from '../../../access/credentials/join-token.ts';
+import type { MachineEnvironment } from '../../../access/credentials/machine-files.ts';
+import { endpointsOf, endpointUrl, MachineFiles } from '../../../access/credentials/machine-files.ts';
+import type { CoreState } from '../../../access/identity/core-machine.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
-import { JoinRefused } from '../../../common/join/join-routes.ts';
-import type { JoinToken } from '../../../common/join/join-token.ts';
-import type { MachineEnvironment } from '../../../common/join/machine-files.ts';
-import { endpointsOf, endpointUrl, MachineFiles } from '../../../common/join/machine-files.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { RoleOver } from '../../../common/runtime/role.ts';
 import type { Call } from '../../../common/wire/api/call.ts';
-import type { CoreState } from '../../../registry/identity/core-machine.ts';
 import type { CoreDuties } from '../../../server/join/core-duties.ts';
 import { openCoreDuties } from '../../../server/join/core-duties.ts';
 import { firstMembersOf, foundingEntry, hadNotStarted, joiningEntry } from '../../../server/join/core-entry.ts';

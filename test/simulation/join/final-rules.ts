@@ -1,20 +1,20 @@
 // The rules that must hold once the faults have ended. Each function returns what is still wrong. excuses.ts
 // lists their exceptions.
 
+import type { TokenRecord } from '../../../access/credentials/join-records.ts';
+import { parseJoinRecord, removalKey, tokenRecordKey } from '../../../access/credentials/join-records.ts';
+import { endpointsOf } from '../../../access/credentials/machine-files.ts';
+import { agentUser } from '../../../access/etcd-roles/wanted-access.ts';
+import type { HostState } from '../../../access/identity/host-machine.ts';
+import type { KnownRecords } from '../../../access/identity/known-records.ts';
+import { rotationReport } from '../../../access/identity/rotation-report.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
-import { endpointsOf } from '../../../common/join/machine-files.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { objectIn } from '../../../common/runtime/json-in.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
-import { agentUser } from '../../../registry/etcd-roles/wanted-access.ts';
-import type { HostState } from '../../../registry/identity/host-machine.ts';
-import type { KnownRecords } from '../../../registry/identity/known-records.ts';
-import { rotationReport } from '../../../registry/identity/rotation-report.ts';
 import type { DatacenterRecord } from '../../../registry/model/datacenter-record.ts';
 import { parseDatacenter } from '../../../registry/model/datacenter-record.ts';
 import { instancePrefix } from '../../../registry/model/instance-slot.ts';
-import type { TokenRecord } from '../../../registry/model/join-records.ts';
-import { parseJoinRecord, removalKey, tokenRecordKey } from '../../../registry/model/join-records.ts';
 import { datacentersPrefix, dataPrefix, keeperKey, rotationKey } from '../../../registry/model/key-kinds.ts';
 import { nodeKey } from '../../../registry/model/key-layout.ts';
 import type { ExcuseName } from '../excuse-counts.ts';

@@ -1,23 +1,23 @@
 // A host of the join simulator: the real identity, upkeep and rights of a joined host, below a small agent that
 // keeps a node record and one instance of each service under a lease.
 
+import { joinedEndpoints } from '../../../access/credentials/join-records.ts';
+import { formatToken } from '../../../access/credentials/join-token.ts';
+import type { MachineEnvironment } from '../../../access/credentials/machine-files.ts';
+import { endpointsOf, endpointUrl } from '../../../access/credentials/machine-files.ts';
+import type { JoinedHostOptions } from '../../../access/join/host-identity.ts';
+import type { FollowedClient } from '../../../access/join/host-upkeep.ts';
+import { JoinedHost } from '../../../access/join/joined-host.ts';
 import { isDenied } from '../../../common/client/is-denied.ts';
 import { mayWrite } from '../../../common/client/may-write.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { clientOptions } from '../../../common/config/client-options.ts';
-import { formatToken } from '../../../common/join/join-token.ts';
-import type { MachineEnvironment } from '../../../common/join/machine-files.ts';
-import { endpointsOf, endpointUrl } from '../../../common/join/machine-files.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import type { Inbound } from '../../../common/wire/api/call.ts';
 import { isApiError } from '../../../common/wire/api/errors.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
-import type { JoinedHostOptions } from '../../../registry/join/host-identity.ts';
-import type { FollowedClient } from '../../../registry/join/host-upkeep.ts';
-import { JoinedHost } from '../../../registry/join/joined-host.ts';
 import { instancePrefix } from '../../../registry/model/instance-slot.ts';
-import { joinedEndpoints } from '../../../registry/model/join-records.ts';
 import { nodeKey } from '../../../registry/model/key-layout.ts';
 import { leaseRecordsOf } from '../../../registry/model/lease-record.ts';
 import { decorated } from '../../../server/service/decorated-service.ts';

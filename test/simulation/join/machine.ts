@@ -2,11 +2,11 @@
 // other, which may die between any two of its writes.
 
 import { createPublicKey } from 'node:crypto';
+import { keyDigest } from '../../../access/credentials/authority.ts';
+import type { Exchange, Reply } from '../../../access/credentials/join-exchange.ts';
+import type { MachineDisk } from '../../../access/credentials/machine-disk.ts';
+import type { MachineEnvironment } from '../../../access/credentials/machine-files.ts';
 import { HttpTimeout } from '../../../common/http/http-error.ts';
-import { keyDigest } from '../../../common/join/authority.ts';
-import type { Exchange, Reply } from '../../../common/join/join-exchange.ts';
-import type { MachineDisk } from '../../../common/join/machine-disk.ts';
-import type { MachineEnvironment } from '../../../common/join/machine-files.ts';
 import type { Timer } from '../../../common/runtime/clock.ts';
 import type { Random } from '../../../common/runtime/random.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';

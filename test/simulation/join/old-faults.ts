@@ -13,8 +13,8 @@ interface OldFault {
   readonly edits: readonly (readonly [file: string, right: string, wrong: string])[];
 }
 
-const admitHost = 'registry/identity/admit-host';
-const moveHost = 'registry/identity/move-host';
+const admitHost = 'access/identity/admit-host';
+const moveHost = 'access/identity/move-host';
 
 export const oldFaults: Readonly<Record<string, OldFault>> = {
   'keys-need-a-leader': {
@@ -25,34 +25,34 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
   'ca-keeps-its-dates': {
     rule: /rule 1/,
     seed: 10,
-    edits: [['common/join/authority', 'startMs > always.fromMs || endMs < always.toMs || ', '']],
+    edits: [['access/credentials/authority', 'startMs > always.fromMs || endMs < always.toMs || ', '']],
   },
   'ca-keeps-its-path-length': {
     rule: /rule 1/,
     seed: 8,
     edits: [
-      ['common/join/authority', ' || limitsPaths(parsed)', ''],
-      ['common/join/join-client', 'isUnverified(error) ?', 'false ?'],
-      ['common/join/authority', 'lineage.slice(0, start + 1)', 'lineage.slice(start, start + 1)'],
+      ['access/credentials/authority', ' || limitsPaths(parsed)', ''],
+      ['access/credentials/join-client', 'isUnverified(error) ?', 'false ?'],
+      ['access/credentials/authority', 'lineage.slice(0, start + 1)', 'lineage.slice(start, start + 1)'],
       ['test/simulation/join/faults', 'signerKey === undefined', 'true'],
     ],
   },
   'host-trusts-only-its-copy': {
     rule: /rule 1/,
     seed: 18,
-    edits: [['common/join/join-client', 'isUnverified(error) ?', 'false ?']],
+    edits: [['access/credentials/join-client', 'isUnverified(error) ?', 'false ?']],
   },
   'unsaved-certificate-is-dropped': {
     rule: /rule [15]/,
     seed: 13,
     edits: [
       [
-        'common/join/machine-files',
+        'access/credentials/machine-files',
         'this.#disk.use(files);',
         "if (this.#kind === 'core' || this.#saved.size === 0) this.#disk.use(files);",
       ],
       [
-        'common/join/machine-files',
+        'access/credentials/machine-files',
         'this.#saved.set(path, text);',
         'this.#saved.set(path, text), this.#disk.use(this.#wanted);',
       ],
@@ -74,12 +74,12 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
   'commands-miss-the-balancer': {
     rule: /commands fail/,
     seed: 2,
-    edits: [['registry/join/host-identity', 'state.detour ?? state.endpoints', 'state.endpoints']],
+    edits: [['access/join/host-identity', 'state.detour ?? state.endpoints', 'state.endpoints']],
   },
   'removal-leaves-instances': {
     rule: /rule 2: .* stays/,
     seed: 3,
-    edits: [['registry/join/end-access', 'leftBehind(node, services, cause)', '[]']],
+    edits: [['access/join/end-access', 'leftBehind(node, services, cause)', '[]']],
   },
   'connections-outlive-a-removal': {
     rule: /rule 2: .* was removed, but/,
@@ -90,14 +90,14 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
     rule: /rule 2: a token that was used up/,
     seed: 1,
     edits: [
-      ['registry/identity/judge-token', 'use !== shared)', 'use !== shared && use[kind] !== key.slice(0, keyChars))'],
+      ['access/identity/judge-token', 'use !== shared)', 'use !== shared && use[kind] !== key.slice(0, keyChars))'],
       [admitHost, ' || wasRemoved', ''],
     ],
   },
   'removal-by-name': {
     rule: /rule 2: .* stays as/,
     seed: 4,
-    edits: [['registry/identity/removal', 'holders.length > 0 ? holders : former', 'holders']],
+    edits: [['access/identity/removal', 'holders.length > 0 ? holders : former', 'holders']],
   },
   'removed-key-returns': {
     rule: /rule 2: (the key of|.* stays as)/,
@@ -107,12 +107,12 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
   'removed-host-knocks': {
     rule: /keeps knocking/,
     seed: 5,
-    edits: [['registry/join/host-upkeep', 'this.#giveUp();', ';']],
+    edits: [['access/join/host-upkeep', 'this.#giveUp();', ';']],
   },
   'case-makes-another-name': {
     rule: /rule 3: .* beside/,
     seed: 5,
-    edits: [['registry/identity/known-records', ': dnsLabel(node)', ': node']],
+    edits: [['access/identity/known-records', ': dnsLabel(node)', ': node']],
   },
   'clone-takes-the-identity': {
     rule: /rule 1 or 3/,
@@ -135,7 +135,7 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
   'records-stay-for-ever': {
     rule: /rule 6/,
     seed: 3,
-    edits: [['registry/identity/upkeep', 'forgetAfterMs !== undefined &&', 'false &&']],
+    edits: [['access/identity/upkeep', 'forgetAfterMs !== undefined &&', 'false &&']],
   },
 };
 

@@ -1,24 +1,29 @@
 // One cluster of the join simulator: its machines, and the commands of its operator, which use the code of the
 // real commands. A command may be interrupted after any write, and is then repeated.
 
+import { digestOf, lineageIn } from '../../../access/credentials/authority.ts';
+import type { HostRights, TokenRecord } from '../../../access/credentials/join-records.ts';
+import {
+  hostRecordKey,
+  joinedEndpoints,
+  tokenDigest,
+  tokenRecordKey,
+} from '../../../access/credentials/join-records.ts';
+import type { JoinToken } from '../../../access/credentials/join-token.ts';
+import { tokenIdOf } from '../../../access/credentials/join-token.ts';
+import { joinedHostAccess, rootName } from '../../../access/etcd-roles/wanted-access.ts';
+import type { KnownRecords } from '../../../access/identity/known-records.ts';
+import { addLink } from '../../../access/join/add-link.ts';
+import { forgetHosts, revokeToken } from '../../../access/join/end-access.ts';
+import { JoinStore } from '../../../access/join/join-store.ts';
+import { noteGrant } from '../../../access/join/note-grant.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
-import { digestOf, lineageIn } from '../../../common/join/authority.ts';
-import type { JoinToken } from '../../../common/join/join-token.ts';
-import { tokenIdOf } from '../../../common/join/join-token.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { newSecret } from '../../../common/runtime/random.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
 import { encode } from '../../../common/wire/protobuf/codec.ts';
-import { joinedHostAccess, rootName } from '../../../registry/etcd-roles/wanted-access.ts';
-import type { KnownRecords } from '../../../registry/identity/known-records.ts';
-import { addLink } from '../../../registry/join/add-link.ts';
-import { forgetHosts, revokeToken } from '../../../registry/join/end-access.ts';
-import { JoinStore } from '../../../registry/join/join-store.ts';
-import { noteGrant } from '../../../registry/join/note-grant.ts';
-import type { HostRights, TokenRecord } from '../../../registry/model/join-records.ts';
-import { hostRecordKey, joinedEndpoints, tokenDigest, tokenRecordKey } from '../../../registry/model/join-records.ts';
 import { authorityKey, joinPrefix, rotationKey } from '../../../registry/model/key-kinds.ts';
 import { MemberRow } from '../../../server/commands/generated/commands.ts';
 import { givenAuthority } from '../../../server/join/first-secrets.ts';

@@ -1,22 +1,22 @@
 // What has really happened in a cluster, from the events of its store, and the rules that must hold at each of
 // them. It uses none of the product's decisions. final-rules.ts has those that must hold after the faults.
 
-import { outgoingCall } from '../../../common/client/outgoing-call.ts';
-import { prefixRange } from '../../../common/client/prefix-range.ts';
-import type { Authority } from '../../../common/join/authority.ts';
-import { digestOf } from '../../../common/join/authority.ts';
-import * as m from '../../../common/wire/api/generated/messages.ts';
-import { rootName } from '../../../registry/etcd-roles/wanted-access.ts';
-import type { DatacenterRecord } from '../../../registry/model/datacenter-record.ts';
-import { parseDatacenter } from '../../../registry/model/datacenter-record.ts';
-import type { CoreRecord, HostRecord, RemovalRecord, TokenRecord } from '../../../registry/model/join-records.ts';
+import type { Authority } from '../../../access/credentials/authority.ts';
+import { digestOf } from '../../../access/credentials/authority.ts';
+import type { CoreRecord, HostRecord, RemovalRecord, TokenRecord } from '../../../access/credentials/join-records.ts';
 import {
   coreRecordKey,
   hostRecordKey,
   parseJoinRecord,
   removalKey,
   tokenRecordKey,
-} from '../../../registry/model/join-records.ts';
+} from '../../../access/credentials/join-records.ts';
+import { rootName } from '../../../access/etcd-roles/wanted-access.ts';
+import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { prefixRange } from '../../../common/client/prefix-range.ts';
+import * as m from '../../../common/wire/api/generated/messages.ts';
+import type { DatacenterRecord } from '../../../registry/model/datacenter-record.ts';
+import { parseDatacenter } from '../../../registry/model/datacenter-record.ts';
 import { authorityKey, datacentersPrefix, hostsPrefix, servicesPrefix } from '../../../registry/model/key-kinds.ts';
 import { nodeKey } from '../../../registry/model/key-layout.ts';
 import { demand } from '../journal.ts';

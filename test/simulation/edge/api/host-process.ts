@@ -1,6 +1,7 @@
-// Puts together the process of a host with its HTTP API, as registry/start-roles.ts and agent/main.ts
+// Puts together the process of a host with its HTTP API, as edge/start-roles.ts and agent/main.ts
 // do with real sockets and files. No other file of this directory knows the product's constructors.
 
+import { HostAcls } from '../../../../access/acl/host-acls.ts';
 import { readSettings } from '../../../../agent/agent-settings.ts';
 import { ProbeGate } from '../../../../agent/checks/probe-gate.ts';
 import { openDataDirectory } from '../../../../agent/data-directory.ts';
@@ -15,7 +16,6 @@ import { chosenAddress } from '../../../../common/client/host-address.ts';
 import { defaultValues } from '../../../../common/config/load-options.ts';
 import { MetricsRegistry } from '../../../../common/metrics/metrics.ts';
 import { memoryInUse } from '../../../../common/metrics/process-metrics.ts';
-import { HostAcls } from '../../../../registry/acl/host-acls.ts';
 import { registryDefaults } from '../../../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../../../registry/host-registry.ts';
 import type { Probes } from '../../../../registry/keeper/probe-queue.ts';

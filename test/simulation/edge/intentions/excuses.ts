@@ -1,5 +1,5 @@
 // Every exception that the invariants of intentions make, with the share that it may excuse.
-// The section "Limits" of registry/intentions/DESIGN.md describes them for users.
+// The section "Limits" of network/intentions/DESIGN.md describes them for users.
 
 import { excusesFor } from '../../excuse-counts.ts';
 import { intentionRules } from './rules.ts';

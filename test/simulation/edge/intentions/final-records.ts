@@ -1,6 +1,6 @@
 // What the store and the kernels must have once the faults are over, and no port lingers any more.
 
-import { type GuardRecords, unconfirmedNodes } from '../../../../registry/intentions/review.ts';
+import { type GuardRecords, unconfirmedNodes } from '../../../../network/intentions/review.ts';
 import type { DeclaredCaller } from '../../../../registry/model/guard-records.ts';
 import { demand } from '../../journal.ts';
 import type { GuardedHost } from './guarded-host.ts';

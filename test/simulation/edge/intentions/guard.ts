@@ -1,7 +1,7 @@
 // A guard and its kernel. The kernel keeps its plan when the host or the guard ends, and gets the saved
 // plan at a boot. Its verdicts are those of the product, which another test compares with a real kernel.
 
-import type { GuardLink } from '../../../../registry/intentions/host-intentions.ts';
+import type { GuardLink } from '../../../../network/intentions/host-intentions.ts';
 import {
   checkedPlan,
   digestOf,
@@ -10,8 +10,8 @@ import {
   type GuardStatus,
   type Plan,
   type Sender,
-} from '../../../../registry/intentions/plan.ts';
-import { Verdicts } from '../../../../registry/intentions/verdict.ts';
+} from '../../../../network/intentions/plan.ts';
+import { Verdicts } from '../../../../network/intentions/verdict.ts';
 import type { Place } from '../../../../registry/model/guard-records.ts';
 import type { SimProcess } from '../../process.ts';
 import type { Site } from '../machine.ts';

@@ -7,7 +7,7 @@ import type { Random } from '../../../../common/runtime/random.ts';
 import { type RequestOp, TxnRequest } from '../../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../../common/wire/api/generated/service.ts';
 import { get, put, remove } from '../../../../common/wire/api/txn.ts';
-import { type GuardRecords, guardRecordsOf, unconfirmedNodes } from '../../../../registry/intentions/review.ts';
+import { type GuardRecords, guardRecordsOf, unconfirmedNodes } from '../../../../network/intentions/review.ts';
 import type { Intention, StoredIntention } from '../../../../registry/model/intention.ts';
 import { intentionsPrefix } from '../../../../registry/model/key-kinds.ts';
 import { pick } from '../api/world.ts';

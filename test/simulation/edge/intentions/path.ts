@@ -1,7 +1,7 @@
 // The way of one program to one port: what the kernels and the proxy do with its connection, and on which
 // grounds an intention allows it. The grounds follow from the manual, and use nothing of the product.
 
-import type { Sender } from '../../../../registry/intentions/plan.ts';
+import type { Sender } from '../../../../network/intentions/plan.ts';
 import type { Intention } from '../../../../registry/model/intention.ts';
 import type { GuardedHost } from './guarded-host.ts';
 import { hostUser, networks, outsiders, users } from './rules.ts';

@@ -2,7 +2,7 @@
 // the faults of the edge and those of guards. Then there is time to heal, and time in which nothing may happen.
 
 import { type Random, seededRandom } from '../../../../common/runtime/random.ts';
-import { lingerMs } from '../../../../registry/intentions/port-claims.ts';
+import { lingerMs } from '../../../../network/intentions/port-claims.ts';
 import { sightingStepMs } from '../../../../registry/model/guard-records.ts';
 import type { ExcuseCounts } from '../../excuse-counts.ts';
 import { demand, Journal } from '../../journal.ts';

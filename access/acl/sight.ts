@@ -1,0 +1,51 @@
+// What a token lets its holder see of instances, as a part of a question to the resolver. So failover and
+// zones count only the instances that the client may get. Pure.
+
+import type { Catalog } from '../../registry/catalog/catalog.ts';
+import { labelOfService } from '../../registry/model/dns-label.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { shownNodeOf } from '../../registry/model/node.ts';
+import { givenNameOf, serviceNames } from '../../registry/model/service-name.ts';
+import { narrowed, type Selector } from '../../registry/resolve/selector.ts';
+import type { Access } from './access.ts';
+import { type Need, Rights, type Rules, toRead, toReadAny } from './rights.ts';
+
+const noRights = new Rights([]);
+
+/** The rules that are enforced, if they hide anything here, in `asked`, or in a datacenter that the catalog knows. */
+export function limitsOf(
+  { isEnforced, rules = noRights }: Access,
+  { routing }: Catalog,
+  asked?: string,
+): Rules | undefined {
+  if (!isEnforced) return undefined;
+  return [undefined, asked, ...routing.datacenters.keys()].every((it) => rules.showsAll(it)) ? undefined : rules;
+}
+
+export function seesNothing(rules: Rules): boolean {
+  return ![toReadAny('service'), toReadAny('node')].every((need) => rules.decide(need).isAllowed);
+}
+
+/**
+ * The names that rules are about, for a name as a client or a metric spells it: those with which the instances
+ * of that service were registered.
+ */
+export function registeredNames(catalog: Catalog, name: string): readonly string[] {
+  const members =
+    catalog
+      .service(labelOfService(serviceNames(name).service))
+      ?.whole()
+      .members() ?? [];
+  const names = new Set(Array.from(members, ({ instance }) => givenNameOf(instance)));
+  return names.size === 0 || names.has(name) ? [name] : [...names];
+}
+
+export function toSee(instance: Instance, datacenter?: string): readonly Need[] {
+  return [toRead('service', givenNameOf(instance), datacenter), toRead('node', shownNodeOf(instance), datacenter)];
+}
+
+export function seenWith(selector: Selector, rules: Rules): Selector {
+  return narrowed(selector, `rights ${rules.digest}`, (instance, datacenter) =>
+    toSee(instance, datacenter).every((need) => rules.decide(need).isAllowed),
+  );
+}

@@ -1,0 +1,81 @@
+// The three named roles of people, as permissions on keys. A user has them as roles of etcd, and a link to
+// the dashboard by their names, so they mean the same on the page and on the command line. Pure.
+//
+//     viewer   operator   operator:web   editor:app/   editor:/config/   editor:*
+
+import { treeOf } from '../../registry/kv/kept-records.ts';
+import { drainedPrefix } from '../../registry/model/drained-instances.ts';
+import { guardPrefix } from '../../registry/model/guard-records.ts';
+import * as kinds from '../../registry/model/key-kinds.ts';
+import { policyName } from '../../registry/model/routing-keys.ts';
+import type { Parsed } from '../../registry/model/routing-value.ts';
+import { serviceNames } from '../../registry/model/service-name.ts';
+import { below, only, readBelow, type WantedAccess, type WantedPermission } from './wanted-access.ts';
+
+const rolePrefix = 'rollcall-';
+const roleCharsMax = 300;
+
+/**
+ * Whole areas, so that a new kind of key needs no new grant. Of `routing/`, only single kinds: some
+ * have secrets, and etcd cannot hide a field.
+ */
+export const viewedPrefixes: readonly string[] = [
+  ...['services/', 'nodes/', 'registry/', 'journal/', 'answering/', 'usage/'].map((area) => kinds.defaultPrefix + area),
+  kinds.policiesPrefix(),
+  kinds.rulesPrefix(),
+  kinds.intentionsPrefix(),
+  guardPrefix,
+];
+
+/** `foreignPrefixes` are those of other systems' layouts. */
+export function permissionsOfRole(role: string, foreignPrefixes: readonly string[] = []): Parsed<WantedPermission[]> {
+  const viewer = [...[...viewedPrefixes, ...foreignPrefixes].map(readBelow), below(kinds.looksPrefix())];
+  const operator = [...viewer, below(`${kinds.notesPrefix()}cli-`)];
+  if (role === 'viewer') return { value: viewer };
+  if (role === 'operator') {
+    const written = [drainedPrefix(), kinds.drainedNodesPrefix(), kinds.rulesPrefix()].map(below);
+    // A role has one permission for each range.
+    return { value: [...operator.filter(({ key }) => key.toString() !== kinds.rulesPrefix()), ...written] };
+  }
+  const [, name, scope] = (role.length <= roleCharsMax && /^(operator|editor):(\P{C}+)$/u.exec(role)) || [];
+  if (scope === undefined) return { problem: 'expected viewer, operator, operator:SERVICE or editor:PREFIX' };
+  if (name === 'editor') return editorOf(scope);
+  if (/[*,]/.test(scope)) return { problem: 'name one service in each role, or write "operator" for all' };
+  const { service } = serviceNames(scope);
+  return { value: [...operator, below(drainedPrefix(service)), only(kinds.rulesPrefix() + policyName(service))] };
+}
+
+/** No key of Consul's KV begins with a slash. */
+function editorOf(prefix: string): Parsed<WantedPermission[]> {
+  // With the earlier values, so that the editor's commands can purge them.
+  const editing = (keys: string): Parsed<WantedPermission[]> => ({
+    value: [keys, treeOf(Buffer.from(keys))].map(below),
+  });
+  if (prefix === '*') return editing(kinds.dataPrefix);
+  if (prefix.endsWith('*')) return { problem: 'a prefix needs no "*" at its end' };
+  if (!prefix.startsWith('/')) return editing(kinds.dataPrefix + prefix);
+  const isOurs = kinds.ownPrefixes.some((own) => own.startsWith(prefix) || prefix.startsWith(own));
+  return isOurs ? { problem: "this prefix has Rollcall's own keys" } : editing(prefix);
+}
+
+/** The name that a role has in etcd. */
+export const storedRole = (role: string): string => rolePrefix + role;
+
+/** The reverse of `storedRole`. Undefined for other roles of etcd. */
+export function namedRole(stored: string): string | undefined {
+  const role = stored.slice(rolePrefix.length);
+  return stored.startsWith(rolePrefix) && 'value' in permissionsOfRole(role) ? role : undefined;
+}
+
+/** A role that this release does not know gives nothing. Without a `user`, the roles are only created. */
+export function peopleAccess(
+  roles: readonly string[],
+  foreignPrefixes: readonly string[],
+  user?: string,
+): WantedAccess {
+  const known = roles.flatMap((role) => {
+    const parsed = permissionsOfRole(role, foreignPrefixes);
+    return 'value' in parsed ? [[storedRole(role), parsed.value] as const] : [];
+  });
+  return { roles: new Map(known), users: user === undefined ? [] : known.map(([role]) => ({ name: user, role })) };
+}

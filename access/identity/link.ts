@@ -1,0 +1,145 @@
+// Decides what the link to another datacenter asks there, what it gets, and what this cluster tells its hosts.
+// Only core nodes have the key that renews the link. Hosts get a key that follows from it, and another one
+// after each removal of a machine, so that machine cannot read the other datacenter either. Pure.
+
+import { createHash, createPublicKey, X509Certificate } from 'node:crypto';
+import { validityOf } from '../../common/tls/validity.ts';
+import type { DatacenterRecord, LinkAccess } from '../../registry/model/datacenter-record.ts';
+import { datacenterLimits } from '../../registry/model/datacenter-record.ts';
+import { dnsLabel } from '../../registry/model/dns-label.ts';
+import { expulsionKey } from '../../registry/model/key-kinds.ts';
+import { digestsIn, keyDigest } from '../credentials/authority.ts';
+import type { Question } from '../credentials/join-client.ts';
+import type { HostRecord, LinkRecord } from '../credentials/join-records.ts';
+import { hostRecordKey, linkKey } from '../credentials/join-records.ts';
+import type { HostAnswer, ReaderRequest } from '../credentials/join-routes.ts';
+import { JoinRefused, joinPaths } from '../credentials/join-routes.ts';
+import type { JoinToken } from '../credentials/join-token.ts';
+import { endpointsOf, endpointUrl } from '../credentials/machine-files.ts';
+import { keyOfLink } from '../credentials/shared-key.ts';
+import type { HostCase, HostStep, Received } from './host-case.ts';
+import { belongsToOther, claimOf, clearingOf, isValid, termsOf } from './host-case.ts';
+import { judgeToken } from './judge-token.ts';
+import type { Change } from './known-records.ts';
+
+function derived(secret: string, purpose: string): string {
+  return createHash('sha256').update(`${purpose} ${secret}`).digest('hex').slice(0, 32);
+}
+
+/** The same token and cluster give the same link, so the command can be repeated. */
+export function newLink(
+  token: JoinToken,
+  own: { readonly cluster: string; readonly datacenter: string },
+  hasOwnUrls: boolean,
+): LinkRecord {
+  const secret = derived(token.secret, own.cluster);
+  const node =
+    dnsLabel(own.datacenter, datacenterLimits.nameOctets) + linkSuffix(keyDigest(createPublicKey(keyOfLink(secret))));
+  return { node, secret, hasOwnUrls };
+}
+
+/** `expulsion` is the revision of that key. */
+export function linkQuestion(
+  link: LinkRecord,
+  expulsion: number,
+  way: { readonly urls: readonly string[]; readonly trust: JoinToken | LinkAccess; readonly keepsFormer?: boolean },
+): Question {
+  const { keepsFormer, trust } = way;
+  const delegate = String(
+    createPublicKey(keyOfLink(hostsSecret(link, expulsion))).export({ type: 'spki', format: 'pem' }),
+  );
+  const isToken = 'endpoints' in trust;
+  const body: ReaderRequest = {
+    node: link.node,
+    delegate,
+    keepsFormer,
+    ...(isToken ? { secret: trust.secret } : { uses: trust.signer }),
+  };
+  const key = keyOfLink(link.secret);
+  return {
+    endpoints: endpointsOf(way.urls),
+    trust: isToken ? trust : trust.trusted,
+    key,
+    path: joinPaths.reader,
+    body,
+  };
+}
+
+function hostsSecret({ salt = '', secret }: LinkRecord, expulsion: number): string {
+  return derived(secret, `${salt}${expulsion}`);
+}
+
+/** Notes who can know the key of the hosts, and replaces that key if one of them is gone. `salt` is random. */
+export function linkUpdate(
+  name: string,
+  link: LinkRecord,
+  knownTo: readonly string[],
+  salt: string,
+): Change | undefined {
+  if (link.knownTo?.every((each) => knownTo.includes(each)) !== true) {
+    return { writes: { [linkKey(name)]: { ...link, knownTo, salt }, [expulsionKey]: {} } };
+  }
+  return link.knownTo.length === knownTo.length ? undefined : { writes: { [linkKey(name)]: { ...link, knownTo } } };
+}
+
+/** The record after this answer; `before` itself if that is still right, because hosts reconnect at each change. */
+export function linkedRecord(
+  before: DatacenterRecord,
+  { link, expulsion, answer, nowMs }: { link: LinkRecord; expulsion: number; answer: HostAnswer; nowMs: number },
+): DatacenterRecord {
+  const { certificate, clusterId = '', signer, trusted } = answer;
+  const members = answer.endpoints.map(endpointUrl).sort().slice(0, datacenterLimits.urls);
+  const urls = link.hasOwnUrls || members.length === 0 ? before.urls : members;
+  const after = {
+    ...before,
+    urls,
+    clusterId,
+    link: { secret: hostsSecret(link, expulsion), certificate, signer, trusted },
+  };
+  const terms = (record: DatacenterRecord): string =>
+    JSON.stringify([
+      record.urls,
+      record.clusterId,
+      record.link?.secret,
+      record.link?.signer,
+      digestsIn(record.link?.trusted ?? ''),
+    ]);
+  if (terms(before) !== terms(after)) return after;
+  const { startMs, endMs } = validityOf(new X509Certificate(before.link!.certificate));
+  return nowMs >= startMs && nowMs < (startMs + endMs) / 2 ? before : after;
+}
+
+/** The link of another datacenter is a host that only reads. `delegate` is the digest of the key in its request. */
+export function admitReader(
+  { nowMs, records, signer }: Pick<HostCase, 'records' | 'signer' | 'nowMs'>,
+  request: Received<ReaderRequest>,
+  delegate: string,
+): HostStep {
+  const { key, node, secret, uses = signer } = request;
+  const link = records.hosts.get(node);
+  if (link?.key === key && link.delegate !== undefined) {
+    const former = link.delegate === delegate ? link.formerDelegate : link.delegate;
+    const formerDelegate = request.keepsFormer ? former : undefined;
+    if (link.delegate === delegate && link.formerDelegate === formerDelegate && link.signer === uses)
+      return { sign: link };
+    return { writes: { [hostRecordKey(node)]: { ...link, delegate, formerDelegate, signer: uses } } };
+  }
+  if (secret === undefined) throw new JoinRefused('the token of this link was revoked; it needs a new one', 'removed');
+  const token = judgeToken(records, secret, { ...request, kind: 'host' }, nowMs);
+  if (!isValid(token)) throw token;
+  if (token.record.isReader !== true)
+    throw new JoinRefused('a link needs a token of "rollcall join-token create --reader"');
+  // Its name follows from its key, so it can take that of no host.
+  if (link !== undefined || !node.endsWith(linkSuffix(key))) throw belongsToOther(node, node);
+  const clearing = clearingOf(records, node);
+  if (clearing !== undefined) return clearing;
+  const host: HostRecord = { key, signer, ...termsOf(token), joinedMs: nowMs, delegate };
+  return {
+    writes: { ...claimOf(node, host), ...token.spending },
+    line: ['a datacenter has been linked', { node, tokenId: token.id }],
+  };
+}
+
+function linkSuffix(key: string): string {
+  return `-link-${key.slice(0, 12)}`;
+}

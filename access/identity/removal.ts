@@ -1,0 +1,119 @@
+// Decides what is written when a host loses its name, and which keys are then deleted. The record of the
+// host and that of the removal are exchanged in one step, so whoever finds the second can finish the work. Pure.
+
+import type { KeyRange } from '../../common/client/prefix-range.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { KeyKind } from '../../registry/model/key-kinds.ts';
+import {
+  allDrainedPrefix,
+  allFailedPrefix,
+  allHeldPrefix,
+  departureKey,
+  drainedNodesPrefix,
+  expulsionKey,
+  failedNodesPrefix,
+  keyKinds,
+  leasesPrefix,
+  ownKeys,
+  servicesPrefix,
+} from '../../registry/model/key-kinds.ts';
+import { nodeKey } from '../../registry/model/key-layout.ts';
+import type { RemovalRecord } from '../credentials/join-records.ts';
+import { hostRecordKey, removalKey, tokenRecordKey } from '../credentials/join-records.ts';
+import { closingUse } from './judge-token.ts';
+import type { Change, KnownRecords } from './known-records.ts';
+import { claimKey, claimOfKey, foldedName } from './known-records.ts';
+
+/** The host's access ends with this change. `records` must have its record and its token. */
+export function removal(
+  records: KnownRecords,
+  node: string,
+  cause: RemovalRecord['cause'],
+  nowMs: number,
+): Change['writes'] {
+  const host = records.hosts.get(node);
+  const isClaimed = records.claims.get(foldedName(node))?.node === node;
+  return {
+    [hostRecordKey(node)]: undefined,
+    [removalKey(node)]: { key: host?.key ?? '', cause, atMs: nowMs } satisfies RemovalRecord,
+    ...(isClaimed && { [claimKey(node)]: undefined }),
+    ...(host !== undefined && { [claimOfKey(host.key)]: undefined }),
+    ...(cause !== 'renamed' && { [cause === 'forgotten' ? expulsionKey : departureKey]: {} }),
+    ...(host !== undefined && cause !== 'renamed' && closingUse(records, host)),
+  };
+}
+
+/**
+ * The hosts that `node forget` means by a name: the one that has it, or else those that have had it. `others`
+ * have had it too, or have the same key, which only 0.3.0 has allowed.
+ */
+export function hostsCalled(records: KnownRecords, node: string): { meant: readonly string[]; others: string[] } {
+  const holders = records.hosts.has(node)
+    ? [node]
+    : records.namesakes(node).filter((name) => name.toLowerCase() === node.toLowerCase());
+  const former = [...records.hosts].flatMap(([name, { formerNames = [] }]) =>
+    formerNames.some((each) => each.name.toLowerCase() === node.toLowerCase()) ? [name] : [],
+  );
+  const meant = holders.length > 0 ? holders : former;
+  const twins = meant.flatMap((name) => records.namesOfKey(records.hosts.get(name)!.key));
+  return { meant, others: [...new Set([...former, ...twins])].filter((name) => !meant.includes(name)) };
+}
+
+/** The token is the only credential of a sync or a link, so their access ends with it. Hosts stay. */
+export function revocation(records: KnownRecords, id: string, nowMs: number): Change['writes'] {
+  const token = records.tokens.get(id)!;
+  // A sync has the keys of links, and so have ephemeral hosts that have just left.
+  const expels = token.sync !== undefined || token.forgetAfterMs !== undefined;
+  const writes = { [tokenRecordKey(id)]: { revokedMs: nowMs, ...token }, ...(expels && { [expulsionKey]: {} }) };
+  for (const node of dependents(records, id)) {
+    // The instances of a sync stay for a successor with a new token.
+    Object.assign(
+      writes,
+      token.isReader ? removal(records, node, 'forgotten', nowMs) : { [hostRecordKey(node)]: undefined },
+    );
+  }
+  return writes;
+}
+
+/** The syncs and links that have access by this token. */
+export function dependents(records: KnownRecords, id: string): string[] {
+  const { isReader, sync } = records.tokens.get(id) ?? {};
+  if (sync === undefined && isReader !== true) return [];
+  return [...records.hosts].flatMap(([node, { tokenId }]) => (tokenId === id ? [node] : []));
+}
+
+/**
+ * What a host of this name could write, with the instances first. Its lease records are missing: they go last,
+ * together with the leases. If it is gone for good, the ranges include what others have written about it.
+ */
+export function leftBehind(node: string, services: readonly string[], cause: RemovalRecord['cause']): KeyRange[] {
+  const isWritten = ({ writers }: KeyKind): boolean => writers.includes('agent') || writers.includes('guard');
+  const isDrain = ({ prefix }: KeyKind): boolean => prefix === allDrainedPrefix();
+  const isGone = cause === 'forgotten' || cause === 'ephemeral';
+  const kinds = keyKinds.filter(
+    (kind) =>
+      isWritten(kind) && kind.rest.includes('NODE') && kind.prefix !== leasesPrefix() && (isGone || !isDrain(kind)),
+  );
+  const own = (kind: KeyKind): KeyRange[] =>
+    kind.rest.includes('SERVICE') ? services.map((service) => ownKeys(kind, node, service)) : [ownKeys(kind, node)];
+  const written = kinds
+    .toSorted((a, b) => Number(b.prefix === servicesPrefix()) - Number(a.prefix === servicesPrefix()))
+    .flatMap(own);
+  // A successor decides about the holds of its name, as after a restart.
+  if (cause === 'replaced') return written;
+  const one = (key: string): KeyRange => ({ key: Buffer.from(key), rangeEnd: Buffer.alloc(0) });
+  const kept = services.flatMap((service) =>
+    [allHeldPrefix(), allFailedPrefix()].map((prefix) => `${prefix}${service}/${node}~`),
+  );
+  const marks = cause === 'ephemeral' ? [one(drainedNodesPrefix() + node)] : [];
+  return [...written, ...kept.map((prefix) => prefixRange(prefix)), one(failedNodesPrefix() + node), ...marks];
+}
+
+export function expiry(records: KnownRecords, node: string, why: string, nowMs: number): Change {
+  return {
+    writes: removal(records, node, 'ephemeral', nowMs),
+    absent: [nodeKey(node)],
+    line: [`a host has been removed: ${why}`, { node }],
+    note: { node, why },
+  };
+}

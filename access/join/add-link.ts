@@ -1,0 +1,57 @@
+// Joins another datacenter with a token for readers, and stores the link. From then on, the leader of this
+// cluster keeps it valid.
+
+import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
+import type { DatacenterRecord } from '../../registry/model/datacenter-record.ts';
+import { formatDatacenter } from '../../registry/model/datacenter-record.ts';
+import { authorityKey, datacentersPrefix, expulsionKey } from '../../registry/model/key-kinds.ts';
+import { digestOf } from '../credentials/authority.ts';
+import { askCluster } from '../credentials/join-client.ts';
+import type { JoinEnvironment } from '../credentials/join-exchange.ts';
+import { linkKey } from '../credentials/join-records.ts';
+import type { HostAnswer } from '../credentials/join-routes.ts';
+import type { JoinToken } from '../credentials/join-token.ts';
+import { endpointUrl } from '../credentials/machine-files.ts';
+import { linkedRecord, linkQuestion, newLink } from '../identity/link.ts';
+import { changeRecords } from './end-access.ts';
+import type { JoinStore } from './join-store.ts';
+
+export interface WantedLink {
+  /** Its `urls` are empty unless the operator has given some. */
+  readonly datacenter: DatacenterRecord;
+  readonly own: { readonly cluster: string; readonly datacenter: string };
+  readonly token: JoinToken;
+  /** Rejects if the record must not be stored. */
+  readonly check: (record: DatacenterRecord) => Promise<void>;
+}
+
+/** Resolves with the record that hosts get. */
+export async function addLink(
+  store: JoinStore,
+  { check, datacenter, own, token }: WantedLink,
+  environment: JoinEnvironment,
+): Promise<DatacenterRecord> {
+  const { name, urls } = datacenter;
+  const link = { ...newLink(token, own, urls.length > 0), knownTo: await readKnownTo(store) };
+  const key = datacentersPrefix() + name;
+  const expulsion = (await store.read([expulsionKey])).revisionOf(expulsionKey);
+  const way = { urls: link.hasOwnUrls ? urls : token.endpoints.map(endpointUrl), trust: token };
+  const answer = await askCluster<HostAnswer>(linkQuestion(link, expulsion, way), environment);
+  const record = linkedRecord(
+    { ...datacenter, urls: way.urls },
+    { link, expulsion, answer, nowMs: environment.clock.wallMs() },
+  );
+  await check(record);
+  await changeRecords(store, [key, linkKey(name)], () => ({
+    writes: { [key]: JSON.parse(formatDatacenter(record)), [linkKey(name)]: link },
+  }));
+  return record;
+}
+
+/** The present value for `LinkRecord.knownTo`. */
+export async function readKnownTo(store: JoinStore): Promise<readonly string[]> {
+  const { authority } = await store.read([authorityKey]);
+  const { members } = await store.service.memberList(MemberListRequest.create(), store.call());
+  const trusted = authority?.lineage.slice(0, authority.trusted) ?? [];
+  return [...members.map(({ id }) => id.toString(16)), ...trusted.map(digestOf)];
+}

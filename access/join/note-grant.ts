@@ -1,0 +1,19 @@
+// Records what an operator grants to a joined host, so that another token does not take it away.
+
+import { unless } from '../../common/wire/api/errors.ts';
+import type { HostRights } from '../credentials/join-records.ts';
+import { hostRecordKey } from '../credentials/join-records.ts';
+import { combined } from '../identity/host-rights.ts';
+import type { Change, KnownRecords } from '../identity/known-records.ts';
+import { changeRecords } from './end-access.ts';
+import type { JoinStore } from './join-store.ts';
+
+/** `rights.services` are names. Does nothing for a host that has not joined. */
+export async function noteGrant(store: JoinStore, node: string, rights: HostRights): Promise<void> {
+  const decide = ({ hosts }: KnownRecords): Change | undefined => {
+    const host = hosts.get(node);
+    return host && { writes: { [hostRecordKey(node)]: { ...host, granted: combined(host.granted, rights) } } };
+  };
+  // A full cluster still changes roles, and the role shows most grants by itself.
+  await unless(['noSpace'], () => changeRecords(store, [hostRecordKey(node)], decide));
+}

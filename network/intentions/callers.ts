@@ -1,0 +1,89 @@
+// Which programs of a machine are which caller: from the setting `--callers`, and from containers. Pure.
+//
+//     billing=alice,billing=1002,batch=172.17.0.2,report
+
+import { canonicalAddress } from '../../common/host/network.ts';
+import { grouped } from '../../common/runtime/grouped.ts';
+import { UsageError } from '../../common/runtime/role.ts';
+import { labelOfService, quoted } from '../../registry/model/dns-label.ts';
+import { type DeclaredCaller, sightingKeptMs } from '../../registry/model/guard-records.ts';
+import type { Offer } from './port-claims.ts';
+
+const settingsMax = 256;
+/** Longer than a sighting lasts, and than the pause of a daily job. */
+export const departedKeptMs = 2 * sightingKeptMs;
+const departedMax = 100;
+
+/** With neither a user nor an address, it is the whole machine. */
+export interface CallerSetting {
+  readonly name: string;
+  readonly user?: string;
+  readonly address?: string;
+}
+
+/** A running container that has a network of its own. */
+export interface GuardedContainer {
+  readonly addresses: readonly string[];
+  /** Other machines see these addresses, instead of that of the host. */
+  readonly isRouted: boolean;
+  /** The labels of its `SERVICE_NAME` settings. */
+  readonly callers: readonly string[];
+  /** The ports that lead to its services, besides the registered ones. */
+  readonly offers: readonly Offer[];
+}
+
+/** Throws a UsageError. */
+export function parseCallers(texts: readonly string[]): CallerSetting[] {
+  if (texts.length > settingsMax) throw new UsageError(`--callers: at most ${settingsMax} entries are possible`);
+  return texts.map((text) => {
+    const [given = '', program, rest] = text.split('=').map((part) => part.trim());
+    const [name, address] = [labelOfService(given), canonicalAddress(program ?? '')];
+    const isProgram = program === undefined || address !== undefined || /^\w[\w.@$-]*$/.test(program);
+    if (!/^\w[\w./-]*$/.test(given) || !isProgram || rest !== undefined) {
+      throw new UsageError(`--callers: expected NAME, NAME=USER or NAME=ADDRESS, got ${quoted(text)}`);
+    }
+    if (program === undefined) return { name };
+    return address === undefined ? { name, user: program } : { name, address };
+  });
+}
+
+/** A caller whose last container has ended. It stays declared, so receivers need not learn of each run of a job. */
+export interface DepartedCaller {
+  readonly name: string;
+  readonly goneMs: number;
+}
+
+export function departedCallers(
+  last: readonly DepartedCaller[],
+  { after, before }: Record<'after' | 'before', readonly GuardedContainer[]>,
+  nowMs: number,
+): DepartedCaller[] {
+  const running = new Set(after.flatMap(({ callers }) => callers));
+  const all = [...last, ...distinct(before.flatMap(({ callers }) => callers)).map((name) => ({ name, goneMs: nowMs }))];
+  return all.filter(({ goneMs, name }) => !running.has(name) && nowMs - goneMs < departedKeptMs).slice(-departedMax);
+}
+
+/** One entry for each name, in order. */
+export function declaredCallers(
+  settings: readonly DeclaredCaller[],
+  containers: readonly GuardedContainer[],
+): DeclaredCaller[] {
+  const ofContainers = containers.flatMap(({ addresses, callers }) =>
+    callers.map((name): DeclaredCaller => ({ name, isWhole: false, users: [], containers: addresses })),
+  );
+  const merged = Array.from(
+    grouped([...settings, ...ofContainers], ({ name }) => name),
+    ([name, parts]) => ({
+      name,
+      isWhole: parts.some(({ isWhole }) => isWhole),
+      users: distinct(parts.flatMap(({ users }) => users)),
+      containers: distinct(parts.flatMap((part) => part.containers)),
+    }),
+  );
+  return merged.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Without repetitions, and in an order that depends only on the values. */
+export function distinct<T extends number | string>(values: Iterable<T>): T[] {
+  return [...new Set(values)].sort();
+}

@@ -1,0 +1,72 @@
+// Adapter: loads the guard's table with `nft`, finds out whether the kernel still has it, and reads
+// what its rules have noted.
+
+import { canonicalAddress } from '../../../common/host/network.ts';
+import { grouped } from '../../../common/runtime/grouped.ts';
+import { askNft, type ListedTable, listTable, loadScript } from '../../nft/nft.ts';
+import type { Door, Knock, Sender } from '../plan.ts';
+import { notedSeconds, notesOf, portsOf, type Ruleset, scriptOf, sendersMax, table } from './ruleset.ts';
+
+/** The objects of libnftables-json(5), as far as they are used. */
+interface Listed {
+  readonly set?: { readonly name: string; readonly elem?: readonly { readonly elem: Element }[] };
+}
+
+interface Element {
+  readonly val: Sender | { readonly concat: readonly Sender[] };
+  /** In seconds. */
+  readonly expires?: number;
+}
+
+/** Resolves with false if the kernel has these rules already. If it rejects, the kernel keeps what it had. */
+export async function ensureRuleset(ruleset: Ruleset): Promise<boolean> {
+  const listed = await listTable(table);
+  if (isSame(ruleset, listed)) return false;
+  // Somebody else may have changed the table in a way that only its deletion undoes.
+  await loadScript(scriptOf(ruleset, listed)).catch(() => loadScript(scriptOf(ruleset)));
+  return true;
+}
+
+export async function hasRuleset(ruleset: Ruleset): Promise<boolean> {
+  return isSame(ruleset, await listTable(table));
+}
+
+/** A firewall that was saved with an earlier plan brings that back, or adds its rules a second time. */
+function isSame({ chains }: Ruleset, listed: ListedTable | undefined): boolean {
+  if (chains.size === 0) return listed === undefined;
+  if (listed === undefined || listed.isDormant) return false;
+  const { rules } = listed;
+  return rules.includes(chains.get('plan_digest')![0]!) && rules.length === [...chains.values()].flat().length;
+}
+
+/** The refused senders at the doors whose ports have had one within `withinMs`. */
+export async function readKnocks(doors: readonly Door[], withinMs: number): Promise<Knock[]> {
+  const ageOf = ({ expires = 0 }: Element): number => Math.max(0, notedSeconds - expires - 1) * 1_000;
+  const knocks: Knock[] = [];
+  const ages = new Map((await elementsOf('knocked')).map((each) => [each.val, ageOf(each)]));
+  for (const [door, same] of grouped(doors, ({ id }) => id)) {
+    const ageMs = Math.min(...portsOf(same).flatMap((port) => ages.get(port) ?? []));
+    for (const name of ageMs < withinMs ? notesOf(door) : []) {
+      const senders = await elementsOf(name);
+      for (const each of senders) knocks.push({ door, sender: senderOf(each.val as Sender), ageMs: ageOf(each) });
+      if (senders.length >= sendersMax) knocks.push({ door, ageMs });
+    }
+  }
+  return knocks;
+}
+
+/** The connections whose guarded port is that of their client, each as `SERVER SERVER_PORT CLIENT_PORT`. */
+export async function readAnswered(): Promise<Set<string>> {
+  const elements = [...(await elementsOf('answers_ip')), ...(await elementsOf('answers_ip6'))];
+  return new Set(elements.flatMap(({ val }) => (typeof val === 'object' ? val.concat.map(senderOf).join(' ') : [])));
+}
+
+function senderOf(value: Sender): Sender {
+  return typeof value === 'number' ? value : (canonicalAddress(value) ?? value);
+}
+
+async function elementsOf(name: string): Promise<Element[]> {
+  const text = await askNft('--json', 'list', 'set', table, name);
+  const listed = text === undefined ? [] : (JSON.parse(text) as { nftables: Listed[] }).nftables;
+  return listed.flatMap(({ set }) => set?.elem?.map(({ elem }) => elem) ?? []);
+}

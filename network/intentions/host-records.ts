@@ -1,0 +1,55 @@
+// What a host tells the cluster and its operators about intentions. Pure.
+
+import { isIPv4 } from 'node:net';
+import { type CallerRecord, callerKey, type GuardReport } from '../../registry/model/guard-records.ts';
+import { distinct, type GuardedContainer } from './callers.ts';
+import type { Applied } from './host-memory.ts';
+import type { Gathered } from './knowledge.ts';
+import type { MachineFacts } from './make-plan.ts';
+import type { WantedRecord } from './own-records.ts';
+
+/** Places and filters follow from the plan that the kernel has, not from the one that it should have. */
+export function recordsOf(
+  { callers, node, published }: MachineFacts,
+  containers: readonly GuardedContainer[],
+  applied: Applied | undefined,
+): WantedRecord[] {
+  const ofCallers = callers.map(({ name, ...declared }) => {
+    // Without a filter to take its place, the end of the whole machine's admission would cut the programs that stay.
+    const isWhole = declared.isWhole || applied?.wholeCallers?.includes(name) === true;
+    const routed = containers.filter(
+      (container) => container.isRouted && (isWhole || container.callers.includes(name)),
+    );
+    const addresses = distinct([...published, ...routed.flatMap((it) => it.addresses)]).filter((it) => isIPv4(it));
+    const filters = (applied?.filters ?? []).flatMap(({ caller, ...filter }) => (caller === name ? filter : []));
+    const value = JSON.stringify({ addresses, isWhole, filters } satisfies CallerRecord);
+    return { key: callerKey(name, node), value, asOf: filters.length > 0 ? applied?.revision : undefined };
+  });
+  return [...ofCallers, ...(applied?.placeKeys.map((key) => ({ key, value: '', asOf: applied.revision })) ?? [])];
+}
+
+export function problemsOf(
+  { machine, refused }: Gathered,
+  guard: GuardReport['guard'],
+  applied: Applied | undefined,
+): string[] {
+  const problems: string[] = [];
+  const programs = machine.callers.flatMap(({ isWhole, name }) => (isWhole ? [] : name));
+  if (guard === 'away' && (applied?.confirmed.length ?? 0) > 0) {
+    problems.push('its guard does not answer: the last plan stays, but nothing changes or repairs it');
+  }
+  if (guard === 'none' && programs.length > 0) {
+    problems.push(`no guard runs, so these callers are not admitted anywhere: ${programs.join(', ')}`);
+  }
+  const unfiltered = programs.filter((name) => applied?.wholeCallers?.includes(name));
+  if (unfiltered.length > 0) {
+    problems.push(
+      `until its guard has the new plan, these callers are still the whole machine: ${unfiltered.join(', ')}`,
+    );
+  }
+  if (refused.length > 0) problems.push(`its join token does not allow these callers: ${refused.join(', ')}`);
+  for (const { gaps, service } of applied?.confirmed ?? []) {
+    if (gaps.length > 0) problems.push(`cannot guard ${service}: ${gaps.join('; ')}`);
+  }
+  return problems;
+}

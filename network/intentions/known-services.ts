@@ -1,0 +1,138 @@
+// Follows the callers and places of the services that concern one machine. The knowledge of a service
+// changes only as a whole: until all that a new intention needs has been read, the last one counts.
+
+import { type FollowedKeys, type FollowKeysOptions, followKeys } from '../../common/client/follow-keys.ts';
+import { WatchStream } from '../../common/client/watch-stream.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { noNode, parseCallerRecord, parsePlaceName } from '../../registry/model/guard-records.ts';
+import type { StoredIntention } from '../../registry/model/intention.ts';
+import { guardCallersPrefix, guardPlacesPrefix } from '../../registry/model/key-kinds.ts';
+import { lostPlaces, withdrawnPlaces } from './lost-places.ts';
+import {
+  allowedIn,
+  doorId,
+  type KnownCaller,
+  type KnownPlace,
+  type KnownService,
+  type MachineFacts,
+} from './make-plan.ts';
+
+export interface KnownServicesOptions extends TaskEnvironment {
+  readonly service: Service;
+  readonly onChange: () => void;
+}
+
+/** How far the host can rely on what it knows. */
+export interface Circumstances {
+  /** Reads fail or are overdue. */
+  readonly isAway?: boolean;
+  /** The intentions may be older than the places. */
+  readonly isLagging?: boolean;
+  /** The `filtersOf` a plan that an earlier process has left in the kernel. */
+  readonly formerFilters?: readonly number[] | undefined;
+}
+
+export class KnownServices {
+  readonly #options: KnownServicesOptions;
+  readonly #followed = new Map<string, FollowedKeys<unknown>>();
+  /** The prefixes that the latest `update` has needed. */
+  readonly #needed = new Set<string>();
+  #stream: WatchStream | undefined;
+
+  constructor(options: KnownServicesOptions) {
+    this.#options = options;
+  }
+
+  /** Without `isComplete`, some services are missing or are as in `last`. */
+  update(
+    machine: MachineFacts,
+    intentions: ReadonlyMap<string, StoredIntention>,
+    last: readonly KnownService[],
+    { formerFilters = [], isAway = false, isLagging = false }: Circumstances = {},
+  ): { readonly services: readonly KnownService[]; readonly isComplete: boolean } {
+    const here = new Set([...machine.offers, ...machine.claims].map(({ service }) => service));
+    const before = new Map(last.map((known) => [known.service, known]));
+    let isComplete = true;
+    this.#needed.clear();
+    const services = [...intentions.keys()].sort().flatMap((service): KnownService | KnownService[] => {
+      const [intention, known] = [intentions.get(service)!, before.get(service)];
+      const allowed = allowedIn(machine, intention);
+      const asWhole = known?.calledBy ?? (allowed.length > 0 ? 'machine' : undefined);
+      const wasFiltered =
+        formerFilters.length > 0 &&
+        [true, false].some((isEnforced) => formerFilters.includes(doorId(service, 'container', isEnforced)));
+      const calledBy = wasFiltered || allowed.some(({ isWhole }) => !isWhole) ? 'programs' : asWhole;
+      if (calledBy === undefined && !here.has(service)) return [];
+      const placesPrefix = `${guardPlacesPrefix}${service}/${calledBy ? '' : `${machine.node}~`}`;
+      const places = this.#read(placesPrefix, placeOf);
+      const names = here.has(service) ? [...new Set(intention.callers)] : undefined;
+      const lists = names?.map((name) => this.#read(`${guardCallersPrefix}${name}/`, callerOf));
+      if (places !== undefined && !lists?.includes(undefined)) {
+        const denials = this.denialsOf(intention, known);
+        const callers = lists?.flatMap((list, at) => list!.map((it) => afterDenial(it, denials.get(names![at]!))));
+        const clusterId = this.#followed.get(placesPrefix)!.clusterId?.toString(16);
+        places.push(...lostPlaces(known, { clusterId, places }, this.#options.clock.wallMs()));
+        if (isLagging) places.push(...withdrawnPlaces(known, places));
+        return { service, intention, callers, denials: [...denials], calledBy, places, clusterId };
+      }
+      isComplete = false;
+      // A caller that was the whole machine until this start needs its filter at once, or receivers would cut it.
+      const kept = known?.calledBy === undefined ? known : { ...known, calledBy };
+      const isFirstHere = here.has(service) && kept?.callers === undefined;
+      const first = { service, intention, places: [], ...kept, callers: [], isUnread: intention.callers.length > 0 };
+      // No client is sent to an instance before it is guarded, so its port can be closed until its callers are known.
+      return isAway && isFirstHere && first.intention.mode === 'enforce' ? first : (kept ?? []);
+    });
+    this.#dropUnneeded();
+    return { services, isComplete };
+  }
+
+  close(): void {
+    this.#needed.clear();
+    this.#dropUnneeded();
+  }
+
+  private denialsOf({ callers, revision }: StoredIntention, known: KnownService | undefined): Map<string, number> {
+    const before = new Map(known?.denials);
+    const rows = callers.flatMap((name) => {
+      const denial = known?.intention.callers.includes(name) ? before.get(name) : known?.intention.revision;
+      // A restored cluster uses its revisions a second time.
+      return denial !== undefined && denial < revision ? [[name, denial] as const] : [];
+    });
+    return new Map(rows);
+  }
+
+  /** Undefined until the prefix has been read. */
+  #read<T>(prefix: string, parse: FollowKeysOptions<T>['parse']): T[] | undefined {
+    this.#needed.add(prefix);
+    this.#stream ??= new WatchStream(this.#options.service, { ...this.#options, asksProgress: true });
+    const keys = this.#followed.get(prefix) ?? followKeys({ ...this.#options, stream: this.#stream, prefix, parse });
+    this.#followed.set(prefix, keys);
+    return keys.revision > 0 ? ([...keys.values.values()] as T[]) : undefined;
+  }
+
+  #dropUnneeded(): void {
+    for (const [prefix, keys] of this.#followed) {
+      if (this.#needed.has(prefix)) continue;
+      keys.close();
+      this.#followed.delete(prefix);
+    }
+  }
+}
+
+/** A filter from before a revocation may pass programs that are still denied when this caller is allowed again. */
+function afterDenial(caller: KnownCaller, denial = 0): KnownCaller {
+  return caller.revision > denial ? caller : { ...caller, filters: [] };
+}
+
+function callerOf({ modRevision, value }: KeyValue, node: string): KnownCaller {
+  return { ...parseCallerRecord(value), node, revision: modRevision };
+}
+
+function placeOf({ createRevision, key }: KeyValue): KnownPlace | undefined {
+  const place = parsePlaceName(key.toString().split('/').at(-1)!);
+  // No receiver waits for the filter of a place that was left, and any other place replaces it.
+  return place && { ...place, revision: place.node === noNode ? 0 : createRevision };
+}

@@ -1,0 +1,22 @@
+// What the sockets of a machine say about its guarded ports: whose they are, and whether they take UDP. Pure.
+
+import type { Place } from '../../registry/model/guard-records.ts';
+
+export interface Listener extends Place {
+  readonly user: number;
+  readonly isUdp: boolean;
+}
+
+/** The user whose socket gets the TCP connections to this place. */
+export function ownerAt(listeners: readonly Listener[], { address, port }: Place): number | undefined {
+  const candidates = listeners.filter((it) => it.port === port && !it.isUdp);
+  const order = address.includes(':') ? [address, '::'] : [address, '0.0.0.0', '::'];
+  return order.flatMap((bound) => candidates.filter((it) => it.address === bound))[0]?.user;
+}
+
+/** Without any socket, NAT may lead both protocols to a container. */
+export function isTcpOnly(listeners: readonly Listener[], port: number): boolean {
+  const atPort = listeners.filter((it) => it.port === port);
+  const owners = atPort.flatMap(({ isUdp, user }) => (isUdp ? [] : user));
+  return owners.length > 0 && !atPort.some(({ isUdp, user }) => isUdp && owners.includes(user));
+}

@@ -1,0 +1,158 @@
+// Finds the facts about a machine that take time or can fail: its addresses, what host names mean, where
+// the core nodes are, and which names an operator has granted. A plan never waits for them, and a fact
+// that cannot be found keeps its last value.
+
+import { isIPv4 } from 'node:net';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { canonicalAddress } from '../../common/host/network.ts';
+import { withDeadline } from '../../common/runtime/at-most.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import type { Place } from '../../registry/model/guard-records.ts';
+import { distinct } from './callers.ts';
+import type { Listener } from './listeners.ts';
+import { ownAddressTest } from './verdict.ts';
+
+const lookMs = 5_000;
+const askMs = 60_000;
+const timeoutMs = 2_000;
+const namesMax = 100;
+
+export interface SurveyedMachine {
+  /** The addresses of each network interface, in their one spelling. */
+  interfaces(): readonly (readonly string[])[];
+  /** Resolves with no address if the name is unknown. */
+  lookup(name: string): Promise<readonly string[]>;
+  listeners(ports: ReadonlySet<number>): Promise<readonly Listener[]>;
+  /** Where the processes of Rollcall listen. An empty address stands for all. */
+  ownPlaces(): Promise<readonly Place[]>;
+}
+
+export interface SurveyFacts {
+  readonly addresses: readonly string[];
+  /** The advertised address, and the other IPv4 addresses of its interface. */
+  readonly published: readonly string[];
+  readonly ownPlaces: readonly Place[];
+  readonly resolved: readonly (readonly [name: string, addresses: readonly string[]])[];
+  /** The client and peer ports of the core nodes. Undefined until they have been read. */
+  readonly cores?: readonly { readonly host: string; readonly port: number }[];
+  /** Names that this host may use, although its join token does not allow them. */
+  readonly granted: readonly string[];
+}
+
+export const noSurvey: SurveyFacts = { addresses: [], published: [], ownPlaces: [], resolved: [], granted: [] };
+
+export interface SurveyNeeds {
+  readonly advertised: string | undefined;
+  /** The registered addresses of the instances that need a guard. */
+  readonly hosts: readonly string[];
+  /** The names in use that the join token does not allow. */
+  readonly doubted: readonly string[];
+  /** The first instance may arrive while the core nodes are away, so they are read once before that. */
+  readonly hasGuard: boolean;
+}
+
+export interface SurveyOptions extends TaskEnvironment {
+  readonly service: Service;
+  readonly machine: SurveyedMachine;
+  readonly askForRights: (names: readonly string[]) => Promise<{ readonly refused: readonly string[] }>;
+  /** Whether all parts of this process listen. */
+  readonly isReady: () => boolean;
+  readonly onChange: () => void;
+}
+
+export class Survey {
+  facts: SurveyFacts;
+  readonly #options: SurveyOptions;
+  readonly #looking: Task;
+  readonly #asking: Task;
+  #needs: SurveyNeeds | undefined;
+
+  constructor(options: SurveyOptions, last: SurveyFacts) {
+    this.facts = last;
+    this.#options = options;
+    this.#looking = new Task(options, { name: 'find the addresses for intentions', run: () => this.#look() });
+    this.#asking = new Task(options, { name: 'ask the core nodes about intentions', run: () => this.#ask() });
+  }
+
+  /** Nothing is surveyed before the first call. */
+  need(needs: SurveyNeeds): void {
+    if (JSON.stringify(needs) === JSON.stringify(this.#needs)) return;
+    this.#needs = needs;
+    this.#readInterfaces();
+    this.#looking.want();
+    this.#asking.want();
+  }
+
+  /** The addresses that a host name or an address stands for. */
+  addressesOf(host: string): readonly string[] {
+    const address = canonicalAddress(host);
+    if (address !== undefined) return [address];
+    return this.facts.resolved.find(([name]) => name === host)?.[1] ?? [];
+  }
+
+  close(): void {
+    void this.#looking.stop();
+    void this.#asking.stop();
+  }
+
+  async #look(cores = this.facts.cores): Promise<number> {
+    const { clock, isReady, machine } = this.#options;
+    const { advertised, hasGuard, hosts } = this.#needs!;
+    const all = new Set([advertised ?? [], cores?.map(({ host }) => host) ?? [], hosts].flat());
+    const names = [...all].filter((host) => host !== '' && canonicalAddress(host) === undefined).slice(0, namesMax);
+    const resolved = await Promise.all(
+      names.map(async (name) => {
+        const found = await withDeadline(clock, timeoutMs, machine.lookup(name), () => []);
+        const addresses = distinct(found.flatMap((address) => canonicalAddress(address) ?? []));
+        return [name, addresses.length > 0 ? addresses : this.addressesOf(name)] as const;
+      }),
+    );
+    this.#found({ resolved, ...(hasGuard && isReady() && { ownPlaces: await machine.ownPlaces() }) });
+    this.#readInterfaces();
+    return lookMs;
+  }
+
+  #readInterfaces(): void {
+    const interfaces = this.#options.machine.interfaces();
+    const { advertised = '' } = this.#needs!;
+    const isLoopback = ownAddressTest([]);
+    const isUsable = (address: string): boolean => isIPv4(address) && !isLoopback(address);
+    const own = this.addressesOf(advertised).filter((address) => !isLoopback(address));
+    // Debian gives the name of the machine a loopback address, so its first interface stands in.
+    const isOwnName = canonicalAddress(advertised) === undefined && this.addressesOf(advertised).some(isLoopback);
+    const beside = interfaces.find((list) => list.some((it) => (isOwnName ? isUsable(it) : own.includes(it))));
+    const isUnchanged = beside === undefined && own.every((address) => this.facts.published.includes(address));
+    this.#found({
+      ...(interfaces.length > 0 && { addresses: distinct(interfaces.flat().filter((it) => !isLoopback(it))) }),
+      ...(!isUnchanged && { published: distinct([...own, ...(beside ?? []).filter(isUsable)]) }),
+    });
+  }
+
+  async #ask(): Promise<number> {
+    const { askForRights, service } = this.#options;
+    const { doubted, hasGuard, hosts } = this.#needs!;
+    if (hosts.length > 0 || (hasGuard && this.facts.cores === undefined)) {
+      const { members } = await service.memberList(MemberListRequest.create({}), outgoingCall({ timeoutMs }));
+      const urls = distinct(members.flatMap(({ clientUrls, peerUrls }) => [...clientUrls, ...peerUrls]));
+      const cores = urls
+        .flatMap((url) => (URL.canParse(url) ? new URL(url) : []))
+        .map(({ hostname, port }) => ({ host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 443) }));
+      // The first door waits for `cores`, so it also waits for the other ports that it must spare.
+      await this.#look(cores);
+      this.#found({ cores });
+    }
+    const asked = doubted.slice(0, namesMax);
+    const refused = asked.length === 0 ? [] : (await askForRights(asked)).refused;
+    this.#found({ granted: asked.filter((name) => !refused.includes(name)) });
+    return askMs;
+  }
+
+  #found(news: Partial<SurveyFacts>): void {
+    const facts = { ...this.facts, ...news };
+    if (JSON.stringify(facts) === JSON.stringify(this.facts)) return;
+    this.facts = facts;
+    this.#options.onChange();
+  }
+}

@@ -1,0 +1,61 @@
+// What a plan does with a connection. guard/ruleset.ts says the same to the kernel. Addresses must have
+// their one spelling. Pure.
+
+import { memberTest } from '../../common/host/network.ts';
+import type { Place } from '../../registry/model/guard-records.ts';
+import { type Door, type Plan, placeText, type Sender } from './plan.ts';
+
+export class Verdicts {
+  readonly #plan: Plan;
+  readonly #isOwn: (address: string) => boolean;
+  /** Undefined for a place that is spared. */
+  readonly #byPlace = new Map<string, Door | undefined>();
+  /** Undefined for a port that only places have. */
+  readonly #byPort = new Map<number, Door | undefined>();
+  readonly #sources = new Map<Door, (address: string) => boolean>();
+
+  /** `addresses` are those of the machine. */
+  constructor(plan: Plan, addresses: readonly string[]) {
+    this.#plan = plan;
+    this.#isOwn = ownAddressTest(addresses);
+    for (const door of plan.doors.toReversed()) {
+      for (const place of door.places) {
+        this.#byPlace.set(placeText(place), door);
+        this.#byPort.set(place.port, this.#byPort.get(place.port));
+      }
+      for (const port of door.ports) this.#byPort.set(port, door);
+    }
+    for (const place of plan.spared) this.#byPlace.set(placeText(place), undefined);
+  }
+
+  /** Whether a door has this port at any address. */
+  hasPort(port: number): boolean {
+    return this.#byPort.has(port);
+  }
+
+  doorAt(place: Place): Door | undefined {
+    const text = placeText(place);
+    if (this.#byPlace.has(text)) return this.#byPlace.get(text);
+    return this.#isOwn(place.address) ? this.#byPort.get(place.port) : undefined;
+  }
+
+  /** Whether the door itself lists the sender. */
+  admits(door: Door, sender: Sender): boolean {
+    if (typeof sender === 'number') return door.users?.includes(sender) ?? true;
+    if (!this.#sources.has(door)) this.#sources.set(door, memberTest(door.sources));
+    return this.#sources.get(door)!(sender);
+  }
+
+  /** The door that keeps the sender from this place, or would if it were enforced. */
+  refusal(sender: Sender, place: Place): Door | undefined {
+    const door = this.doorAt(place);
+    const isTrusted = typeof sender === 'number' && this.#plan.trusted.includes(sender);
+    return door === undefined || isTrusted || this.admits(door, sender) ? undefined : door;
+  }
+}
+
+/** Tests whether a connection to an address stays on the machine that has `addresses`. */
+export function ownAddressTest(addresses: readonly string[]): (address: string) => boolean {
+  const own = new Set([...addresses, '::1', '::', '0.0.0.0']);
+  return (address) => own.has(address) || address.startsWith('127.');
+}

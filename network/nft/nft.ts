@@ -1,0 +1,98 @@
+// Adapter: reads, loads and watches one nftables table, for virtual addresses and for the guard. A table
+// is named with its family: `ip rollcall`. Its owner decides what it must contain.
+
+import { spawn } from 'node:child_process';
+import { runTool, toolEnvironment } from '../../common/host/run-tool.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+
+/** `nft monitor` does not say when it begins to listen. It first reads the whole firewall. */
+const listensAfterMs = [500, 5_000] as const;
+const retry = { minMs: 50, maxMs: 2_000 } as const;
+
+export interface ListedTable {
+  readonly chains: readonly string[];
+  readonly sets: readonly string[];
+  /** Their wording depends on the version of nft. */
+  readonly rules: readonly string[];
+  readonly isDormant: boolean;
+}
+
+/** Undefined if the kernel lacks the table, or the object in it. */
+export function askNft(...args: readonly string[]): Promise<string | undefined> {
+  return runTool({ argv: ['nft', ...args] }).catch((error: unknown) =>
+    messageOf(error).includes('No such file or directory') ? undefined : Promise.reject(error),
+  );
+}
+
+/** Reads the text, because nft 1.0.6 has no JSON for a rule that updates a map. */
+export async function listTable(table: string): Promise<ListedTable | undefined> {
+  const text = await askNft('--terse', '--handle', 'list', 'table', table);
+  if (text === undefined) return undefined;
+  const all = (pattern: RegExp): string[] => Array.from(text.matchAll(pattern), ([, found]) => found!);
+  return {
+    chains: all(/^\tchain (\S+) \{/gm),
+    sets: all(/^\tset (\S+) \{/gm),
+    rules: all(/^\t\t(.*) # handle \d+$/gm),
+    isDormant: /\tflags [a-z,]*dormant/.test(text),
+  };
+}
+
+/** Changes nothing. Unlike a listing, it reads no elements of sets with any version of nft. */
+export async function hasChain(table: string, chain: string): Promise<boolean> {
+  return (await askNft('--check', `add rule ${table} ${chain} return`)) !== undefined;
+}
+
+/** The kernel applies all of the script, or nothing. */
+export async function loadScript(input: string): Promise<void> {
+  await runTool({ argv: ['nft', '-f', '-'], input });
+}
+
+/** Rejects unless this process may change the firewall. `who` begins the message. */
+export async function checkPrivilege(who: string): Promise<void> {
+  if (process.platform !== 'linux') throw new Error(`${who} needs Linux`);
+  await askNft('--check', 'add table ip rollcall').catch((error: unknown) => {
+    throw messageOf(error).includes('not permitted')
+      ? new Error(`${who} needs CAP_NET_ADMIN; run it with sudo`)
+      : error;
+  });
+}
+
+/** Calls `onChange` with true when rules of the table have changed, and with false when it may have missed that. */
+export function tableWatch(environment: TaskEnvironment, table: string, onChange: (isSeen: boolean) => void): Task {
+  const { clock } = environment;
+  const task: Task = new Task(environment, {
+    name: 'watch the firewall',
+    retry,
+    isPatient: true,
+    run() {
+      // These outlast the monitor, so one that always ends at once leads to polling.
+      for (const ms of listensAfterMs) clock.after(ms, () => onChange(false));
+      const lasting = clock.after(listensAfterMs[1], () => {
+        task.worked();
+        task.resetPauses();
+      });
+      return monitor(table, onChange, task.signal).finally(() => lasting.cancel());
+    },
+  });
+  return task;
+}
+
+function monitor(table: string, onChange: (isSeen: boolean) => void, signal: AbortSignal): Promise<never> {
+  return new Promise((_, reject) => {
+    // The end of its input ends the monitor, so it does not outlive a process that is killed.
+    const script = 'exec 3<&0; (read -r _ <&3; kill 0) & exec nft monitor rules';
+    const child = spawn('/bin/sh', ['-c', script], {
+      env: toolEnvironment(),
+      signal,
+      detached: true,
+      stdio: ['pipe', 'pipe', 'ignore'],
+    });
+    child.stdout.on('data', (chunk: Buffer) => {
+      if (chunk.includes(`${table} `)) onChange(true);
+      // The reload of a large firewall overflows the queue of events.
+      else if (chunk.includes('ERROR')) onChange(false);
+    });
+    child.on('error', reject).on('exit', () => reject(new Error('"nft monitor" has ended')));
+  });
+}

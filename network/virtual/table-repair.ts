@@ -1,0 +1,91 @@
+// Makes the nftables table agree with the set-up that the bridge describes, whatever a firewall does to
+// it. It has no settings and no copy of the rules. DESIGN.md has the rules, under "Repairs".
+
+import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import type { ListedTable } from '../nft/nft.ts';
+import type { Setup } from './machine-setup.ts';
+import { type Ruleset, rulesetOf, table, withoutTable } from './ruleset.ts';
+
+/** For a change that the monitor has missed. */
+const auditMs = 30_000;
+/** Limits the cost of a program that keeps changing the table. */
+const restMs = 100;
+const unfinishedMs = 2_000;
+const retry = { minMs: 50, maxMs: 10_000 } as const;
+
+/** Functions of bridge.ts, network-tools.ts and nft-table.ts. */
+export interface RepairedMachine {
+  /** The output of `nft --version`. */
+  readonly nftVersion: string;
+  hasBridge(): boolean;
+  restoreBridge(): Promise<boolean>;
+  readSetup(): Promise<Setup | undefined>;
+  hasChain(table: string, chain: string): Promise<boolean>;
+  listTable(table: string): Promise<ListedTable | undefined>;
+  loadScript(input: string): Promise<void>;
+}
+
+export class TableRepair {
+  readonly task: Task;
+  readonly #environment: TaskEnvironment;
+  readonly #machine: RepairedMachine;
+  /** Its rules have changed since they were last counted. */
+  #isTouched = true;
+
+  constructor(environment: TaskEnvironment, machine: RepairedMachine) {
+    this.#environment = environment;
+    this.#machine = machine;
+    const name = 'keep the table rollcall in the kernel';
+    this.task = new Task(environment, { name, retry, isPatient: true, run: () => this.#run() });
+  }
+
+  /** For `tableWatch`. */
+  changed(isSeen: boolean): void {
+    this.#isTouched ||= isSeen;
+    this.task.want();
+  }
+
+  async #run(): Promise<number> {
+    const machine = this.#machine;
+    this.task.rest(restMs);
+    if (await machine.restoreBridge()) this.#environment.log.info('restored the address and the route of the bridge');
+    const setup = await machine.readSetup();
+    if (setup === undefined && machine.hasBridge()) return unfinishedMs;
+    const isTouched = this.#isTouched;
+    this.#isTouched = false;
+    try {
+      await (setup === undefined ? this.#remove() : this.#restore(setup, isTouched));
+    } catch (error) {
+      this.#isTouched ||= isTouched;
+      throw error;
+    }
+    return auditMs;
+  }
+
+  async #remove(): Promise<void> {
+    if ((await this.#machine.listTable(table)) === undefined || this.#machine.hasBridge()) return;
+    await this.#machine.loadScript(withoutTable);
+    this.#environment.log.info('removed the table rollcall: this machine has no set-up for virtual addresses');
+  }
+
+  async #restore(setup: Setup, isTouched: boolean): Promise<void> {
+    const { nftVersion } = this.#machine;
+    await this.#ensure(rulesetOf(setup, { nftVersion }), isTouched).catch((error: unknown) => {
+      // Only a refusal by nft has an exit code. A timeout is no reason for fewer rules.
+      if (typeof (error as { code?: unknown }).code !== 'number') throw error;
+      return this.#ensure(rulesetOf(setup, { isBasic: true }), isTouched);
+    });
+  }
+
+  async #ensure({ marker, ruleCount, script }: Ruleset, isTouched: boolean): Promise<void> {
+    const machine = this.#machine;
+    if (await machine.hasChain(table, marker)) {
+      if (!isTouched) return;
+      // A listing of full maps can time out, and would do so again. A new table has empty ones.
+      const listed = await machine.listTable(table).catch(() => undefined);
+      if (listed?.rules.length === ruleCount && !listed.isDormant) return;
+    }
+    await machine.loadScript(script);
+    this.#environment.log.info('restored the table rollcall');
+  }
+}

@@ -1,0 +1,149 @@
+// One line of the overview: a service with its instances in the catalog, and those that expired.
+
+import { type Instance, isServing } from '../model/instance.ts';
+import type { JournalEntry } from '../model/journal-entry.ts';
+import { nodeNameOf } from '../model/node.ts';
+import { isHiddenBy, noSplit, type Split } from '../model/split.ts';
+import { problemOf, verdictOf } from '../model/verdict.ts';
+import type { Trouble } from '../usage/troubles.ts';
+import { type InstanceState, letterOf, severityOf, stateOf } from './instance-state.ts';
+import type { ConditionChange, ProxyErrors, RowProblem, ServiceRow } from './rows.ts';
+
+/** More instances of one service are only counted. The worst are among those shown. */
+export const instancesShownMax = 500;
+const tagsShownMax = 12;
+
+export interface ServiceFacts {
+  readonly label: string;
+  readonly name: string;
+  readonly instances: readonly Instance[];
+  /** The slots of those whose checks have no result yet. */
+  readonly unchecked?: ReadonlySet<string>;
+  readonly expired: readonly JournalEntry[];
+  readonly strip: readonly ConditionChange[];
+  readonly flapsSince?: number | undefined;
+  /** By slot: the instances that fail for proxies. */
+  readonly troubles?: ReadonlyMap<string, Trouble> | undefined;
+  readonly vacantSince?: number | undefined;
+  readonly split?: Split | undefined;
+}
+
+/** An instance as the overview needs it, whatever it was read from. */
+export interface Judged {
+  readonly id: string;
+  readonly slot: string;
+  readonly node: string;
+  readonly state: InstanceState;
+  readonly isServing: boolean;
+  readonly since: number | undefined;
+  readonly problem: () => string;
+  readonly errors?: ProxyErrors | undefined;
+}
+
+export function serviceRow({
+  label,
+  name,
+  instances,
+  unchecked,
+  expired,
+  strip,
+  flapsSince,
+  troubles,
+  vacantSince,
+  split = noSplit,
+}: ServiceFacts): ServiceRow {
+  const judged = instances.map((instance) =>
+    judgedInstance(instance, unchecked?.has(instance.slot) === true, errorsOf(instance, troubles)),
+  );
+  const isEmptied = !instances.some((instance) => isServing(instance) && !isHiddenBy(split, instance));
+  const row = judgedRow(label, name, [...(isEmptied ? judged.map(asHidden) : judged), ...expired.map(judgedEntry)]);
+  return {
+    ...row,
+    tags: tagsOf(instances),
+    ...(strip.length === 0 ? {} : { strip }),
+    ...(flapsSince === undefined ? {} : { flapsSince }),
+    ...(vacantSince === undefined ? {} : { vacantSince, changed: row.changed ?? vacantSince }),
+  };
+}
+
+/** Undefined for an instance that is not available: its checks say what is wrong with it. */
+export function errorsOf(instance: Instance, troubles: ServiceFacts['troubles']): ProxyErrors | undefined {
+  const trouble = troubles?.get(instance.slot);
+  return trouble !== undefined && isServing(instance) ? { text: trouble.text, since: trouble.sinceMs } : undefined;
+}
+
+/** The row without tags and history. */
+export function judgedRow(label: string, name: string, judged: readonly Judged[]): ServiceRow {
+  const shown = shownOf(judged);
+  const [first, ...others] = judged;
+  const worst = others.reduce((known, next) => (isWorse(next, known) ? next : known), first);
+  const changed = judged.reduce((latest, { since = 0 }) => Math.max(latest, since), 0);
+  const errors = shown.flatMap((each, index) => (each.errors === undefined ? [] : { ...each.errors, index }));
+  return {
+    label,
+    name,
+    answered: judged.filter(({ isServing }) => isServing).length,
+    total: judged.length,
+    ids: shown.map(({ id }) => id),
+    nodes: shown.map(({ node }) => node),
+    states: shown.map(({ state }) => letterOf(state)).join(''),
+    tags: [],
+    ...(changed === 0 ? {} : { changed }),
+    ...(worst === undefined || worst.state === 'passing' ? {} : { problem: rowProblem(worst) }),
+    ...(errors.length === 0 ? {} : { errors }),
+  };
+}
+
+function judgedInstance(instance: Instance, isUnchecked: boolean, errors: ProxyErrors | undefined): Judged {
+  const { id, slot } = instance;
+  const since = instance.hold?.sinceMs ?? instance.since;
+  const problem = (): string => problemOf(verdictOf(instance, { isUnchecked })) ?? '';
+  return {
+    id,
+    slot,
+    since,
+    problem,
+    errors,
+    node: nodeNameOf(instance),
+    state: isUnchecked ? 'unchecked' : stateOf(instance),
+    isServing: isServing(instance),
+  };
+}
+
+/** Hidden instances are no problem, unless clients get no other. The service is then down. */
+function asHidden(judged: Judged): Judged {
+  if (!judged.isServing) return judged;
+  return { ...judged, state: 'warning', isServing: false, problem: () => 'the split hides every available instance' };
+}
+
+/** An instance that disappeared. */
+export function judgedEntry({ name, slot, node, atMs, cause }: JournalEntry): Judged {
+  return { id: name, slot, node, state: 'gone', isServing: false, since: atMs, problem: () => cause };
+}
+
+/** In the order of their keys, so that a mark keeps its place when its state changes. */
+function shownOf(judged: readonly Judged[]): readonly Judged[] {
+  const worstFirst = (a: Judged, b: Judged): number =>
+    Number(b.errors !== undefined) - Number(a.errors !== undefined) || severityOf(b.state) - severityOf(a.state);
+  const kept = judged.length <= instancesShownMax ? judged : judged.toSorted(worstFirst).slice(0, instancesShownMax);
+  return kept.toSorted((a, b) => (a.slot < b.slot ? -1 : 1));
+}
+
+function isWorse(next: Judged, known: Judged | undefined): boolean {
+  if (known === undefined) return true;
+  const difference = severityOf(next.state) - severityOf(known.state);
+  // Among equals, the one that has been so for longest.
+  return difference > 0 || (difference === 0 && (next.since ?? Infinity) < (known.since ?? Infinity));
+}
+
+function rowProblem({ id, node, state, since, problem }: Judged): RowProblem {
+  return { id, node, state, text: problem(), ...(since === undefined ? {} : { since }) };
+}
+
+function tagsOf(instances: readonly Instance[]): string[] {
+  const tags = new Set<string>();
+  for (const instance of instances) {
+    for (const tag of instance.tags) if (tags.size < tagsShownMax) tags.add(tag);
+  }
+  return [...tags].sort();
+}

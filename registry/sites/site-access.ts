@@ -1,0 +1,14 @@
+// What a reader needs to connect to another datacenter. access/credentials/remote-access.ts provides it.
+
+import type { ClientOptions, ClusterClient } from '../../common/client/cluster-client.ts';
+import type { DatacenterRecord } from '../model/datacenter-record.ts';
+
+export interface RemoteAccess<Client = ClusterClient> {
+  /** Equal for equal settings. It includes the password. */
+  readonly fingerprint: string;
+  /** Throws a UsageError. */
+  open(options: Pick<ClientOptions, 'clock' | 'random' | 'log'> & Partial<ClientOptions>): Client;
+}
+
+/** The way into another datacenter. Throws a UsageError. */
+export type AccessTo = (record: DatacenterRecord) => RemoteAccess;

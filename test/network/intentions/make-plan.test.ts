@@ -1,0 +1,140 @@
+import test from 'ava';
+import { lostPlaces } from '../../../network/intentions/lost-places.ts';
+import { type KnownService, type MachineFacts, makePlan } from '../../../network/intentions/make-plan.ts';
+import { checkedPlan, type Sender } from '../../../network/intentions/plan.ts';
+import { nextClaims, type Offer } from '../../../network/intentions/port-claims.ts';
+import { Verdicts } from '../../../network/intentions/verdict.ts';
+
+const [own, second, remote] = ['10.0.0.1', '10.0.1.1', '10.0.0.2'];
+const [ofDb, ofBilling, ofNobody] = ['172.17.0.2', '172.17.0.3', '172.17.0.4'];
+const senders = [0, 1001, 1002, ofBilling, ofNobody, remote];
+const offer = (more: Partial<Offer> = {}): Offer => ({
+  service: 'db',
+  host: own,
+  port: 5432,
+  isTrusted: true,
+  ...more,
+});
+
+/** The intention of db allows billing, which is one user and one container of this machine. */
+function planned(offers: readonly Offer[], known: Partial<KnownService> = {}, listeners = []) {
+  const [addresses, innerAddresses] = [
+    [own, second],
+    [ofDb, ofBilling, ofNobody],
+  ];
+  const claims = nextClaims([], {
+    offers,
+    nowMs: 0,
+    hasIntention: () => true,
+    innerAddresses: new Set(innerAddresses),
+    localAddressesOf: (host) => (host === remote ? [] : [host]),
+  });
+  const machine: MachineFacts = {
+    ...{
+      node: 'a',
+      addresses,
+      innerAddresses,
+      claims,
+      offers,
+      published: [own],
+      probers: [],
+      stamped: [],
+      trusted: [0],
+    },
+    callers: [{ name: 'billing', isWhole: false, users: [1001], containers: [ofBilling] }],
+    listeners,
+    reserved: [
+      { address: '', port: 22 },
+      { address: '127.0.0.1', port: 8500 },
+    ],
+  };
+  const intention = { mode: 'enforce', callers: ['billing'], networks: [], revision: 5 } as const;
+  const { effects, plan } = makePlan(machine, [{ service: 'db', intention, callers: [], places: [], ...known }]);
+  const verdicts = new Verdicts(checkedPlan(plan), addresses);
+  const admitted = (address: string, port = 5432): Sender[] =>
+    senders.filter((it) => !verdicts.refusal(it, { address, port }));
+  return { admitted, effects, plan };
+}
+
+test('a container is guarded at its published port and at its own address', (t) => {
+  const { admitted, effects } = planned([offer({ port: 15_432 }), offer({ host: ofDb, isAside: true })]);
+  t.deepEqual(admitted(own, 15_432), [0, 1001, ofBilling]);
+  t.deepEqual(admitted(ofDb), [0, 1001, ofBilling]);
+  t.deepEqual([admitted(own), admitted(ofNobody)], [senders, senders]);
+  t.deepEqual(effects.placeKeys, ['/rollcall/guard/places/db/a~10.0.0.1~15432']);
+});
+
+test('a calling machine filters its users and containers at the places of other machines', (t) => {
+  const places = [{ node: 'b', address: remote, port: 5432, revision: 7 }];
+  const { admitted, effects } = planned([], { callers: undefined, calledBy: 'programs', places });
+  t.deepEqual(admitted(remote), [0, 1001, ofBilling]);
+  t.like(effects.filters, [{ caller: 'billing', service: 'db', revision: 7 }]);
+});
+
+test('a machine is admitted only at the places that it filters', (t) => {
+  const places = [7, 9].map((revision) => ({ node: 'a', address: own, port: 5000 + revision, revision }));
+  const filters = [{ service: 'db', revision: 7 }];
+  const callers = [{ node: 'b', addresses: [remote], isWhole: false, filters, revision: 8 }];
+  const { admitted } = planned(
+    places.map(({ port }) => offer({ port })),
+    { callers, places },
+  );
+  t.true(admitted(own, 5007).includes(remote));
+  t.false(admitted(own, 5009).includes(remote));
+  t.false(admitted(second, 5007).includes(remote));
+});
+
+test('a guarded port is spared at the addresses where Rollcall or another service has it', (t) => {
+  const { admitted } = planned([offer({ port: 8500 }), offer({ service: 'web', host: second, port: 8500 })]);
+  t.deepEqual(admitted(own, 8500), [0, 1001, ofBilling]);
+  t.deepEqual([admitted('127.0.0.1', 8500), admitted(second, 8500)], [senders, senders]);
+});
+
+test('a port that cannot be guarded gets no door, and the confirmation says why', (t) => {
+  const { effects, plan } = planned([offer({ service: 'web' }), offer(), offer({ port: 22 }), offer({ host: remote })]);
+  t.deepEqual([plan.doors, effects.placeKeys, effects.guarded], [[], [], []]);
+  t.deepEqual(effects.confirmed[0]!.gaps, [
+    '10.0.0.2 is not an address of this machine or of its containers',
+    'port 22 belongs to SSH or Rollcall',
+    'port 5432 belongs to web',
+  ]);
+});
+
+test('the user of a listener passes only where that listener answers', (t) => {
+  const listener = (address, port, user, isUdp = false) => ({ address, port, user, isUdp });
+  const { admitted, plan } = planned([offer({}), offer({ port: 9999 }), offer({ host: second })], {}, [
+    listener('::', 5432, 1002),
+    listener(second, 5432, 1002),
+    listener(own, 5432, 105),
+    listener('::', 9999, 1002),
+    listener('::', 9999, 1002, true),
+  ]);
+  const passes = (address, port) => admitted(address, port).includes(1002);
+  t.deepEqual([passes(own, 9999), passes('127.0.0.1', 9999), passes(second, 5432)], [true, true, true]);
+  t.deepEqual([passes(own, 5432), passes('127.0.0.1', 5432)], [false, false]);
+  t.deepEqual(plan.tcpOnly, [5432]);
+});
+
+test('a machine keeps its open connections to a new place until it filters that', (t) => {
+  const places = [{ node: 'a', address: own, port: 5432, revision: 7 }];
+  const doorAfter = (revision: number) => {
+    const callers = [{ node: 'b', addresses: [remote], isWhole: false, filters: [{ service: 'db', revision }] }];
+    const [{ kept, sources }] = planned([offer()], { callers, places }).plan.doors;
+    return [kept.includes(remote), sources.includes(remote)];
+  };
+  t.deepEqual([0, 7].map(doorAfter), [
+    [true, false],
+    [false, true],
+  ]);
+});
+
+test('a place that a restore has lost is filtered until it returns, or for ten minutes', (t) => {
+  const place = { address: '10.0.0.5', port: 5432, node: 'late', revision: 9 };
+  const before = { calledBy: 'programs', clusterId: 'a', places: [place] };
+  const restored = { clusterId: 'b', places: [] };
+  t.deepEqual(lostPlaces(before, { ...restored, clusterId: 'a' }, 0), [], 'its host has deleted it');
+  const after = { ...before, ...restored, places: lostPlaces(before, restored, 0) };
+  t.like(lostPlaces(after, restored, 599_000), [{ address: '10.0.0.5', port: 5432, revision: 0 }]);
+  t.deepEqual(lostPlaces(after, restored, 600_000), []);
+  t.deepEqual(lostPlaces(after, { ...restored, places: [place] }, 1), []);
+});
