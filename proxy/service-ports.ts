@@ -13,19 +13,19 @@ import type { SharedParts } from '../edge/shared-parts.ts';
 import { relayMachine } from '../network/intentions/guard/guard-files.ts';
 import { RelayGate } from '../network/intentions/relay-gate.ts';
 import { AccessLog } from './access-log.ts';
+import { SocketShares } from './attempts/socket-shares.ts';
 import type { Handover } from './handover/handover.ts';
 import { openHttpPort } from './http/http-port.ts';
 import { HttpSides } from './http/http-sides.ts';
 import type { ProxyValues } from './options.ts';
-import { BulkTurns } from './routes/bulk-turns.ts';
+import { registerServiceMetrics, statusReport } from './reports/status-report.ts';
 import { parseRoute, type Route, repeatedAddress } from './routes/route.ts';
 import { RouteTable } from './routes/route-table.ts';
 import { RoutesFile } from './routes/routes-file.ts';
-import { followServices, type ServicesEnvironment } from './routes/services.ts';
-import { SocketShares } from './routes/socket-shares.ts';
-import { registerServiceMetrics, statusReport } from './routes/status-report.ts';
-import { untilQuiet } from './routes/until-quiet.ts';
-import { VirtualPort } from './virtual-port.ts';
+import { followServices, type ServicesEnvironment } from './services.ts';
+import { BulkTurns } from './sockets/bulk-turns.ts';
+import { untilQuiet } from './sockets/until-quiet.ts';
+import { VirtualPort } from './virtual/virtual-port.ts';
 
 /**
  * How long the ports stay closed until the registry has been read. Without the cluster, its saved

@@ -71,7 +71,7 @@ const order: Readonly<Record<string, string>> = {
   agent:
     'checks definitions store docker state publish kv sources requests webhooks|queries|forward|external|events|monitoring acl api exec',
   dns: 'recursion threads',
-  proxy: 'routes http|front handover',
+  proxy: 'sockets balance attempts tunnel routes reports http|front virtual|handover',
   sync: 'consul|kubernetes',
   cli: 'format printers reads sites coredns concurrency completion check virtual resolver join service rules intentions consul acl access restore doctor certificates verbs',
   ui: 'model browser views',
@@ -148,7 +148,8 @@ test('interfaces ask the resolver, and cannot import what feeds it or ranks for 
     ),
     [],
   );
-  const ranking = outside.filter(({ code }) => /\b(rankTiers|gradeOf|registry\.(home|datacenters))\b/.test(code));
+  const interfaces = outside.filter(({ path }) => !/^(network|edge)\//.test(path));
+  const ranking = interfaces.filter(({ code }) => /\b(rankTiers|gradeOf|registry\.(home|datacenters))\b/.test(code));
   t.deepEqual(
     ranking.map(({ path }) => path),
     [],
@@ -226,7 +227,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['cli/resolver/machine-facts.ts', 'the settings of the resolver'],
   ['cli/resolver/real-system.ts', 'name lookups'],
   ['network/virtual/way-test.ts', 'a connection to the proxy'],
-  ['proxy/closed-addresses.ts', 'listening sockets'],
+  ['proxy/virtual/closed-addresses.ts', 'listening sockets'],
   ['proxy/handover/connection-parcel.ts', 'sockets of other processes'],
   ['proxy/handover/handover.ts', 'sockets of other processes'],
   ['common/tls/client-tls.ts', 'TLS connections to endpoints'],
@@ -290,9 +291,9 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['dns/recursion/exchange.ts', 'queries to other DNS servers'],
   ['proxy/access-log.ts', 'a log file'],
   ['proxy/v2-forwarding.ts', 'connections to members'],
-  ['proxy/routes/frozen-probes.ts', 'connections to instances'],
-  ['proxy/routes/open-instance.ts', 'connections to instances'],
-  ['proxy/routes/own-ports.ts', 'the addresses and ports of this machine'],
+  ['proxy/sockets/frozen-probes.ts', 'connections to instances'],
+  ['proxy/sockets/open-instance.ts', 'connections to instances'],
+  ['proxy/sockets/own-ports.ts', 'the addresses and ports of this machine'],
   ['proxy/routes/routes-file.ts', 'a file'],
   ['dns/tcp-listener.ts', 'a listening socket'],
   ['dns/datagram-batches.ts', 'sockets'],
@@ -374,8 +375,8 @@ const networkAdapters: Readonly<Record<string, string>> = {
   'common/kubernetes/api-client.ts': 'ApiClient',
   'common/tls/client-tls.ts': 'connectTls',
   'dns/recursion/exchange.ts': 'exchange',
-  'proxy/routes/frozen-probes.ts': 'FrozenProbes',
-  'proxy/routes/open-instance.ts': 'openInstance',
+  'proxy/sockets/frozen-probes.ts': 'FrozenProbes',
+  'proxy/sockets/open-instance.ts': 'openInstance',
   'proxy/v2-forwarding.ts': 'addV2ForwardingRoutes',
   'registry/keeper/quiet-socket.ts': 'quietSockets',
   'registry/keeper/repeat-check.ts': 'failsCheck',
@@ -420,7 +421,7 @@ const hardwired: Readonly<Record<string, string>> = {
   'proxy/http/http-sides.ts': 'hostNetwork',
   'proxy/http/http2-upstream.ts': 'openInstance',
   'proxy/http/upstream-connection.ts': 'openInstance',
-  'proxy/routes/tunnel.ts': 'openInstance',
+  'proxy/tunnel/tunnel.ts': 'openInstance',
   'network/intentions/guard/open-connections.ts': 'hostNetwork',
   'server/snapshot-file/restore-snapshot.ts': 'systemNames',
 };

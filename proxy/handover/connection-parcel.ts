@@ -7,9 +7,9 @@ import { sequenceTaken } from '../../common/port/listener/kernel-tcp.ts';
 import type { Parcel } from '../../common/port/listener/parcel-queue.ts';
 import { descriptorOf } from '../../common/port/listener/socket-facts.ts';
 import type { Departure } from '../http/client-request.ts';
-import type { JoinedParts } from '../routes/joined-sockets.ts';
-import { adoptInstance } from '../routes/open-instance.ts';
-import { SocketWriter } from '../routes/socket-writer.ts';
+import { adoptInstance } from '../sockets/open-instance.ts';
+import { SocketWriter } from '../sockets/socket-writer.ts';
+import type { JoinedParts } from '../tunnel/joined-sockets.ts';
 
 /** A release that changes the meaning of a field uses another number. Other releases then end the connection. */
 export const parcelFormat = 1;

@@ -12,18 +12,19 @@ import { loadCLibrary } from '../../common/runtime/c-library.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { Attempts } from '../attempts/attempts.ts';
+import type { SavedWork } from '../attempts/journey.ts';
+import type { Limits } from '../attempts/limits.ts';
+import type { Work } from '../attempts/work.ts';
 import type { Departure } from '../http/client-request.ts';
 import type { HttpSides } from '../http/http-sides.ts';
-import { Attempts } from '../routes/attempts.ts';
-import { Dialogue } from '../routes/dialogue.ts';
-import type { JoinedTable } from '../routes/joined-sockets.ts';
-import { JoinedSockets, resetSocket } from '../routes/joined-sockets.ts';
-import type { SavedWork } from '../routes/journey.ts';
-import type { Limits } from '../routes/limits.ts';
-import { InstanceSocket } from '../routes/open-instance.ts';
-import type { SocketWriter } from '../routes/socket-writer.ts';
-import { Tunnel } from '../routes/tunnel.ts';
-import type { AttemptsContext, Work } from '../routes/work.ts';
+import { Dialogue } from '../sockets/dialogue.ts';
+import { resetSocket } from '../sockets/endings.ts';
+import { InstanceSocket } from '../sockets/open-instance.ts';
+import type { SocketWriter } from '../sockets/socket-writer.ts';
+import type { JoinedTable } from '../tunnel/joined-sockets.ts';
+import { JoinedSockets } from '../tunnel/joined-sockets.ts';
+import { Tunnel, type TunnelContext } from '../tunnel/tunnel.ts';
 import type { ConnectionParcel } from './connection-parcel.ts';
 import { pack, parcelFormat, tunnelFormat, unpackClient, unpackJoined } from './connection-parcel.ts';
 import { StartShare } from './start-share.ts';
@@ -80,7 +81,7 @@ export class Handover {
   }
 
   /** Call this before the proxy accepts a client. Resolves when the registry has answered for all services in use. */
-  async attach(context: AttemptsContext, sides: () => HttpSides): Promise<void> {
+  async attach(context: TunnelContext, sides: () => HttpSides): Promise<void> {
     this.#share.end();
     const works = Array.from(this.joined.values(), (joined) => resumeJoined(joined, context));
     for (const parcel of this.#waiting.splice(0)) {
@@ -165,7 +166,7 @@ function departureOf(joined: JoinedSockets): Departure {
 }
 
 /** Finds an instance for a client whose connection the last process was still opening. */
-function beginAgain(parcel: ConnectionParcel, context: AttemptsContext): void {
+function beginAgain(parcel: ConnectionParcel, context: TunnelContext): void {
   const { record, ...plan } = parcel.label.tunnel!;
   const writer = unpackClient(parcel);
   const client = writer.socket.pause();
@@ -181,7 +182,7 @@ function beginAgain(parcel: ConnectionParcel, context: AttemptsContext): void {
 }
 
 /** Gives a joined connection of the last process its time limits, its share of the load, and its line in the log. */
-function resumeJoined(joined: JoinedSockets, context: AttemptsContext): SavedWork {
+function resumeJoined(joined: JoinedSockets, context: TunnelContext): SavedWork {
   const saved = joined.owner.attempts.save();
   const work: Work = {
     isRequest: false,

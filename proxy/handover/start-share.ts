@@ -3,7 +3,7 @@
 // milliseconds, so DNS would be away for seconds. They therefore take turns with the start.
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import type { JoinedTable } from '../routes/joined-sockets.ts';
+import type { JoinedTable } from '../tunnel/joined-sockets.ts';
 
 /** The first flow is long enough for every connection to end its pause. */
 const firstFlowMs = 300;

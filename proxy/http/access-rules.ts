@@ -2,7 +2,7 @@
 // has listed. Everything else is refused, so that the port is no open proxy.
 
 import { isIP } from 'node:net';
-import type { Target } from '../routes/work.ts';
+import type { Target } from '../attempts/work.ts';
 import type { Refusal } from './refusal.ts';
 import type { Authority } from './request-target.ts';
 import { ServiceNames } from './service-names.ts';

@@ -3,13 +3,13 @@
 
 import type { Socket } from 'node:net';
 import type { Sender } from '../../network/intentions/plan.ts';
-import type { ClientBytes } from '../routes/client-bytes.ts';
-import type { Destination } from '../routes/destination.ts';
-import type { SavedDialogue } from '../routes/dialogue.ts';
-import type { InstanceLoad } from '../routes/instance-load.ts';
-import type { SavedWork } from '../routes/journey.ts';
-import type { SocketWriter } from '../routes/socket-writer.ts';
-import type { SavedTunnel } from '../routes/tunnel.ts';
+import type { SavedWork } from '../attempts/journey.ts';
+import type { Destination } from '../balance/destination.ts';
+import type { InstanceLoad } from '../balance/instance-load.ts';
+import type { ClientBytes } from '../sockets/client-bytes.ts';
+import type { SavedDialogue } from '../sockets/dialogue.ts';
+import type { SocketWriter } from '../sockets/socket-writer.ts';
+import type { SavedTunnel } from '../tunnel/tunnel.ts';
 import type { MessageError, RawHeaders } from './header-fields.ts';
 import type { ReaderPosition } from './message-reader.ts';
 import type { RequestHead } from './request-fields.ts';

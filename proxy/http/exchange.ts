@@ -3,14 +3,14 @@
 
 import { hasOwnUserAgent } from '../../common/http/own-user-agent.ts';
 import type { AccessRecord } from '../access-log.ts';
-import { Attempts } from '../routes/attempts.ts';
-import type { ClientBytes } from '../routes/client-bytes.ts';
-import { Dialogue } from '../routes/dialogue.ts';
-import { JoinedSockets } from '../routes/joined-sockets.ts';
-import type { SavedWork } from '../routes/journey.ts';
-import type { Leg } from '../routes/leg.ts';
-import { SocketWriter } from '../routes/socket-writer.ts';
-import type { Failure, Repeat, Target, Work } from '../routes/work.ts';
+import { Attempts } from '../attempts/attempts.ts';
+import type { SavedWork } from '../attempts/journey.ts';
+import type { Leg } from '../attempts/leg.ts';
+import type { Failure, Repeat, Target, Work } from '../attempts/work.ts';
+import type { ClientBytes } from '../sockets/client-bytes.ts';
+import { Dialogue } from '../sockets/dialogue.ts';
+import { SocketWriter } from '../sockets/socket-writer.ts';
+import { JoinedSockets } from '../tunnel/joined-sockets.ts';
 import type { ClientRequest, DepartingExchange, RequestListener, SavedExchange } from './client-request.ts';
 import { fieldValue, MessageError, type RawHeaders } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';

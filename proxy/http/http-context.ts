@@ -1,15 +1,15 @@
 // What all requests on the HTTP port share.
 
 import type { Socket } from 'node:net';
-import type { Limits, Way } from '../routes/limits.ts';
-import type { AttemptsContext } from '../routes/work.ts';
+import type { Limits, Way } from '../attempts/limits.ts';
+import type { TunnelContext } from '../tunnel/tunnel.ts';
 import type { Peer } from './client-request.ts';
 import type { HttpMetrics } from './http-metrics.ts';
 import type { Http2Pool } from './http2-pool.ts';
 import type { Origin } from './request-fields.ts';
 import type { UpstreamPool } from './upstream-pool.ts';
 
-export interface HttpContext extends AttemptsContext {
+export interface HttpContext extends TunnelContext {
   readonly pool: UpstreamPool;
   readonly http2Pool: Http2Pool;
   /** From the flags of the host. */

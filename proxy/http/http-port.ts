@@ -5,8 +5,8 @@ import { keepAlive } from '../../common/port/listener/kernel-tcp.ts';
 import { type ClientPort, listen, type Sides } from '../../common/port/serve/client-port.ts';
 import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
 import { readServerTls, wantsTls } from '../../common/tls/server-tls.ts';
+import { httpPortLimits } from '../attempts/socket-shares.ts';
 import type { ProxyValues } from '../options.ts';
-import { httpPortLimits } from '../routes/socket-shares.ts';
 import { rulesProblem } from './access-rules.ts';
 
 export type HttpPortValues = Pick<

@@ -4,11 +4,11 @@
 import { Status } from '../../common/wire/api/status.ts';
 import { type StreamReceiver, silentReceiver } from '../../common/wire/http2/stream.ts';
 import type { AccessRecord } from '../access-log.ts';
-import type { Destination } from '../routes/destination.ts';
-import { resetSocket } from '../routes/joined-sockets.ts';
-import type { SocketWriter } from '../routes/socket-writer.ts';
-import { Tunnel } from '../routes/tunnel.ts';
-import type { Target } from '../routes/work.ts';
+import type { Target } from '../attempts/work.ts';
+import type { Destination } from '../balance/destination.ts';
+import { resetSocket } from '../sockets/endings.ts';
+import type { SocketWriter } from '../sockets/socket-writer.ts';
+import { Tunnel } from '../tunnel/tunnel.ts';
 import type { AccessRules } from './access-rules.ts';
 import type { ClientRequest, Peer } from './client-request.ts';
 import { Exchange, requestRecord } from './exchange.ts';

@@ -3,9 +3,9 @@
 import type { Socket } from 'node:net';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Activity, Occupant } from '../../common/wire/occupant.ts';
-import { cutSocket, resetSocket } from '../routes/joined-sockets.ts';
-import { keepAliveMs } from '../routes/limits.ts';
-import { SocketWriter } from '../routes/socket-writer.ts';
+import { keepAliveMs } from '../attempts/limits.ts';
+import { cutSocket, resetSocket } from '../sockets/endings.ts';
+import { SocketWriter } from '../sockets/socket-writer.ts';
 import type { Departure, Peer, SavedExchange } from './client-request.ts';
 import { MessageError } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';

@@ -1,8 +1,8 @@
 // The response to one request of an HTTP/1 client, as bytes: its head, and a framing that this
 // client understands. Small pieces are collected until `flush`, so most responses are one write.
 
-import { ClientBytes } from '../routes/client-bytes.ts';
-import type { SocketWriter } from '../routes/socket-writer.ts';
+import { ClientBytes } from '../sockets/client-bytes.ts';
+import type { SocketWriter } from '../sockets/socket-writer.ts';
 import type { ClientRequest, Peer, RequestListener } from './client-request.ts';
 import { linesOf, type RawHeaders } from './header-fields.ts';
 import type { Http1Connection } from './http1-connection.ts';

@@ -3,7 +3,7 @@
 import type { Socket } from 'node:net';
 import type { HttpAcceptor } from '../../common/port/serve/client-port.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
-import { SocketWriter } from '../routes/socket-writer.ts';
+import { SocketWriter } from '../sockets/socket-writer.ts';
 import { type ConnectionContext, Http1Connection, sweepMs } from './http1-connection.ts';
 
 export class Http1Side implements HttpAcceptor {

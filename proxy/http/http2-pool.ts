@@ -5,9 +5,9 @@ import type { LostTest } from '../../common/client/open-sockets.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { HeaderField } from '../../common/wire/http2/header-field.ts';
 import { unreadSweepMs } from '../../common/wire/unread-output.ts';
-import type { Limits } from '../routes/limits.ts';
-import type { Place } from '../routes/open-instance.ts';
-import { localHeader } from '../routes/proxy-protocol.ts';
+import type { Limits } from '../attempts/limits.ts';
+import type { Place } from '../sockets/open-instance.ts';
+import { localHeader } from '../sockets/proxy-protocol.ts';
 import { Http2Upstream, type Http2UpstreamOptions } from './http2-upstream.ts';
 import { keyOf } from './upstream-connection.ts';
 

@@ -7,7 +7,7 @@ import { type HeaderField, makeField } from '../../common/wire/http2/header-fiel
 import { type RequestHead as Http2Head, unknownLength } from '../../common/wire/http2/header-rules.ts';
 import { encodeStateless } from '../../common/wire/http2/hpack-encoder.ts';
 import type { Http2Stream, StreamReceiver } from '../../common/wire/http2/stream.ts';
-import { ClientBytes } from '../routes/client-bytes.ts';
+import { ClientBytes } from '../sockets/client-bytes.ts';
 import type { ClientRequest, Peer, RequestListener } from './client-request.ts';
 import { forwardedTrailers, lowerNameOf, type RawHeaders } from './header-fields.ts';
 import { type RequestHead, readRequestHead } from './request-fields.ts';

@@ -3,8 +3,8 @@
 
 import { STATUS_CODES } from 'node:http';
 import { obstacleText } from '../../registry/resolve/resolution.ts';
-import type { Absence, Destination } from '../routes/balancer.ts';
-import type { Failure, Target } from '../routes/work.ts';
+import type { Failure, Target } from '../attempts/work.ts';
+import type { Absence, Destination } from '../balance/balancer.ts';
 import type { ClientRequest } from './client-request.ts';
 import { linesOf, type MessageError, type RawHeaders } from './header-fields.ts';
 

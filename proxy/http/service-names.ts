@@ -11,7 +11,7 @@
 //
 // Each but a query may name a port before its datacenter: `web.service.grpc.port.dc2.rollcall.internal`.
 
-import type { Destination } from '../routes/balancer.ts';
+import type { Destination } from '../balance/balancer.ts';
 
 /** Clients repeat a few names. The cache starts again when it is full. */
 const cachedMax = 1_000;

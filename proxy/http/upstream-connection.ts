@@ -2,11 +2,11 @@
 // request, reads the response, and reports to the leg of the request what happens to it.
 
 import type { Socket } from 'node:net';
-import type { BulkTurns } from '../routes/bulk-turns.ts';
-import type { ClientBytes, Sink } from '../routes/client-bytes.ts';
-import { wasReset } from '../routes/joined-sockets.ts';
-import type { Leg } from '../routes/leg.ts';
-import { adoptInstance, type InstanceSocket, openInstance, type Place } from '../routes/open-instance.ts';
+import type { Leg } from '../attempts/leg.ts';
+import type { BulkTurns } from '../sockets/bulk-turns.ts';
+import type { ClientBytes, Sink } from '../sockets/client-bytes.ts';
+import { wasReset } from '../sockets/endings.ts';
+import { adoptInstance, type InstanceSocket, openInstance, type Place } from '../sockets/open-instance.ts';
 import { invalidLine, linesOf, MessageError, type RawHeaders } from './header-fields.ts';
 import type { ReaderPosition } from './message-reader.ts';
 import { type Framing, MessageReader, type MessageReceiver } from './message-reader.ts';

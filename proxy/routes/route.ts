@@ -15,8 +15,8 @@ import {
   type TrafficSettings,
   trafficSettings,
 } from '../../registry/model/traffic-settings.ts';
-import type { Destination } from './balancer.ts';
-import { type Limits, limitsFor } from './limits.ts';
+import { type Limits, limitsFor } from '../attempts/limits.ts';
+import type { Destination } from '../balance/balancer.ts';
 
 export interface Route extends Destination {
   readonly listen: HostPort;

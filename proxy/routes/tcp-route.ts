@@ -7,18 +7,18 @@ import type { LogFields, Logger } from '../../common/log.ts';
 import { keepAlive } from '../../common/port/listener/kernel-tcp.ts';
 import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
-import { causeOf } from './destination.ts';
-import { cutSocket, resetSocket } from './joined-sockets.ts';
-import type { Limits } from './limits.ts';
+import type { Limits } from '../attempts/limits.ts';
+import type { Failure } from '../attempts/work.ts';
+import { causeOf } from '../balance/destination.ts';
+import type { Vacancies } from '../balance/vacancies.ts';
+import { cutSocket, resetSocket } from '../sockets/endings.ts';
+import { Tunnel, type TunnelContext } from '../tunnel/tunnel.ts';
 import type { Route } from './route.ts';
 import { limitsOf } from './route.ts';
 import { RouteConnections } from './route-connections.ts';
 import { RouteListener } from './route-listener.ts';
-import { Tunnel } from './tunnel.ts';
-import type { Vacancies } from './vacancies.ts';
-import type { AttemptsContext, Failure } from './work.ts';
 
-export interface RouteContext extends AttemptsContext {
+export interface RouteContext extends TunnelContext {
   readonly log: Logger;
   readonly limitList?: LimitList | undefined;
   /** Without them, a client for which there is no instance is accepted and reset. */

@@ -1,5 +1,5 @@
 // An intention is the list of those who may call one service. This file has its stored form, and what
-// readers make of an instance that nothing guards. ../intentions/DESIGN.md has the rules. Pure.
+// readers make of an instance that nothing guards. ../network/intentions/DESIGN.md has the rules. Pure.
 //
 //     /rollcall/routing/intentions/db   {"mode":"log","callers":["billing"],"networks":["10.9.0.0/24"]}
 

@@ -4,7 +4,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const root = join(import.meta.dirname, '..', '..', '..');
-const folders = 'agent bin cli common dashboard deploy dns docs proxy registry server sync test ui'.split(' ');
+const folders =
+  'access agent bin cli common dashboard deploy dns docs edge network proxy registry server sync test ui'.split(' ');
 
 /** Paths from the root. */
 export const projectFiles: readonly string[] = [

@@ -7,7 +7,7 @@ import { Pace } from '../../../common/client/pace.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
 import { type Event, RangeResponse } from '../../../common/wire/api/generated/messages.ts';
-import { spreadMs as complaintSpreadMs } from '../../../proxy/routes/complaints.ts';
+import { spreadMs as complaintSpreadMs } from '../../../proxy/reports/complaints.ts';
 import { jitterMsFor } from '../../../registry/model/report-jitter.ts';
 import { hostAddress, type Identity } from './layout.ts';
 import { type ChannelOwner, LightChannel, retryMs } from './light-channel.ts';

@@ -4,7 +4,7 @@ import type { ServerResponse } from 'node:http';
 import { connect, createServer } from 'node:http2';
 import test from 'ava';
 import { traceIdOf } from '../../../proxy/http/header-fields.ts';
-import { ServiceConnections } from '../../../proxy/routes/service-connections.ts';
+import { ServiceConnections } from '../../../proxy/reports/service-connections.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { nextEvent } from '../../harness/next-event.ts';

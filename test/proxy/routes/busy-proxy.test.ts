@@ -7,7 +7,7 @@ import { createBurstServer } from '../../../common/port/listener/burst-server.ts
 import { loadKernelTcp } from '../../../common/port/listener/kernel-tcp.ts';
 import { loadCLibrary } from '../../../common/runtime/c-library.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
-import { BulkTurns } from '../../../proxy/routes/bulk-turns.ts';
+import { BulkTurns } from '../../../proxy/sockets/bulk-turns.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { nextEvent } from '../../harness/next-event.ts';
 import { testUnless } from '../../harness/tools.ts';

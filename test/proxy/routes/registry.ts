@@ -3,8 +3,8 @@
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { KeyValue } from '../../../common/wire/api/generated/messages.ts';
-import { Balancer, type BalancerOptions, type Destination } from '../../../proxy/routes/balancer.ts';
-import type { InstanceLoad } from '../../../proxy/routes/instance-load.ts';
+import { Balancer, type BalancerOptions, type Destination } from '../../../proxy/balance/balancer.ts';
+import type { InstanceLoad } from '../../../proxy/balance/instance-load.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
 import type { NamedPorts } from '../../../registry/model/named-ports.ts';

@@ -4,9 +4,9 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
-import type { JoinedTable } from '../../../proxy/routes/joined-sockets.ts';
 import { parseRoute, type Route } from '../../../proxy/routes/route.ts';
 import { RouteTable } from '../../../proxy/routes/route-table.ts';
+import type { JoinedTable } from '../../../proxy/tunnel/joined-sockets.ts';
 import { inTime, nextEvent } from '../../harness/next-event.ts';
 import type { Scope } from '../../harness/rollcall.ts';
 import { type Registered, Registry } from './registry.ts';

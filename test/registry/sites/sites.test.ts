@@ -1,8 +1,8 @@
 import test from 'ava';
 import { siteFacts } from '../../../dashboard/site-facts.ts';
 import { nameFromText } from '../../../dns/name.ts';
-import type { Destination } from '../../../proxy/routes/balancer.ts';
-import type { InstanceLoad } from '../../../proxy/routes/instance-load.ts';
+import type { Destination } from '../../../proxy/balance/balancer.ts';
+import type { InstanceLoad } from '../../../proxy/balance/instance-load.ts';
 import { formatEntry } from '../../../registry/follow/copy-format.ts';
 import { rankTiers } from '../../../registry/model/nearest-tier.ts';
 import { policyDefaults } from '../../../registry/model/service-policy.ts';

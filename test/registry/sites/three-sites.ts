@@ -9,7 +9,7 @@ import { nameFromText } from '../../../dns/name.ts';
 import { RecordType } from '../../../dns/protocol.ts';
 import { resolve } from '../../../dns/resolver.ts';
 import { createZone } from '../../../dns/zone.ts';
-import { Balancer } from '../../../proxy/routes/balancer.ts';
+import { Balancer } from '../../../proxy/balance/balancer.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import type { CopyMedium } from '../../../registry/follow/registry-copy.ts';

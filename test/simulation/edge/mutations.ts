@@ -10,7 +10,7 @@ import {
   type KeyValue,
   RequestOp,
 } from '../../../common/wire/api/generated/messages.ts';
-import { Rotation, type Wish } from '../../../proxy/routes/rotation.ts';
+import { Rotation, type Wish } from '../../../proxy/balance/rotation.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { RoutingTable } from '../../../registry/catalog/routing-table.ts';
 import { SilentInstances } from '../../../registry/catalog/silent-instances.ts';

@@ -3,8 +3,8 @@
 
 import { loadKernelTcp } from '../../../common/port/listener/kernel-tcp.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
-import { FrozenProbes } from '../../../proxy/routes/frozen-probes.ts';
 import { TcpRoute } from '../../../proxy/routes/tcp-route.ts';
+import { FrozenProbes } from '../../../proxy/sockets/frozen-probes.ts';
 import { Registry } from '../../proxy/routes/registry.ts';
 import { routeOf } from '../../proxy/routes/routed.ts';
 import type { Address } from './player.ts';

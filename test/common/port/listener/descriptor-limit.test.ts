@@ -5,7 +5,7 @@ import { withinDescriptors } from '../../../../common/port/listener/descriptor-l
 import { DescriptorPool } from '../../../../common/runtime/descriptor-pool.ts';
 import { heldRequestsLimit } from '../../../../common/runtime/held-requests.ts';
 import { seededRandom } from '../../../../common/runtime/random.ts';
-import { SocketShares } from '../../../../proxy/routes/socket-shares.ts';
+import { SocketShares } from '../../../../proxy/attempts/socket-shares.ts';
 import { execute } from '../../../harness/rollcall.ts';
 import { SimulatedClock } from '../../../harness/simulated-clock.ts';
 import { holderFor } from '../../../limits/agent-limits.ts';

@@ -2,12 +2,12 @@
 
 import test from 'ava';
 import type { AccessRecord } from '../../../proxy/access-log.ts';
-import { Attempts } from '../../../proxy/routes/attempts.ts';
-import type { Leg } from '../../../proxy/routes/leg.ts';
-import type { Limits } from '../../../proxy/routes/limits.ts';
-import type { Failure, Repeat } from '../../../proxy/routes/work.ts';
+import { Attempts } from '../../../proxy/attempts/attempts.ts';
+import type { Leg } from '../../../proxy/attempts/leg.ts';
+import type { Limits } from '../../../proxy/attempts/limits.ts';
+import type { Failure, Repeat } from '../../../proxy/attempts/work.ts';
 import fc from '../../harness/fast-check.ts';
-import { type Registered, Registry } from './registry.ts';
+import { type Registered, Registry } from '../routes/registry.ts';
 
 const minuteMs = 60_000;
 const defaults: Limits = { connectMs: 1_000, hedgeMs: 0, responseMs: 0, idleMs: 0, frozenMs: 0, unmatchedMs: 0 };

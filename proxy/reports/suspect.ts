@@ -2,7 +2,7 @@
 // latest requests: those of 20 s, or more if there were few. It never affects the balancer. Pure.
 
 import type { Complaint, FaultKind } from '../../registry/model/proxy-reports.ts';
-import type { InstanceLoad } from './instance-load.ts';
+import type { InstanceLoad } from '../balance/instance-load.ts';
 
 const window = { minMs: 20_000, requestsMin: 40, maxMs: 300_000 } as const;
 /** A complaint begins at 3 of 10, or 12 of 100. It ends at a lower share, so that it does not flap. */

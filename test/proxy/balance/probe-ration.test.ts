@@ -1,5 +1,5 @@
 import test from 'ava';
-import { ProbeRation } from '../../../proxy/routes/probe-ration.ts';
+import { ProbeRation } from '../../../proxy/balance/probe-ration.ts';
 import fc from '../../harness/fast-check.ts';
 
 test('the worked example: a long query causes four probes', (t) => {

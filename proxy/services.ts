@@ -1,19 +1,19 @@
 // The services of the registry, for TCP routes and the HTTP port: the balancer on top of the
 // catalog of this process. If the cluster is away, the last known state is used.
 
-import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
-import type { Timer } from '../../common/runtime/clock.ts';
-import { seededRandom } from '../../common/runtime/random.ts';
-import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import type { HostRegistry } from '../../registry/host-registry.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { HostAddresses } from '../../registry/resolve/host-addresses.ts';
-import { Balancer } from './balancer.ts';
-import { Complaints } from './complaints.ts';
-import type { FrozenProbes } from './frozen-probes.ts';
-import { registerInstanceMetrics } from './instance-metrics.ts';
-import { ServiceConnections } from './service-connections.ts';
-import { Vacancies } from './vacancies.ts';
+import type { MetricsRegistry } from '../common/metrics/metrics.ts';
+import type { Timer } from '../common/runtime/clock.ts';
+import { seededRandom } from '../common/runtime/random.ts';
+import type { RoleEnvironment } from '../common/runtime/role.ts';
+import type { HostRegistry } from '../registry/host-registry.ts';
+import type { Instance } from '../registry/model/instance.ts';
+import { HostAddresses } from '../registry/resolve/host-addresses.ts';
+import { Balancer } from './balance/balancer.ts';
+import { Vacancies } from './balance/vacancies.ts';
+import { Complaints } from './reports/complaints.ts';
+import { registerInstanceMetrics } from './reports/instance-metrics.ts';
+import { ServiceConnections } from './reports/service-connections.ts';
+import type { FrozenProbes } from './sockets/frozen-probes.ts';
 
 export interface Services {
   readonly balancer: Balancer;

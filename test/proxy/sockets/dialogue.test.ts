@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Dialogue } from '../../../proxy/routes/dialogue.ts';
+import { Dialogue } from '../../../proxy/sockets/dialogue.ts';
 
 const [question, answer] = [Buffer.from('?'), Buffer.from('!')];
 

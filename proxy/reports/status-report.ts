@@ -3,9 +3,9 @@
 
 import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
 import { type MetricsRegistry, seriesMax } from '../../common/metrics/metrics.ts';
-import type { Balancer, Destination } from './balancer.ts';
-import type { InstanceLoad } from './instance-load.ts';
-import type { ServiceLoad } from './service-load.ts';
+import type { Balancer, Destination } from '../balance/balancer.ts';
+import type { InstanceLoad } from '../balance/instance-load.ts';
+import type { ServiceLoad } from '../balance/service-load.ts';
 
 /** If a service has more instances, only those with the most connections are listed. */
 const instancesMax = 100;

@@ -4,7 +4,7 @@
 import { shownName } from '../../common/runtime/holder-names.ts';
 import type { Limit } from '../../common/runtime/limit-list.ts';
 import { serviceLimitName } from '../../registry/model/traffic-settings.ts';
-import type { Balancer } from './balancer.ts';
+import type { Balancer } from '../balance/balancer.ts';
 
 export class ServiceConnections implements Limit {
   readonly name = serviceLimitName;

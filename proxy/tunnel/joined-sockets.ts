@@ -3,16 +3,25 @@
 // gets an orderly end only if the other has ended. Every other end is a reset, also if we are killed.
 
 import type { Socket } from 'node:net';
-import { hasUnreadReset } from '../../common/port/listener/kernel-tcp.ts';
-import type { Attempts } from './attempts.ts';
-import type { Dialogue } from './dialogue.ts';
-import type { Leg } from './leg.ts';
-import { InstanceSocket } from './open-instance.ts';
-import type { SocketWriter } from './socket-writer.ts';
-import type { AttemptsContext, Failure } from './work.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Attempts } from '../attempts/attempts.ts';
+import type { Leg } from '../attempts/leg.ts';
+import type { Failure } from '../attempts/work.ts';
+import type { BulkTurns } from '../sockets/bulk-turns.ts';
+import type { Dialogue } from '../sockets/dialogue.ts';
+import { cutSocket, resetSocket, wasReset } from '../sockets/endings.ts';
+import type { SocketWriter } from '../sockets/socket-writer.ts';
+
+export interface JoinedContext {
+  readonly clock: Clock;
+  /** Absent if no connection outlives this process. */
+  readonly joined?: JoinedTable | undefined;
+  /** Without them, bulk transfers take all the time that they can. */
+  readonly turns?: BulkTurns | undefined;
+}
 
 /** Who accounts for a joined connection. */
-export interface JoinedOwner extends Pick<AttemptsContext, 'turns'> {
+export interface JoinedOwner extends Pick<JoinedContext, 'turns'> {
   readonly leg: Pick<Leg, 'sent' | 'received' | 'joined'>;
   /** `finish` is called once both sockets have closed, with the first error, if any. */
   readonly attempts: Pick<Attempts, 'finish' | 'save'>;
@@ -39,10 +48,7 @@ export class JoinedSockets {
   #open = 2;
 
   /** It is in `joined` until both sockets have closed. */
-  constructor(
-    { attempts, client, dialogue, instance, leg }: JoinedParts,
-    { clock, joined, turns }: Pick<AttemptsContext, 'clock' | 'joined' | 'turns'>,
-  ) {
+  constructor({ attempts, client, dialogue, instance, leg }: JoinedParts, { clock, joined, turns }: JoinedContext) {
     this.client = client;
     this.instance = instance;
     this.dialogue = dialogue;
@@ -130,23 +136,4 @@ function passClose(from: Socket, to: Socket, hadError: boolean): void {
   if (hadError) resetSocket(to);
   // Closed by us: after a normal end, the other side closes by itself.
   else if (!from.readableEnded || !from.writableFinished) cutSocket(to);
-}
-
-/** For a socket that has reported the end of its stream. */
-export function wasReset(socket: Socket): boolean {
-  return (socket instanceof InstanceSocket && socket.hasFailedByReset) || hasUnreadReset(socket);
-}
-
-/** Only plain TCP can be reset, and only before it has begun to end. Otherwise it still writes what it has. */
-export function resetSocket(socket: Socket): void {
-  if (socket.destroyed) return;
-  if (socket.writableEnded) socket.destroySoon();
-  else if ('encrypted' in socket || socket.connecting || socket.localPort === undefined) socket.destroy();
-  else socket.resetAndDestroy();
-}
-
-/** Like `resetSocket`, but it writes nothing more. */
-export function cutSocket(socket: Socket): void {
-  resetSocket(socket);
-  socket.destroy();
 }

@@ -11,8 +11,8 @@ import { type DescriptorAccount, DescriptorPool } from '../../common/runtime/des
 import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
 import { heldRequestsLimit } from '../../common/runtime/held-requests.ts';
 import { shownName } from '../../common/runtime/holder-names.ts';
-import type { Destination } from './destination.ts';
-import type { Place } from './open-instance.ts';
+import type { Destination } from '../balance/destination.ts';
+import type { Place } from '../sockets/open-instance.ts';
 
 /** One address may have half of them: all requests in progress with their reserve, and some more. */
 export const httpConnectionsMax = 30_000;

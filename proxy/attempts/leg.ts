@@ -4,9 +4,9 @@
 
 import type { LinkState } from '../../common/port/listener/kernel-tcp.ts';
 import type { FaultKind } from '../../registry/model/proxy-reports.ts';
-import type { Attempt } from './attempt.ts';
-import type { Dialogue } from './dialogue.ts';
-import type { Place } from './open-instance.ts';
+import type { Attempt } from '../balance/attempt.ts';
+import type { Dialogue } from '../sockets/dialogue.ts';
+import type { Place } from '../sockets/open-instance.ts';
 
 /**
  * How a leg ends early. `declined`: the instance says that it has not processed the request.

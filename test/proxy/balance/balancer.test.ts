@@ -1,7 +1,7 @@
 import test from 'ava';
-import type { Attempt, Fault } from '../../../proxy/routes/attempt.ts';
+import type { Attempt, Fault } from '../../../proxy/balance/attempt.ts';
 import fc from '../../harness/fast-check.ts';
-import { countOf, Registry } from './registry.ts';
+import { countOf, Registry } from '../routes/registry.ts';
 
 /** The ids of `count` requests, one after the other. `faultOf` decides how each ends. */
 function serve(registry: Registry, count: number, faultOf: (id: string) => Fault | undefined): string[] {

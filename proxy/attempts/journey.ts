@@ -4,9 +4,9 @@
 import { formatHostPort } from '../../common/config/host-port.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { AccessRecord } from '../access-log.ts';
+import { type SavedInstance, savedInstance } from '../balance/saved-instance.ts';
+import type { Place } from '../sockets/open-instance.ts';
 import type { Leg } from './leg.ts';
-import type { Place } from './open-instance.ts';
-import { type SavedInstance, savedInstance } from './saved-instance.ts';
 import type { Plan } from './work.ts';
 
 /** Work at an instance, as the next process gets it. Later releases read it, so fields may only be added. */

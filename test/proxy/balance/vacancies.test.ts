@@ -5,14 +5,14 @@ import test from 'ava';
 import { loadKernelTcp } from '../../../common/port/listener/kernel-tcp.ts';
 import { loadCLibrary } from '../../../common/runtime/c-library.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
+import { Vacancies } from '../../../proxy/balance/vacancies.ts';
 import { TcpRoute } from '../../../proxy/routes/tcp-route.ts';
-import { Vacancies } from '../../../proxy/routes/vacancies.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
 import { nextEvent } from '../../harness/next-event.ts';
 import { testUnless } from '../../harness/tools.ts';
-import { type Registered, Registry } from './registry.ts';
-import { echoAs, exchange, openClient, routeOf, startServer } from './routed.ts';
+import { type Registered, Registry } from '../routes/registry.ts';
+import { echoAs, exchange, openClient, routeOf, startServer } from '../routes/routed.ts';
 
 const withKernel = testUnless((await loadCLibrary()) === undefined ? 'needs koffi on Linux' : undefined);
 

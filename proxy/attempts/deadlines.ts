@@ -7,9 +7,9 @@
 
 import type { Timer } from '../../common/runtime/clock.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
+import { doubtMs } from '../balance/probe-ration.ts';
 import type { Leg } from './leg.ts';
 import type { Limits } from './limits.ts';
-import { doubtMs } from './probe-ration.ts';
 import type { AttemptsContext, Failure, Target, Work } from './work.ts';
 
 const tickMsMin = 25;

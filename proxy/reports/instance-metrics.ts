@@ -2,8 +2,8 @@
 // responds.
 
 import { exponentialBuckets, type Histogram, type MetricsRegistry, seriesMax } from '../../common/metrics/metrics.ts';
-import type { InstanceLoad } from './instance-load.ts';
-import type { ServiceLoad } from './service-load.ts';
+import type { InstanceLoad } from '../balance/instance-load.ts';
+import type { ServiceLoad } from '../balance/service-load.ts';
 
 type Select = (load: InstanceLoad) => number;
 

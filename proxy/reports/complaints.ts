@@ -7,7 +7,7 @@ import { TokenBucket } from '../../common/runtime/token-bucket.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { type Complaint, complaintsMax, reportedKey } from '../../registry/model/proxy-reports.ts';
 import type { Outcome } from '../../registry/usage/traffic-reporter.ts';
-import type { InstanceLoad } from './instance-load.ts';
+import type { InstanceLoad } from '../balance/instance-load.ts';
 import { Suspect } from './suspect.ts';
 
 const reviewMs = 1_000;

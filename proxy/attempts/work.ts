@@ -4,16 +4,13 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Gate } from '../../network/intentions/gate.ts';
 import type { Sender } from '../../network/intentions/plan.ts';
 import type { AccessLog, AccessRecord } from '../access-log.ts';
-import type { Absence, Balancer, Destination } from './balancer.ts';
-import type { BulkTurns } from './bulk-turns.ts';
-import type { Client } from './destination-rules.ts';
-import type { InstanceLoad } from './instance-load.ts';
-import type { JoinedTable } from './joined-sockets.ts';
+import type { Absence, Balancer, Destination } from '../balance/balancer.ts';
+import type { Client } from '../balance/destination-rules.ts';
+import type { InstanceLoad } from '../balance/instance-load.ts';
+import type { Place } from '../sockets/open-instance.ts';
 import type { Leg } from './leg.ts';
 import type { Limits } from './limits.ts';
-import type { Place } from './open-instance.ts';
 import type { SocketShares, SocketUser } from './socket-shares.ts';
-import type { Tunnel } from './tunnel.ts';
 
 /** Instances of a service, or one host that is none. */
 export type Target = Destination | Place;
@@ -53,12 +50,6 @@ export interface AttemptsContext {
   readonly balancer: Balancer;
   readonly clock: Clock;
   readonly accessLog: Pick<AccessLog, 'write'> | undefined;
-  /** Absent if no connection outlives this process. */
-  readonly joined?: JoinedTable | undefined;
-  /** Tunnels that the next process can begin again. Absent like `joined`. */
-  readonly connecting?: Set<Tunnel> | undefined;
-  /** Without them, bulk transfers take all the time that they can. */
-  readonly turns?: BulkTurns | undefined;
   /** Without it, no intention applies. */
   readonly gate?: Gate | undefined;
   /** Without them, no work is refused. */

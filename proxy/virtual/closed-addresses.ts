@@ -3,12 +3,12 @@
 // (network/virtual/DESIGN.md). Only addresses in use are followed.
 
 import { createServer, type Server } from 'node:net';
-import { withinDescriptors } from '../common/port/listener/descriptor-limit.ts';
-import type { Clock, Timer } from '../common/runtime/clock.ts';
-import type { ThrottledLog } from '../common/throttled-log.ts';
-import { signAddressOf } from '../network/virtual/machine-setup.ts';
-import type { Destination } from './routes/destination.ts';
-import type { Vacancies } from './routes/vacancies.ts';
+import { withinDescriptors } from '../../common/port/listener/descriptor-limit.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { ThrottledLog } from '../../common/throttled-log.ts';
+import { signAddressOf } from '../../network/virtual/machine-setup.ts';
+import type { Destination } from '../balance/destination.ts';
+import type { Vacancies } from '../balance/vacancies.ts';
 
 /** Beyond either limit, and after this time without a use, a connection is accepted and then reset. */
 const followedMax = 2_048;

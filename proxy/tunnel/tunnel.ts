@@ -4,15 +4,20 @@
 
 import type { Socket } from 'node:net';
 import type { AccessRecord } from '../access-log.ts';
-import { Attempts } from './attempts.ts';
-import { ClientBytes, type Sink } from './client-bytes.ts';
-import { Dialogue } from './dialogue.ts';
-import { JoinedSockets } from './joined-sockets.ts';
-import type { Leg } from './leg.ts';
-import { openInstance } from './open-instance.ts';
-import { proxyHeaderFor, type Source } from './proxy-protocol.ts';
-import { SocketWriter } from './socket-writer.ts';
-import type { AttemptsContext, Failure, Plan, Repeat, Work } from './work.ts';
+import { Attempts } from '../attempts/attempts.ts';
+import type { Leg } from '../attempts/leg.ts';
+import type { AttemptsContext, Failure, Plan, Repeat, Work } from '../attempts/work.ts';
+import { ClientBytes, type Sink } from '../sockets/client-bytes.ts';
+import { Dialogue } from '../sockets/dialogue.ts';
+import { openInstance } from '../sockets/open-instance.ts';
+import { proxyHeaderFor, type Source } from '../sockets/proxy-protocol.ts';
+import { SocketWriter } from '../sockets/socket-writer.ts';
+import { type JoinedContext, JoinedSockets } from './joined-sockets.ts';
+
+export interface TunnelContext extends AttemptsContext, JoinedContext {
+  /** Tunnels that the next process can begin again. Absent like `joined`. */
+  readonly connecting?: Set<Tunnel> | undefined;
+}
 
 export interface TunnelParts extends Plan, Source {
   /** Paused, and half-open. */
@@ -43,12 +48,12 @@ export class Tunnel implements Work {
   readonly #attempts: Attempts;
   /** Undefined without an answer timeout. */
   readonly #firstBytes: ClientBytes | undefined;
-  readonly #context: AttemptsContext;
+  readonly #context: TunnelContext;
   readonly #client: SocketWriter;
   #isJoined = false;
   #sockets: JoinedSockets | undefined;
 
-  constructor(context: AttemptsContext, parts: TunnelParts) {
+  constructor(context: TunnelContext, parts: TunnelParts) {
     this.#parts = parts;
     this.#context = context;
     this.#client = parts.writer ?? new SocketWriter(parts.client);

@@ -1,14 +1,14 @@
 // The time limits on a simulated clock. The test plays the protocol and the kernel.
 
 import test from 'ava';
-import { Attempts } from '../../../proxy/routes/attempts.ts';
-import { Dialogue } from '../../../proxy/routes/dialogue.ts';
-import type { Leg } from '../../../proxy/routes/leg.ts';
-import { type Limits, limitsFor } from '../../../proxy/routes/limits.ts';
+import { Attempts } from '../../../proxy/attempts/attempts.ts';
+import type { Leg } from '../../../proxy/attempts/leg.ts';
+import { type Limits, limitsFor } from '../../../proxy/attempts/limits.ts';
+import type { Failure, Repeat } from '../../../proxy/attempts/work.ts';
 import { limitsOf } from '../../../proxy/routes/route.ts';
-import type { Failure, Repeat } from '../../../proxy/routes/work.ts';
-import { type Registered, Registry, splitOf } from './registry.ts';
-import { routeOf } from './routed.ts';
+import { Dialogue } from '../../../proxy/sockets/dialogue.ts';
+import { type Registered, Registry, splitOf } from '../routes/registry.ts';
+import { routeOf } from '../routes/routed.ts';
 
 const minuteMs = 60_000;
 const ranked = { 'web/a': { priority: 1 }, 'web/b': { priority: 2 } };

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { realClock } from '../../../common/runtime/real-clock.ts';
-import { FrozenProbes } from '../../../proxy/routes/frozen-probes.ts';
+import { FrozenProbes } from '../../../proxy/sockets/frozen-probes.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { spawnProgram } from '../../harness/rollcall.ts';

@@ -8,9 +8,9 @@
 import { noRules } from '../../registry/model/service-rules.ts';
 import { balanceHeader } from '../../registry/model/traffic-settings.ts';
 import type { UseMark } from '../../registry/usage/use-mark.ts';
+import type { InstanceLoad } from '../balance/instance-load.ts';
 import { Admission } from './admission.ts';
 import { Deadlines, type TimedLoop } from './deadlines.ts';
-import type { InstanceLoad } from './instance-load.ts';
 import { Journey, type SavedWork } from './journey.ts';
 import { Leg, type LegOwner, type Loss } from './leg.ts';
 import { type Limits, underRules } from './limits.ts';
