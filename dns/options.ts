@@ -7,6 +7,7 @@ import { formatHostPort, type HostPort, parseHostPort, parseListenAddress } from
 import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
 import { addressOctets } from '../common/host/address-octets.ts';
+import { type Network, parseNetwork } from '../common/host/network.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { formatDuration } from '../common/runtime/units.ts';
 import { wantsTls } from '../common/tls/server-tls.ts';
@@ -20,7 +21,7 @@ import { type BootstrapMember, parseMemberUrl } from './bootstrap.ts';
 import { forwarders } from './forwarding.ts';
 import type { ListenAddress } from './listeners.ts';
 import { nameFromText } from './name.ts';
-import { type Network, parseNetwork, privateNetworks } from './recursion/client-networks.ts';
+import { privateNetworks } from './recursion/client-networks.ts';
 import { createZone, domainOctetsMax, type Zone } from './zone.ts';
 
 const dns = 'DNS';

@@ -5,6 +5,7 @@
 // A host that follows only some services asks the cluster about a private address. Programs look up
 // public addresses all the time, so for those it uses what it has.
 
+import { hasAddress, parseNetwork } from '../common/host/network.ts';
 import type { Occupant } from '../registry/catalog/address-index.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import { dnsNamesOf } from '../registry/catalog/node-index.ts';
@@ -14,7 +15,7 @@ import { byId } from '../registry/resolve/selector.ts';
 import { labelsAbove, type Name, nameFromText, nameOctetsMax, nameOf } from './name.ts';
 import { bare, type Owner, owner, type Sources } from './owner.ts';
 import { RecordType } from './protocol.ts';
-import { isInNetwork, parseNetwork, privateNetworks } from './recursion/client-networks.ts';
+import { privateNetworks } from './recursion/client-networks.ts';
 import { pointerRecord } from './service-records.ts';
 import { soaRecord } from './zone.ts';
 
@@ -27,7 +28,7 @@ export function reverseOwner(sources: Sources, name: Name): Owner | undefined {
   const address = reversedAddress(name);
   if (address === undefined || isEverywhere(address)) return undefined;
   const { zone, registry } = sources;
-  const catalog = registry.list(ownNetworks.some((network) => isInNetwork(address, network)) ? { address } : 'routing');
+  const catalog = registry.list(ownNetworks.some((network) => hasAddress(network, address)) ? { address } : 'routing');
   if (catalog === undefined || occupantsOf(sources, catalog, address).length === 0) return undefined;
   // The result of a lookup never changes, so answers from it must not be cached.
   return owner(catalog === sources.catalog ? catalog : undefined, (type) => {

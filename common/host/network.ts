@@ -21,7 +21,7 @@ export function parseNetwork(text: string): Network | undefined {
   const bits = Number(length ?? width);
   if (bits > width) return undefined;
   const hostMask = (1n << BigInt(width - bits)) - 1n;
-  const first = BigInt(`0x${octets.toString('hex')}`) & ~hostMask;
+  const first = numberOf(octets) & ~hostMask;
   const suffix = bits === width ? '' : `/${bits}`;
   return { family, bits, first, last: first | hostMask, text: addressText(first, family) + suffix };
 }
@@ -45,6 +45,19 @@ export function memberTest(networks: readonly string[]): (address: string) => bo
 
 export function contains(outer: Network, inner: Network): boolean {
   return outer.family === inner.family && outer.first <= inner.first && inner.last <= outer.last;
+}
+
+/** `octets`: the 4 or 16 of an address. */
+export function hasAddress({ family, first, last }: Network, octets: Buffer): boolean {
+  if (octets.length !== (family === 4 ? 4 : 16)) return false;
+  const number = numberOf(octets);
+  return first <= number && number <= last;
+}
+
+function numberOf(octets: Buffer): bigint {
+  return octets.length === 4
+    ? BigInt(octets.readUInt32BE())
+    : (octets.readBigUInt64BE() << 64n) | octets.readBigUInt64BE(8);
 }
 
 function addressText(value: bigint, family: 4 | 6): string {

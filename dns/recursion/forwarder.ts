@@ -2,6 +2,7 @@
 // or with one query for all clients that ask the same at the same time. It never blocks the
 // answers about our own names.
 
+import type { Network } from '../../common/host/network.ts';
 import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { DescriptorAccount } from '../../common/runtime/descriptor-pool.ts';
@@ -10,7 +11,7 @@ import type { LimitList } from '../../common/runtime/limit-list.ts';
 import type { Name } from '../name.ts';
 import { domainHolder } from '../query-holder.ts';
 import type { DnsStats } from '../stats.ts';
-import { isInNetworks, type Network } from './client-networks.ts';
+import { isInNetworks } from './client-networks.ts';
 import { type Asker, foreignAnswer } from './foreign-answer.ts';
 import { RecursorCheck, type RecursorCheckOptions } from './recursor-check.ts';
 import { type KeptReply, ReplyCache, type ReplyCacheBounds } from './reply-cache.ts';

@@ -5,6 +5,7 @@
 
 import { isIPv4 } from 'node:net';
 import { addressOctets, unmappedAddress } from '../../common/host/address-octets.ts';
+import { parseNetwork } from '../../common/host/network.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 
 const bitsMin = 8;
@@ -26,9 +27,8 @@ export class Block {
 
   /** `10.0.0.0/8`, `10.0.0.5/24` or `10.0.0.5`. Undefined for anything else. */
   static parse(text: string): Block | undefined {
-    const [, host = '', bits = '32'] = /^([\d.]+)(?:\/(\d{1,2}))?$/.exec(text) ?? [];
-    const address = numberOf(host);
-    return address === undefined || Number(bits) > 32 ? undefined : new Block(address, Number(bits));
+    const network = text.includes(':') ? undefined : parseNetwork(text);
+    return network && new Block(Number(network.first), network.bits);
   }
 
   get last(): number {
@@ -37,7 +37,7 @@ export class Block {
 
   /** `address` is in any form that sockets report or accept. */
   has(address: string): boolean {
-    const number = numberOf(unmappedAddress(address));
+    const number = numberOf(address.includes(':') ? unmappedAddress(address) : address);
     return number !== undefined && number >= this.first && number <= this.last;
   }
 

@@ -1,7 +1,8 @@
 import test from 'ava';
 import { loadOptions } from '../../../common/config/load-options.ts';
+import { parseNetwork } from '../../../common/host/network.ts';
 import { options, readSettings } from '../../../dns/options.ts';
-import { isInNetworks, parseNetwork } from '../../../dns/recursion/client-networks.ts';
+import { isInNetworks } from '../../../dns/recursion/client-networks.ts';
 
 const isIn = (client: string, ...networks: readonly string[]) =>
   isInNetworks(

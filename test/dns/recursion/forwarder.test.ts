@@ -1,8 +1,8 @@
 import test from 'ava';
+import { parseNetwork } from '../../../common/host/network.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { labelsOf } from '../../../dns/name.ts';
 import { Rcode } from '../../../dns/protocol.ts';
-import { parseNetwork } from '../../../dns/recursion/client-networks.ts';
 import { type Exchange, GuessedReplies } from '../../../dns/recursion/exchange.ts';
 import { Forwarder } from '../../../dns/recursion/forwarder.ts';
 import { withRecursors } from '../../../dns/recursion/host-lookup.ts';
