@@ -6,7 +6,7 @@ import { Pace } from '../common/client/pace.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import { type Changes, toldTo, waitUntil } from '../common/runtime/wait.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import type { FullStore } from './catalog/keeper-patience.ts';
+import type { FullStore } from './catalog/may-be-held.ts';
 import { layoutsOf, type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { createKeeper, type RawProbes } from './create-keeper.ts';
 import { Datacenter } from './follow/datacenter.ts';

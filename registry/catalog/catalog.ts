@@ -14,7 +14,7 @@ import type { Occupant } from './address-index.ts';
 import { CatalogChanges } from './catalog-changes.ts';
 import { FailedHosts } from './failed-hosts.ts';
 import type { HostNames } from './host-names.ts';
-import type { FullStore } from './keeper-patience.ts';
+import type { FullStore } from './may-be-held.ts';
 import { OwnChecks } from './own-checks.ts';
 import { RoutingTable } from './routing-table.ts';
 import type { Versioned } from './selection.ts';

@@ -24,26 +24,26 @@ import {
   servicesPrefix,
 } from '../model/key-kinds.ts';
 import { hasPrefix } from '../model/key-layout.ts';
-import { leaseCountOf, mayBeUndecided, progressOf } from '../model/progress.ts';
+import { leaseCountOf, progressOf } from '../model/progress.ts';
 import { expiries } from '../model/registry-change.ts';
 import {
-  decisionMaxMs,
   type FullStore,
+  type KeeperFacts,
   type KeeperState,
-  spentAfter,
-  type Wait,
+  mayBeHeld,
+  patienceMs,
   wouldBeHeld,
-} from './keeper-patience.ts';
+} from './may-be-held.ts';
 import type { ServiceEntry } from './service-entry.ts';
 import { UndecidedNames } from './undecided-names.ts';
 
-/** While a name is in doubt, clients get errors, so that ends after a minute. */
-const namesPatience = 6;
-
 /** An instance whose lease has expired, or may have. */
-interface Expiry extends Wait {
+interface Expiry {
+  readonly kind: 'instance';
+  readonly isUnseen: boolean;
   /** The revision of the deletion, or of the snapshot that lacked the instance. */
   readonly revision: number;
+  /** See `mayBeHeld`. */
   spent: number;
   /** The service of an instance that a snapshot lacked, for as long as the keeper lists that name. */
   listedAs?: string | undefined;
@@ -80,6 +80,8 @@ export class SilentInstances {
   /** The leases in the last snapshot, for as long as the keeper may not have decided about those that it lacks. */
   #census: { readonly revision: number; readonly created: readonly number[]; spent: number } | undefined;
   #leaseCount: Buffer | undefined;
+  /** The latest progress of the keeper, and its number of leases then. */
+  #counted: Omit<KeeperFacts, 'state'> = { decided: 0 };
 
   /** `prefix`: that of the registry, `/rollcall/`. */
   constructor(prefix: string) {
@@ -122,7 +124,7 @@ export class SilentInstances {
       const key = kv.key.toString('latin1');
       const isSilent =
         type === EventEventType.DELETE && expired.has(kv.modRevision) && key.startsWith(servicesPrefix(this.#prefix));
-      if (isSilent) this.#undecided.set(key, { revision: kv.modRevision, isUnseen: false, spent: 0 });
+      if (isSilent) this.#undecided.set(key, { kind: 'instance', revision: kv.modRevision, isUnseen: false, spent: 0 });
       else this.#undecided.delete(key);
       // The agent has registered it again, or somebody has deregistered it: an earlier hold is
       // void.
@@ -187,10 +189,12 @@ export class SilentInstances {
       if (seen !== undefined && decided === 0) this.#undecided.set(key, { ...seen, isUnseen: true, listedAs });
       if (seen !== undefined) return true;
       const wasReturned = hold === undefined && (status === 'passing' || status === 'warning');
-      const isExplained = node === '' || decided >= revision || (accounted.get(node) ?? revision) < modRevision;
+      const mayHaveExpired = node !== '' && (accounted.get(node) ?? revision) >= modRevision;
+      const expiry: Expiry = { kind: 'instance', revision, isUnseen: true, spent: 0, listedAs };
       // The keeper removes a name only after its decision.
-      if (!wasReturned || isExplained || listedAs === undefined) return false;
-      this.#undecided.set(key, { revision, isUnseen: true, spent: 0, listedAs });
+      if (!wasReturned || !mayHaveExpired || listedAs === undefined || !mayBeHeld(expiry, this.#keeper(decided)))
+        return false;
+      this.#undecided.set(key, expiry);
       return true;
     };
   }
@@ -200,19 +204,25 @@ export class SilentInstances {
    * this process tries to become the keeper. `full` is given if there is no room to elect one.
    */
   waited(ms: number, isCandidate: boolean, full?: WithoutRoom): readonly Event[] {
-    const isExpected = this.hasKeeper || isCandidate;
-    const absent: KeeperState = full !== undefined && !this.hasKeeper ? 'no room' : isExpected ? 'expected' : 'none';
-    const keeper: KeeperState = this.#isKeeperCurrent ? 'current' : absent;
-    const kept = keeper === 'no room' ? this.#keptWithoutRoom(full!) : undefined;
-    this.names.waited(isExpected ? ms / namesPatience : ms, decisionMaxMs);
-    if (this.#census !== undefined) this.#census.spent += (isExpected ? ms / namesPatience : ms) / decisionMaxMs;
-    if ((this.#census?.spent ?? 0) >= 1) this.#endCensus();
+    const absent: KeeperState = full !== undefined ? 'no room' : isCandidate ? 'expected' : 'none';
+    const keeper = this.#keeper(0, absent);
+    const { state } = keeper;
+    const kept = state === 'no room' ? this.#keptWithoutRoom(full!) : undefined;
+    this.names.waited(ms, keeper);
+    if (this.#census !== undefined) this.#census.spent += ms / patienceMs({ kind: 'read' }, state);
+    this.#reviewCensus();
     for (const [key, expiry] of this.#undecided) {
-      expiry.spent = spentAfter(expiry, ms, keeper, () => kept!.has(key));
+      expiry.spent += ms / patienceMs(expiry, state, () => kept!.has(key));
       // A busy keeper may yet hold it. If it was the last instance, its name is in doubt from now on.
-      if (expiry.spent >= 1 && keeper === 'current' && expiry.listedAs) this.names.listed(expiry.listedAs);
+      if (!mayBeHeld(expiry, keeper, expiry.spent) && state === 'current' && expiry.listedAs)
+        this.names.listed(expiry.listedAs);
     }
-    return this.#deletions(({ spent }) => spent >= 1);
+    return this.#deletions(keeper);
+  }
+
+  /** `absent`: the state if there is no keeper. */
+  #keeper(decided: number, absent: KeeperState = 'none'): KeeperFacts {
+    return { decided, state: this.#isKeeperCurrent ? 'current' : this.hasKeeper ? 'expected' : absent };
   }
 
   #keptWithoutRoom({ entries, store }: WithoutRoom): ReadonlySet<Key> {
@@ -239,12 +249,9 @@ export class SilentInstances {
       this.names.keeperIs(this.#isKeeperCurrent);
     } else if (name === progressKey(this.#prefix)) {
       const decided = isPut ? progressOf(kv.value) : 0;
-      const census = this.#census && {
-        ...this.#census,
-        count: this.#census.created.filter((at) => at <= decided).length,
-      };
-      if (census && !mayBeUndecided(census, decided, leaseCountOf(this.#leaseCount, decided))) this.#endCensus();
-      return this.#deletions(({ revision }) => revision <= decided, kv.modRevision);
+      this.#counted = { decided, leaseCount: leaseCountOf(this.#leaseCount, decided) };
+      this.#reviewCensus();
+      return this.#deletions(this.#keeper(decided), kv.modRevision);
     } else if (name === leaseCountKey(this.#prefix)) {
       // The keeper writes it before the progress.
       this.#leaseCount = Buffer.from(kv.value);
@@ -260,7 +267,11 @@ export class SilentInstances {
     return [];
   }
 
-  #endCensus(): void {
+  #reviewCensus(): void {
+    if (this.#census === undefined) return;
+    const [{ created, revision, spent }, { decided, leaseCount }] = [this.#census, this.#counted];
+    const leases = created.filter((at) => at <= decided).length;
+    if (mayBeHeld({ kind: 'read', revision, leases }, { ...this.#keeper(decided), leaseCount }, spent)) return;
     this.#census = undefined;
     this.names.hasChanged = true;
   }
@@ -284,8 +295,8 @@ export class SilentInstances {
     return [Event.create({ type: EventEventType.PUT, kv: { ...kv, lease: 0n } })];
   }
 
-  #deletions(isOver: (expiry: Expiry) => boolean, modRevision?: number): Event[] {
-    const dropped = [...this.#undecided].filter(([, expiry]) => isOver(expiry));
+  #deletions(keeper: KeeperFacts, modRevision?: number): Event[] {
+    const dropped = [...this.#undecided].filter(([, expiry]) => !mayBeHeld(expiry, keeper, expiry.spent));
     for (const [key] of dropped) this.#undecided.delete(key);
     return dropped.map(([key, { revision }]) => deletion(Buffer.from(key, 'latin1'), modRevision ?? revision));
   }

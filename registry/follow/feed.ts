@@ -8,7 +8,7 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Catalog } from '../catalog/catalog.ts';
-import type { FullStore } from '../catalog/keeper-patience.ts';
+import type { FullStore } from '../catalog/may-be-held.ts';
 import { formatRefusal } from '../model/key-format.ts';
 import { formatKey, jitterKey } from '../model/key-kinds.ts';
 import type { KeyLayout } from '../model/key-layout.ts';

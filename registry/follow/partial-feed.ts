@@ -8,7 +8,7 @@ import type { Timer } from '../../common/runtime/clock.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Catalog } from '../catalog/catalog.ts';
-import type { FullStore } from '../catalog/keeper-patience.ts';
+import type { FullStore } from '../catalog/may-be-held.ts';
 import {
   type AddressNeed,
   type Need,

@@ -10,7 +10,7 @@ import { silentLogger } from '../../common/log.ts';
 import { TokenBucket } from '../../common/runtime/token-bucket.ts';
 import { type Event, KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { FullStore, KeeperState } from '../catalog/keeper-patience.ts';
+import type { FullStore, KeeperState } from '../catalog/may-be-held.ts';
 import { deletion } from '../catalog/silent-instances.ts';
 import type { NodeTopic, ServiceTopic, Topic } from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';

@@ -7,7 +7,7 @@ import type { Mirror } from '../../common/client/mirror.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { decisionMaxMs } from '../catalog/keeper-patience.ts';
+import { decisionMaxMs } from '../catalog/may-be-held.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { indexedKey, isCatchingUp, keepsIndexes } from '../model/keeper-keys.ts';
 import { keeperKey, labelHashesPrefix, labelsPrefix, namesPrefix } from '../model/key-kinds.ts';

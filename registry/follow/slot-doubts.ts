@@ -8,7 +8,7 @@ import type { Random } from '../../common/runtime/random.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { type FullStore, type KeeperState, spentAfter, type Wait, wouldBeHeld } from '../catalog/keeper-patience.ts';
+import { type FullStore, type KeeperState, mayBeHeld, patienceMs, wouldBeHeld } from '../catalog/may-be-held.ts';
 import type { Instance } from '../model/instance.ts';
 import { parseInstance } from '../model/key-layout.ts';
 import type { LabelRecord } from '../model/service-labels.ts';
@@ -38,7 +38,8 @@ export interface SlotDoubtsOptions {
 }
 
 /** An instance with a lease was deleted, and may be held. */
-interface Deletion extends Wait {
+interface Deletion {
+  readonly isUnseen: boolean;
   /** That of the deletion, or of the snapshot that lacked the instance. */
   readonly revision: number;
   /** The key of its lease's record; undefined once it is known that the lease has expired. */
@@ -47,6 +48,7 @@ interface Deletion extends Wait {
   hasNoHistory: boolean;
   /** When it was last found undecided. */
   askedAtMs?: number;
+  /** See `mayBeHeld`. */
   spent: number;
 }
 
@@ -276,14 +278,15 @@ export class SlotDoubts {
   ): void {
     const { clock, holdsExpired, keeperState } = this.#options;
     const kv = instance ?? (holdsExpired ? held : undefined);
-    const isDecided = store.decided >= (deletion?.revision ?? 0);
-    if (kv === undefined && deletion !== undefined && mayHaveExpired && !isDecided) {
+    const keeper = { state: keeperState(), decided: store.decided };
+    const gap = deletion && ({ kind: 'instance', revision: deletion.revision, isUnseen: deletion.isUnseen } as const);
+    if (kv === undefined && deletion !== undefined && mayHaveExpired && mayBeHeld(gap!, keeper)) {
       const atMs = clock.monotonicMs();
       const waitedMs = atMs - (deletion.askedAtMs ?? atMs);
-      deletion.spent = spentAfter(deletion, waitedMs, keeperState(), () => this.#isKeptWithoutRoom(slot));
+      deletion.spent += waitedMs / patienceMs(gap!, keeper.state, () => this.#isKeptWithoutRoom(slot));
       deletion.askedAtMs = atMs;
       deletion.record = undefined;
-      if (deletion.spent < 1) return;
+      if (mayBeHeld(gap!, keeper, deletion.spent)) return;
       if (keeperState() === 'current') this.#shown.announce(this.#options.listings());
     }
     this.#doubts.delete(slot);

@@ -10,15 +10,16 @@ import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
 import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
+import { mayBeHeld, patienceMs } from '../catalog/may-be-held.ts';
 import { heldPrefix } from '../model/held-record.ts';
 import { leaseCountKey, leasesPrefix, progressKey } from '../model/key-kinds.ts';
-import { leaseCountOf, mayBeUndecided, progressOf } from '../model/progress.ts';
+import { leaseCountOf, progressOf } from '../model/progress.ts';
 import type { FollowedService } from './followed-service.ts';
 
-/** While a service is in doubt, clients get errors, so that ends this long after it was read. */
-const doubtMsMax = 60_000;
+/** The reader asks the cluster itself, so it counts on a keeper. */
+const state = 'expected';
 const pauses = { minMs: 100, maxMs: 1_000 } as const;
-/** The cluster reads all records to find the newest. With more, their number has to do. */
+/** The cluster reads all records to find the new ones. With more, their number has to do. */
 const searchedLeasesMax = 2_000;
 const call = (): ReturnType<typeof outgoingCall> => outgoingCall({ metadata: requireLeader, timeoutMs: 5_000 });
 
@@ -66,7 +67,7 @@ export class UnseenExpiries {
 
   #isRecent(followed: FollowedService): boolean {
     const read = this.#reads.get(followed);
-    return read !== undefined && this.#options.clock.monotonicMs() < read.atMs + doubtMsMax;
+    return read !== undefined && this.#options.clock.monotonicMs() < read.atMs + patienceMs({ kind: 'read' }, state);
   }
 
   async #ask(): Promise<number | undefined> {
@@ -94,18 +95,19 @@ export class UnseenExpiries {
     const [progress, counted, present, held] = responses.map(({ responseRange }) => responseRange!);
     if (!held!.kvs.every(({ key }) => followed.has(key.toString('latin1', Buffer.byteLength(holds))))) return false;
     const decided = progressOf(progress!.kvs[0]?.value ?? Buffer.alloc(0));
-    const count = leaseCountOf(counted!.kvs[0]?.value, decided);
-    const census = { revision: this.#reads.get(followed)!.revision, count: present!.count };
-    if (mayBeUndecided(census, decided, count)) return false;
-    // A new lease may have taken the place of an expired one.
-    if (count === undefined || decided >= census.revision || census.count > searchedLeasesMax) return true;
+    const keeper = { state, decided, leaseCount: leaseCountOf(counted!.kvs[0]?.value, decided) } as const;
+    const { revision } = this.#reads.get(followed)!;
+    const isInDoubt = (leases: number): boolean => mayBeHeld({ kind: 'read', revision, leases }, keeper);
+    const { count } = present!;
+    // A new lease may have taken the place of an expired one. That matters only if the loss of all leases would.
+    if (!isInDoubt(0)) return true;
+    if (count > searchedLeasesMax || count < keeper.leaseCount!) return !isInDoubt(count);
     const newer = {
       ...prefixRange(leases),
       revision: header!.revision,
       minCreateRevision: decided + 1,
       keysOnly: true,
-      limit: 1,
     };
-    return (await service.range(RangeRequest.create(newer), call())).kvs.length === 0;
+    return !isInDoubt(count - (await service.range(RangeRequest.create(newer), call())).kvs.length);
   }
 }

@@ -20,15 +20,3 @@ export function leaseCountOf(value: Buffer | undefined, decided: number): number
   const [, revision, count] = /^(\d{1,15}) (\d{1,9})$/.exec(value?.toString() ?? '') ?? [];
   return Number(revision) === decided ? Number(count) : undefined;
 }
-
-/** The records of leases as a reader has found them. */
-export interface LeaseCensus {
-  readonly revision: number;
-  /** Only those that were created up to the keeper's progress can be compared with its count. */
-  readonly count: number;
-}
-
-/** Whether a lease may have expired before the census, and after what the keeper has decided. */
-export function mayBeUndecided(census: LeaseCensus, decided: number, count: number | undefined): boolean {
-  return count !== undefined && decided < census.revision && count !== census.count;
-}

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { wouldBeHeld } from '../../../registry/catalog/keeper-patience.ts';
+import { wouldBeHeld } from '../../../registry/catalog/may-be-held.ts';
 import { isFading, isHeld } from '../../../registry/keeper/hold-rule.ts';
 import type { Instance } from '../../../registry/model/instance.ts';
 
