@@ -2,16 +2,16 @@
 // runs for as long as the machine does, and the code of all verbs would stay in its memory.
 
 import { loadOptions } from '../common/config/load-options.ts';
-import { runTool } from '../common/host/run-tool.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RunningRole, StartError } from '../common/runtime/role.ts';
 import type { TaskEnvironment } from '../common/runtime/task.ts';
 import { createLogger } from '../common/winston-log.ts';
-import { checkPrivilege, hasChain, listTable, loadScript, tableWatch } from '../network/nft/nft.ts';
+import { checkPrivilege, hasChain, listTable, loadScript, readNftVersion, tableWatch } from '../network/nft/nft.ts';
 import { restoreBridge } from '../network/virtual/bridge.ts';
 import { hasBridge, readSetup } from '../network/virtual/network-tools.ts';
 import { table } from '../network/virtual/ruleset.ts';
 import { TableRepair } from '../network/virtual/table-repair.ts';
+import { restoreTranslations } from '../network/virtual/translations.ts';
 import type { RunContext } from './run-role.ts';
 import { supervise } from './supervise.ts';
 
@@ -37,9 +37,18 @@ export async function runMaintain(argv: readonly string[], { clock, random, shel
 
 async function start(environment: TaskEnvironment): Promise<RunningRole> {
   await checkPrivilege('this command');
-  const nftVersion = await runTool({ argv: ['nft', '--version'] });
+  const nftVersion = await readNftVersion();
   if (!hasBridge()) environment.log.info('waiting for "rollcall virtual setup"');
-  const machine = { nftVersion, hasBridge, restoreBridge, readSetup, hasChain, listTable, loadScript };
+  const machine = {
+    nftVersion,
+    hasBridge,
+    restoreBridge,
+    readSetup,
+    hasChain,
+    listTable,
+    loadScript,
+    restoreTranslations,
+  };
   const repair = new TableRepair(environment, machine);
   const watch = tableWatch(environment, table, (isSeen) => repair.changed(isSeen));
   void watch.runNow();

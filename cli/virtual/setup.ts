@@ -3,6 +3,7 @@
 import type { Command } from '../../common/host/run-tool.ts';
 import { runTool } from '../../common/host/run-tool.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { checkScript, readNftVersion } from '../../network/nft/nft.ts';
 import type { IpRoute, Setup } from '../../network/virtual/machine-setup.ts';
 import { aliasOf, describedSetup, isNamedBy, overlapsOf, overlapText } from '../../network/virtual/machine-setup.ts';
 import { hasBridge, ledgerDirectories, readLinks, readRoutes } from '../../network/virtual/network-tools.ts';
@@ -16,6 +17,7 @@ import {
   setupCommands,
   undoCommands,
 } from '../../network/virtual/setup-plan.ts';
+import { restoreTranslations } from '../../network/virtual/translations.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
@@ -83,7 +85,7 @@ async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<voi
   const listed =
     wishes.interface.length > 0 ? wishes.interface : (env.ROLLCALL_VIRTUAL_INTERFACES?.split(/[, ]/) ?? []);
   const interfaces = [...new Set(listed.filter((name) => name !== ''))];
-  const nftVersion = wishes.print ? '' : await runTool({ argv: ['nft', '--version'] });
+  const nftVersion = wishes.print ? '' : await readNftVersion();
   const [links, routes] = [await readLinks(), await readRoutes()];
   const overlaps = overlapsOf(range, links, routes);
   if (overlaps.length > 0) throw usageError(overlapText(range, overlaps));
@@ -117,6 +119,7 @@ async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<voi
     if (before === undefined) await runAll(await undoing(setup)).catch(() => {}); // the first error says more
     throw error;
   });
+  if (!isBasic) await restoreTranslations(setup, nftVersion);
   out.write(
     `${range} is ready for virtual addresses${interfaces.length > 0 ? `, also behind ${interfaces.join(', ')}` : ''}\n`,
   );
@@ -136,7 +139,7 @@ async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<voi
 /** Rejects if the machine takes not even those. */
 async function needsBasicRules(setup: Setup): Promise<boolean> {
   const check = async (isBasic: boolean): Promise<boolean> => {
-    await runTool({ argv: ['nft', '--check', '-f', '-'], input: rulesetOf(setup, { isBasic }).script });
+    await checkScript(rulesetOf(setup, { isBasic }).script);
     return isBasic;
   };
   return check(false).catch(() => check(true));

@@ -1,8 +1,8 @@
-// Adapter: reads, loads and watches one nftables table, for virtual addresses and for the guard. A table
-// is named with its family: `ip rollcall`. Its owner decides what it must contain.
+// Adapter: the only file that runs `nft`. It reads, loads and watches tables, for virtual addresses and for
+// the guard. A table is named with its family: `ip rollcall`. Its owner decides what it must contain.
 
 import { spawn } from 'node:child_process';
-import { runTool, toolEnvironment } from '../../common/host/run-tool.ts';
+import { type Command, runTool, toolEnvironment } from '../../common/host/run-tool.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
 
@@ -19,7 +19,7 @@ export interface ListedTable {
 }
 
 /** Undefined if the kernel lacks the table, or the object in it. */
-export function askNft(...args: readonly string[]): Promise<string | undefined> {
+function askNft(...args: readonly string[]): Promise<string | undefined> {
   return runTool({ argv: ['nft', ...args] }).catch((error: unknown) =>
     messageOf(error).includes('No such file or directory') ? undefined : Promise.reject(error),
   );
@@ -43,9 +43,32 @@ export async function hasChain(table: string, chain: string): Promise<boolean> {
   return (await askNft('--check', `add rule ${table} ${chain} return`)) !== undefined;
 }
 
+/** A set with its elements, in the form of libnftables-json(5). Undefined if the kernel lacks it. */
+export function listSet(table: string, name: string): Promise<string | undefined> {
+  return askNft('--json', 'list', 'set', table, name);
+}
+
+/** The rules of all tables, without the elements of sets. */
+export function listRuleset(): Promise<string> {
+  return runTool({ argv: ['nft', '--terse', 'list', 'ruleset'] });
+}
+
+export function readNftVersion(): Promise<string> {
+  return runTool({ argv: ['nft', '--version'] });
+}
+
 /** The kernel applies all of the script, or nothing. */
+export function loadCommand(input: string): Command {
+  return { argv: ['nft', '-f', '-'], input };
+}
+
 export async function loadScript(input: string): Promise<void> {
-  await runTool({ argv: ['nft', '-f', '-'], input });
+  await runTool(loadCommand(input));
+}
+
+/** Changes nothing. Rejects if nft or the kernel would refuse the script. */
+export async function checkScript(input: string): Promise<void> {
+  await runTool({ argv: ['nft', '--check', '-f', '-'], input });
 }
 
 /** Rejects unless this process may change the firewall. `who` begins the message. */

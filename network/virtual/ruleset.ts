@@ -2,14 +2,16 @@
 // `nft list ruleset`, so use only what every nft from 0.9.8 on can print and read again. Pure.
 
 import { createHash } from 'node:crypto';
+import { deleteTable } from '../nft/script.ts';
 import type { Setup } from './machine-setup.ts';
 
 export const table = 'ip rollcall';
-/** Adding it first makes the deletion work also if there is none. `nft -f` applies a file at once. */
-export const withoutTable = `add table ${table}\ndelete table ${table}\n`;
+export const withoutTable: string = deleteTable(table);
 
 /** The keepalive of the proxy renews the entry of an open connection twice a minute. */
 const remembered = 'flags dynamic, timeout; timeout 2m;';
+/** The connections that the maps have noted in the last half minute. Their packets cost one lookup instead of four updates. */
+const lately = 'noted_lately';
 const connectionsMax = 65_536;
 /** These versions read the elements of all tables for any listing, so large maps would stall the guard. */
 const slowNft = { versions: /\bv(0\.|1\.0\.[01]\b)/, connectionsMax: 4_096 } as const;
@@ -29,7 +31,27 @@ export interface Abilities {
   readonly nftVersion?: string;
 }
 
-/** A chain or a map. Give a new one a name with an underscore: nft's keywords change, but have none. */
+interface Place {
+  readonly address: string;
+  readonly port: number;
+}
+
+/** One connection: its client as the proxy sees that, and both ends as the client sees them. */
+export interface Ends {
+  readonly seen: Place;
+  readonly client: Place;
+  readonly dialed: Place;
+}
+
+/** Addresses and ports have separate maps, because nft before 1.0.6 prints only half of a joined value. */
+const maps = [
+  { name: 'client_addresses', type: 'ipv4_addr', field: 'ip saddr', of: ({ client }: Ends) => client.address },
+  { name: 'client_ports', type: 'inet_service', field: 'proto-src', of: ({ client }: Ends) => client.port },
+  { name: 'dialed_addresses', type: 'ipv4_addr', field: 'ip daddr', of: ({ dialed }: Ends) => dialed.address },
+  { name: 'dialed_ports', type: 'inet_service', field: 'proto-dst', of: ({ dialed }: Ends) => dialed.port },
+] as const;
+
+/** A chain, a set or a map. Give a new one a name with an underscore: nft's keywords change, but have none. */
 interface Part {
   readonly text: string;
   readonly rules: readonly string[];
@@ -55,34 +77,52 @@ function signRules({ port, range: { gateway } }: Setup): Part[] {
   ];
 }
 
-/**
- * Remembers both ends of each connection, so that a packet of the proxy can restore a translation that was flushed.
- * Addresses and ports have separate maps, because nft before 1.0.6 prints only half of a joined value.
- */
+/** Remembers both ends of each connection, so that a packet of the proxy can restore a translation that was flushed. */
 function memoryRules({ port, range: { gateway } }: Setup, size: number): Part[] {
   const ofProxy = `ip saddr ${gateway} tcp sport ${port}`;
   const peer = 'ip daddr . tcp dport';
-  const maps = [
-    { name: 'client_addresses', type: 'ipv4_addr', field: 'ip saddr' },
-    { name: 'client_ports', type: 'inet_service', field: 'proto-src' },
-    { name: 'dialed_addresses', type: 'ipv4_addr', field: 'ip daddr' },
-    { name: 'dialed_ports', type: 'inet_service', field: 'proto-dst' },
-  ];
   const note = (direction: string, ofClient: string): string =>
-    `${ofProxy} ct direction ${direction} ct status snat,dnat ` +
-    maps.map(({ field, name }) => `update @${name} { ${peer} : ct ${ofClient} ${field} }`).join(' ');
+    `ct direction ${direction} ct status snat,dnat ` +
+    maps.map(({ field, name }) => `update @${name} { ${peer} : ct ${ofClient} ${field} } `).join('') +
+    `update @${lately} { ${peer} }`;
   const place = (end: string, key: string): string => `${key} map @${end}_addresses : ${key} map @${end}_ports`;
   return [
     ...maps.map(({ name, type }) => ({
       text: `  map ${name} { type ipv4_addr . inet_service : ${type}; ${remembered} size ${size}; }\n`,
       rules: [],
     })),
-    chain('note_ends', 'filter hook output priority -150', [note('reply', 'original'), note('original', 'reply')]),
-    chain('to_clients', 'nat hook output priority -120', [`${ofProxy} dnat to ${place('client', peer)}`]),
+    {
+      text: `  set ${lately} { type ipv4_addr . inet_service; flags dynamic, timeout; timeout 30s; size ${size}; }\n`,
+      rules: [],
+    },
+    chain('note_now', undefined, [note('reply', 'original'), note('original', 'reply')]),
+    chain('note_ends', 'filter hook output priority -150', [
+      `${ofProxy} ${peer} != @${lately} goto note_now`,
+      `${ofProxy} tcp flags & syn == syn goto note_now`,
+    ]),
+    chain('to_clients', 'nat hook output priority -120', [
+      `${ofProxy} dnat to ${place('client', peer)}`,
+      // The proxy sends it again when the maps have been filled. Untranslated, it would be answered with a reset.
+      `${ofProxy} drop`,
+    ]),
     chain('from_dialed', 'nat hook postrouting priority 80', [
       `${ofProxy} snat to ${place('dialed', 'ct original ip daddr . ct original proto-dst')}`,
     ]),
   ];
+}
+
+function sizeFor(nftVersion: string): number {
+  return slowNft.versions.test(nftVersion) ? slowNft.connectionsMax : connectionsMax;
+}
+
+/** Replaces what the maps remember. It leaves half of them to new connections. */
+export function memoryScript(all: readonly Ends[], nftVersion: string): string {
+  const known = all.slice(0, sizeFor(nftVersion) / 2);
+  const lines = maps.map(({ name, of }) => {
+    const elements = known.map((ends) => `${ends.seen.address} . ${ends.seen.port} : ${of(ends)}`);
+    return `flush map ${table} ${name}\nadd element ${table} ${name} { ${elements.join(', ')} }\n`;
+  });
+  return known.length === 0 ? '' : `flush set ${table} ${lately}\n${lines.join('')}`;
 }
 
 export function rulesetOf(setup: Setup, { isBasic = false, nftVersion = '' }: Abilities = {}): Ruleset {
@@ -91,7 +131,6 @@ export function rulesetOf(setup: Setup, { isBasic = false, nftVersion = '' }: Ab
   const redirect = `ip daddr ${range} meta l4proto tcp dnat to ${gateway}:${port}`;
   const answers = `ip saddr ${gateway} tcp sport ${port} tcp flags & (syn | ack) == syn | ack`;
   const guard = users.length === 0 ? [] : [`${answers} meta skuid { ${users.join(', ')} } accept`, `${answers} drop`];
-  const size = slowNft.versions.test(nftVersion) ? slowNft.connectionsMax : connectionsMax;
   const parts = [
     chain('programs', 'nat hook output priority -110', [redirect]),
     chain(
@@ -110,13 +149,13 @@ export function rulesetOf(setup: Setup, { isBasic = false, nftVersion = '' }: Ab
     ]),
     chain('input', 'filter hook input priority -10', [
       // A program that listens on all addresses of the machine is not the proxy.
-      `ip daddr ${gateway} meta l4proto tcp socket wildcard 1 reject with tcp reset`,
+      `ip daddr ${gateway} tcp flags & syn == syn socket wildcard 1 reject with tcp reset`,
       `ip daddr ${gateway} ct status snat,dnat accept`,
       `ip daddr ${gateway} iifname != "lo" meta l4proto tcp reject with tcp reset`,
       `ip daddr ${gateway} iifname != "lo" drop`,
     ]),
     chain('forward', 'filter hook forward priority -10', [`ip daddr ${range} reject`]),
-    ...(isBasic ? [] : [...signRules(setup), ...memoryRules(setup, size)]),
+    ...(isBasic ? [] : [...signRules(setup), ...memoryRules(setup, sizeFor(nftVersion))]),
   ];
   const body = parts.map(({ text }) => text).join('');
   const marker = `rules_${createHash('sha256').update(body).digest('hex').slice(0, 16)}`;

@@ -5,6 +5,7 @@ import { virtualBridge } from '../../common/host/host-network.ts';
 import type { Command } from '../../common/host/run-tool.ts';
 import { words } from '../../common/host/run-tool.ts';
 import { shellWord } from '../../common/shell-word.ts';
+import { loadCommand } from '../nft/nft.ts';
 import { bridgeCommands } from './bridge.ts';
 import type { Setup } from './machine-setup.ts';
 import { aliasOf, ledgerPrefix } from './machine-setup.ts';
@@ -27,7 +28,7 @@ export interface PlanOptions extends Abilities {
 export function setupCommands(setup: Setup, { before, hasBridge, owners, ...abilities }: PlanOptions): Command[] {
   const keepsBridge = String(before?.range) === String(setup.range);
   const ledgers = setup.id === before?.id ? [] : owners.map((user) => ({ user, path: ledgerPrefix(setup) + user }));
-  const rules = { ...words('nft -f -'), input: rulesetOf(setup, abilities).script };
+  const rules = loadCommand(rulesetOf(setup, abilities).script);
   const alias = { argv: ['ip', 'link', 'set', virtualBridge, 'alias', aliasOf(setup)] };
   return [
     ...ledgers.flatMap(({ path, user }) => [words(`mkdir -m 700 ${path}`), words(`chown ${user} ${path}`)]),
@@ -49,7 +50,7 @@ export function undoCommands({
   return [
     // The bridge goes first, or `virtual maintain` would restore the table.
     ...(hasBridge ? [words(`ip link delete ${virtualBridge}`)] : []),
-    { ...words('nft -f -'), input: withoutTable },
+    loadCommand(withoutTable),
     ...ledgers.map((path) => ({ argv: ['rm', '-rf', path] })),
   ];
 }

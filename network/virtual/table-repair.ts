@@ -13,7 +13,7 @@ const restMs = 100;
 const unfinishedMs = 2_000;
 const retry = { minMs: 50, maxMs: 10_000 } as const;
 
-/** Functions of bridge.ts, network-tools.ts and nft-table.ts. */
+/** Functions of bridge.ts, network-tools.ts, translations.ts and ../nft/nft.ts. */
 export interface RepairedMachine {
   /** The output of `nft --version`. */
   readonly nftVersion: string;
@@ -23,6 +23,7 @@ export interface RepairedMachine {
   hasChain(table: string, chain: string): Promise<boolean>;
   listTable(table: string): Promise<ListedTable | undefined>;
   loadScript(input: string): Promise<void>;
+  restoreTranslations(setup: Setup, nftVersion: string): Promise<void>;
 }
 
 export class TableRepair {
@@ -70,22 +71,25 @@ export class TableRepair {
 
   async #restore(setup: Setup, isTouched: boolean): Promise<void> {
     const { nftVersion } = this.#machine;
-    await this.#ensure(rulesetOf(setup, { nftVersion }), isTouched).catch((error: unknown) => {
+    const isNew = await this.#ensure(rulesetOf(setup, { nftVersion }), isTouched).catch(async (error: unknown) => {
       // Only a refusal by nft has an exit code. A timeout is no reason for fewer rules.
       if (typeof (error as { code?: unknown }).code !== 'number') throw error;
-      return this.#ensure(rulesetOf(setup, { isBasic: true }), isTouched);
+      await this.#ensure(rulesetOf(setup, { isBasic: true }), isTouched);
     });
+    if (isNew) await this.#machine.restoreTranslations(setup, nftVersion);
   }
 
-  async #ensure({ marker, ruleCount, script }: Ruleset, isTouched: boolean): Promise<void> {
+  /** Resolves with whether the table may be new. A firewall that was saved with it brings its rules back, but not its memory. */
+  async #ensure({ marker, ruleCount, script }: Ruleset, isTouched: boolean): Promise<boolean> {
     const machine = this.#machine;
     if (await machine.hasChain(table, marker)) {
-      if (!isTouched) return;
+      if (!isTouched) return false;
       // A listing of full maps can time out, and would do so again. A new table has empty ones.
       const listed = await machine.listTable(table).catch(() => undefined);
-      if (listed?.rules.length === ruleCount && !listed.isDormant) return;
+      if (listed?.rules.length === ruleCount && !listed.isDormant) return true;
     }
     await machine.loadScript(script);
     this.#environment.log.info('restored the table rollcall');
+    return true;
   }
 }

@@ -7,6 +7,7 @@ import { runTool } from '../../common/host/run-tool.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { FirewallRules } from '../nft/closed-chains.ts';
+import { listRuleset } from '../nft/nft.ts';
 import type { Setup } from './machine-setup.ts';
 import { overlapsOf, testGreeting, testLabel } from './machine-setup.ts';
 import { readLedger, readLinks, readRoutes, readSetup } from './network-tools.ts';
@@ -33,15 +34,14 @@ export async function testWay(domain: string, random: Random): Promise<TestedWay
   const setup = await readSetup();
   if (setup === undefined) return undefined;
   const name = `${testLabel}.virtual.${domain}`;
-  // The program may be missing, or need root.
-  const output = (...argv: string[]): Promise<string | undefined> => runTool({ argv }).catch(() => undefined);
-  const [links, routes, found, outcome, nft, iptables = ''] = await Promise.all([
+  const [links, routes, found, outcome, nft, iptables] = await Promise.all([
     readLinks(),
     readRoutes(),
     lookUpHost(name).catch((error: unknown) => new Error(messageOf(error))),
     greeting(setup.range.testAddress),
-    output('nft', '--terse', 'list', 'ruleset'),
-    output('iptables-legacy-save'),
+    // These programs may be missing, or need root.
+    listRuleset().catch(() => undefined),
+    runTool({ argv: ['iptables-legacy-save'] }).catch(() => ''),
   ]);
   const rules = nft === undefined ? undefined : { nft, iptables };
   const taken = (await readLedger(setup, random))?.size ?? 0;

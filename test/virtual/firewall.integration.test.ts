@@ -8,7 +8,7 @@ import { eventually } from '../harness/eventually.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
 import { temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
-import { dial, range, rollcall } from './virtual-world.ts';
+import { dial, range, rollcall, VirtualWorld } from './virtual-world.ts';
 
 const test = testUnless(missingIsolation('setpriv')).serial;
 const setup = [...rollcall, 'virtual', 'setup'];
@@ -103,3 +103,45 @@ test('virtual maintain refuses arguments and a missing privilege, and the set-up
   t.regex((await machine.run(['setpriv', '--bounding-set=-net_admin', ...maintain])).stderr, /needs CAP_NET_ADMIN/);
   t.regex((await machine.run([...setup, '--range=100.80.0.0/16'])).stderr, /^Warning: .*Tailscale/);
 });
+
+testUnless(missingIsolation('conntrack')).serial(
+  'waiting clients get their answers after a reload and a flush',
+  async (t) => {
+    const world = await VirtualWorld.create(t);
+    const { machine } = world;
+    const container = await machine.attach('docker0', '172.17.0');
+    await world.setUp('--interface=docker0');
+    await world.host.start();
+    await world.register('news/a', { port: 7000 });
+    const server = machine.start([
+      process.execPath,
+      '-e',
+      `const all = []; let count = 0;
+    net.createServer((it) => all.push(it) && it.on('error', () => {}).write('news 0')).listen(7000, () => console.log('ready'));
+    process.on('SIGUSR2', () => { count++; for (const it of all) it.write('news ' + count) })`,
+    ]);
+    await server.waitFor('ready');
+    const subscriber = `net.connect(9, '${await world.addressOf('news.virtual')}').pipe(process.stdout)`;
+    const clients = [machine, container].map((place) => place.start([process.execPath, '-e', subscriber]));
+    const allGet = (count) => Promise.all(clients.map((client) => client.waitFor(`news ${count}`)));
+    await allGet(0);
+    const firewall = 'add table ip own; add chain ip own out { type filter hook output priority 0; }';
+    const reload = `nft 'flush ruleset; ${firewall}; add rule ip own out ct state new counter'`;
+
+    await machine.shell(reload);
+    await world.setUp('--interface=docker0');
+    await machine.shell('conntrack -F');
+    server.kill('SIGUSR2');
+    await allGet(1);
+
+    // This answer leaves while the rules are missing. A container would reset the proxy for it.
+    await machine.shell(`${reload}; conntrack -F`);
+    clients.pop();
+    server.kill('SIGUSR2');
+    await eventually('the untranslated packet', async () =>
+      /dst=198.*UNREPLIED/.test(await machine.shell('conntrack -L')),
+    );
+    await machine.start(maintain).waitFor('ready');
+    await t.notThrowsAsync(allGet(2));
+  },
+);

@@ -19,6 +19,7 @@ function arrange(script: string) {
     {
       nftVersion: '',
       hasBridge: () => true,
+      restoreTranslations: async () => {},
       restoreBridge: async () => false,
       readSetup: async () => (kernel.hasAlias ? setup : undefined),
       hasChain: async (_, chain) => kernel.script.includes(chain),

@@ -12,6 +12,7 @@ import { runTool } from '../../../common/host/run-tool.ts';
 import { codeOf } from '../../../common/runtime/error-text.ts';
 import type { Place } from '../../../registry/model/guard-records.ts';
 import { loadScript } from '../../nft/nft.ts';
+import { deleteTable } from '../../nft/script.ts';
 import type { Door, Plan } from '../plan.ts';
 import { ownAddressTest, Verdicts } from '../verdict.ts';
 
@@ -62,8 +63,7 @@ export async function resetForwarded(connections: readonly Forwarded[]): Promise
 
 /** Sends each end a SYN in the name of its peer. A table that exists only meanwhile changes their sources. */
 async function provoke(all: readonly End[]): Promise<void> {
-  const replace = (content: string): Promise<void> =>
-    loadScript(`add table ${table}\ndelete table ${table}\n${content}`);
+  const replace = (content: string): Promise<void> => loadScript(deleteTable(table) + content);
   for (let start = 0; start < all.length; start += synsPerRound) {
     const ends = all.slice(start, start + synsPerRound);
     const rules = ends.map(({ peer, place }, at) => {

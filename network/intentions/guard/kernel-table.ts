@@ -3,7 +3,7 @@
 
 import { canonicalAddress } from '../../../common/host/network.ts';
 import { grouped } from '../../../common/runtime/grouped.ts';
-import { askNft, type ListedTable, listTable, loadScript } from '../../nft/nft.ts';
+import { type ListedTable, listSet, listTable, loadScript } from '../../nft/nft.ts';
 import type { Door, Knock, Sender } from '../plan.ts';
 import { notedSeconds, notesOf, portsOf, type Ruleset, scriptOf, sendersMax, table } from './ruleset.ts';
 
@@ -66,7 +66,7 @@ function senderOf(value: Sender): Sender {
 }
 
 async function elementsOf(name: string): Promise<Element[]> {
-  const text = await askNft('--json', 'list', 'set', table, name);
+  const text = await listSet(table, name);
   const listed = text === undefined ? [] : (JSON.parse(text) as { nftables: Listed[] }).nftables;
   return listed.flatMap(({ set }) => set?.elem?.map(({ elem }) => elem) ?? []);
 }

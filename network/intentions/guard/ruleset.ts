@@ -4,6 +4,7 @@
 
 import { contains, memberTest, parseNetwork } from '../../../common/host/network.ts';
 import { type Place, probeSegmentBytes } from '../../../registry/model/guard-records.ts';
+import { deleteTable, flushTable } from '../../nft/script.ts';
 import { type Door, digestOf, type Plan } from '../plan.ts';
 
 export const table = 'inet rollcall_guard';
@@ -57,11 +58,10 @@ export function rulesetOf(plan: Plan): Ruleset {
  * and so does what its sets have noted.
  */
 export function scriptOf({ chains, sets }: Ruleset, present?: Record<'chains' | 'sets', readonly string[]>): string {
-  const start = (verb: string): string => `add table ${table}\n${verb} table ${table}\n`;
-  if (chains.size === 0) return start('delete');
+  if (chains.size === 0) return deleteTable(table);
   const head = (name: string): string[] => (name in hooks ? [`type filter hook ${name} priority ${hooks[name]}`] : []);
   return [
-    `${start(present === undefined ? 'delete' : 'flush')}table ${table} {`,
+    `${present === undefined ? deleteTable(table) : flushTable(table)}table ${table} {`,
     ...Array.from(sets, ([name, definition]) => `set ${name} { ${definition} }`),
     ...Array.from(chains, ([name, rules]) => `chain ${name} {\n${[...head(name), ...rules].join('\n')}\n}`),
     '}',

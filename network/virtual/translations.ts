@@ -1,0 +1,89 @@
+// Adapter: gives a new table what the old one knew about open connections, so that they outlast a flush of
+// the tracked connections that follows a reload of the firewall. The sockets of the clients still have both ends.
+
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { socketTableAddress } from '../../common/host/address-octets.ts';
+import { runTool, words } from '../../common/host/run-tool.ts';
+import { loadScript } from '../nft/nft.ts';
+import type { Setup } from './machine-setup.ts';
+import { type Ends, memoryScript } from './ruleset.ts';
+
+/** Each takes a run of `conntrack`. */
+const deletionsMax = 500;
+/** TIME_WAIT and LISTEN. */
+const ignoredStates: readonly string[] = ['06', '0A'];
+
+type Place = Ends['client'];
+
+export interface OpenSocket {
+  readonly local: Place;
+  readonly peer: Place;
+}
+
+/** For a table with the full rules. `nftVersion` is the output of `nft --version`. */
+export async function restoreTranslations(setup: Setup, nftVersion: string): Promise<void> {
+  const own = await socketsIn('self', setup);
+  if (own.length === 0) return;
+  const others = setup.interfaces.length === 0 ? [] : await socketsOfContainers(setup);
+  await loadScript(memoryScript(endsOf(setup, own, others), nftVersion));
+  await forgetUntranslated(setup);
+}
+
+/** `own` are the sockets of the machine, and `others` those of its containers. */
+export function endsOf({ port, range }: Setup, own: readonly OpenSocket[], others: readonly OpenSocket[]): Ends[] {
+  const textOf = ({ address, port }: Place): string => `${address} ${port}`;
+  const isOfProxy = ({ local }: OpenSocket): boolean => local.address === range.gateway && local.port === port;
+  const clients = new Map(own.filter(isOfProxy).map(({ peer }) => [textOf(peer), [] as Ends[]]));
+  const add = ({ local: client, peer: dialed }: OpenSocket, address: string): void => {
+    const seen = { address, port: client.port };
+    clients.get(textOf(seen))?.push({ seen, client, dialed });
+  };
+  for (const socket of own) if (!isOfProxy(socket)) add(socket, socket.peer.address);
+  for (const socket of others) add(socket, socket.local.address);
+  // Of two clients with one port, the kernel has given one another port, and nothing says which.
+  return [...clients.values()].flatMap((found) => (found.length === 1 ? found : []));
+}
+
+/** The sockets with an end in the range, in the network namespace of a process. None if that has ended. */
+async function socketsIn(pid: string, { range }: Setup): Promise<OpenSocket[]> {
+  const read = (file: string): Promise<string> => readFile(`/proc/${pid}/net/${file}`, 'latin1').catch(() => '');
+  const placeOf = (hex: string, port: string): Place => ({
+    address: socketTableAddress(hex),
+    port: Number(`0x${port}`),
+  });
+  const sockets: OpenSocket[] = [];
+  const table = (await read('tcp')) + (await read('tcp6'));
+  for (const [, address, port, peerAddress, peerPort, state] of table.matchAll(/: (\w+):(\w+) (\w+):(\w+) (\w+) /g)) {
+    if (ignoredStates.includes(state!)) continue;
+    const [local, peer] = [placeOf(address!, port!), placeOf(peerAddress!, peerPort!)];
+    if (range.has(local.address) || range.has(peer.address)) sockets.push({ local, peer });
+  }
+  return sockets;
+}
+
+/** The processes of one network namespace share the inode of its table. */
+async function socketsOfContainers(setup: Setup): Promise<OpenSocket[]> {
+  const inodeOf = async (pid: string): Promise<number | undefined> =>
+    (await stat(`/proc/${pid}/net/tcp`).catch(() => undefined))?.ino;
+  const seen = new Set([undefined, await inodeOf('self')]);
+  const found: OpenSocket[][] = [];
+  for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
+    const inode = await inodeOf(pid);
+    if (!seen.has(inode)) found.push(await socketsIn(pid, setup));
+    seen.add(inode);
+  }
+  return found.flat();
+}
+
+/**
+ * A packet that was sent between the flush and the return of the rules is tracked without a translation, and so are
+ * all its repetitions. A machine without the program `conntrack` has hardly been flushed.
+ */
+async function forgetUntranslated({ range }: Setup): Promise<void> {
+  const conntrack = (text: string): Promise<string> => runTool(words(`conntrack -p tcp ${text}`)).catch(() => '');
+  const untranslated = / src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+) .*\[UNREPLIED\] src=\2 /g;
+  const entries = [...(await conntrack(`-L -d ${range} --state ESTABLISHED`)).matchAll(untranslated)];
+  for (const [, from, to, fromPort, toPort] of entries.slice(0, deletionsMax)) {
+    await conntrack(`-D -s ${from} -d ${to} --sport ${fromPort} --dport ${toPort}`);
+  }
+}
