@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { withoutJoinTokens } from '../access/credentials/join-token.ts';
 import { consulModesIn } from '../cli/consul/mode-flags.ts';
 import { nearestName } from '../common/config/nearest.ts';
+import { keepTicksFast } from '../common/runtime/keep-ticks-fast.ts';
 import { realClock } from '../common/runtime/real-clock.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { systemRandom } from '../common/runtime/system-random.ts';
@@ -99,6 +100,7 @@ const shown = withoutSecrets(argv);
 if (shown !== undefined) process.title = ['rollcall', ...shown].join(' ');
 nameProcess('rollcall');
 installFatalHandlers(commandOf(argv), { serves: serves(argv) });
+if (serves(argv)) keepTicksFast();
 await prepareFirstProcess(complain);
 try {
   process.exitCode = await dispatch(argv);

@@ -20,6 +20,7 @@ import { readServerTls, wantsTls } from '../common/tls/server-tls.ts';
 import type { PreparedRole, SharedParts } from '../edge/shared-parts.ts';
 import { startRoles } from '../edge/start-roles.ts';
 import { layoutsOf } from '../registry/catalog/registry-options.ts';
+import { probePort } from '../registry/keeper/tcp-reach.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
 import { homeOf } from '../registry/sites/site-options.ts';
 import { namespaceService } from './front/namespace-service.ts';
@@ -158,7 +159,7 @@ async function serve(
     const reached = hasInherited() ? probe.reach(reachMaxMs) : undefined;
     // These do not need the cluster: there may be a copy of the registry.
     if (usesRegistry) {
-      const network = { lookUpHost, frozenProbes: new FrozenProbes(environment.clock) };
+      const network = { lookUpHost, probePort, frozenProbes: new FrozenProbes(environment.clock) };
       servicePorts = await openServicePorts({ ...parts, ...inheritance }, values, { ...environment, ...network });
     }
     await reached;

@@ -25,6 +25,7 @@ import { RoutesFile } from './routes/routes-file.ts';
 import { followServices, type ServicesEnvironment } from './services.ts';
 import { BulkTurns } from './sockets/bulk-turns.ts';
 import { untilQuiet } from './sockets/until-quiet.ts';
+import type { RefusingParts } from './virtual/refusing-names.ts';
 import { VirtualPort } from './virtual/virtual-port.ts';
 
 /**
@@ -63,9 +64,9 @@ export function hasServicePorts({ httpListen, route, routesFile }: ProxyValues):
 export async function openServicePorts(
   { handover, intentions, metrics, onAttached, registry, virtual: addresses }: SharedParts & Inheritance,
   values: ProxyValues,
-  environment: ServicesEnvironment,
+  environment: ServicesEnvironment & Pick<RefusingParts, 'probePort'>,
 ): Promise<ServicePorts> {
-  const { clock, limitList, log } = environment;
+  const { clock, limitList, log, probePort, random } = environment;
   const fixed = readRoutes(values.route);
   // A proxy whose last port was removed only finishes what it has inherited.
   const isNeeded = hasServicePorts(values) || addresses !== undefined;
@@ -135,7 +136,10 @@ export async function openServicePorts(
     await replace(file?.initial ?? []);
     if (values.httpListen !== undefined) http = await openHttpPort(httpSides(), values, environment);
     if (addresses !== undefined) {
-      virtual = await VirtualPort.open({ addresses, context, vacancies, sides: httpSides }, environment);
+      virtual = await VirtualPort.open(
+        { addresses, context, probePort, random, vacancies, sides: httpSides },
+        environment,
+      );
     }
   } catch (error) {
     await close(0);

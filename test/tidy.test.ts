@@ -164,6 +164,14 @@ test('only one file imports the RocksDB binding', (t) => {
   );
 });
 
+test('only one file runs nft', (t) => {
+  const runners = product.filter(({ text }) => /\['nft'|\('nft[ ']|exec nft /.test(text));
+  t.deepEqual(
+    runners.map(({ path }) => path),
+    ['network/nft/nft.ts'],
+  );
+});
+
 test('one function makes HTTP requests', (t) => {
   const client = /import \{[^}]*\b(request|get)\b[^}]*\} from 'node:https?'/;
   const makers = product.filter(({ code, text }) => client.test(text) || /await fetch\(/.test(code));
@@ -223,6 +231,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['network/intentions/guard/host-port.ts', 'a listening socket'],
   ['network/intentions/guard/guard-files.ts', 'files'],
   ['network/nft/nft.ts', 'nft'],
+  ['network/virtual/translations.ts', 'the tables of sockets'],
   ['network/intentions/guard/forwarded-connections.ts', 'the tracked connections'],
   ['cli/resolver/machine-facts.ts', 'the settings of the resolver'],
   ['cli/resolver/real-system.ts', 'name lookups'],
@@ -293,6 +302,8 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['proxy/v2-forwarding.ts', 'connections to members'],
   ['proxy/sockets/frozen-probes.ts', 'connections to instances'],
   ['proxy/sockets/open-instance.ts', 'connections to instances'],
+  ['proxy/sockets/socket-writer.ts', 'the descriptors of sockets'],
+  ['proxy/http/left-requests.ts', 'the descriptors of sockets'],
   ['proxy/sockets/own-ports.ts', 'the addresses and ports of this machine'],
   ['proxy/routes/routes-file.ts', 'a file'],
   ['dns/tcp-listener.ts', 'a listening socket'],

@@ -5,8 +5,9 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { isShortage } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
-import { isShortage, type Probe, type ProbeResult, probeFailure, probeOutputBytesMax, probeResult } from './probe.ts';
+import { type Probe, type ProbeResult, probeFailure, probeOutputBytesMax, probeResult } from './probe.ts';
 import { type ProgramEnd, runProgram } from './run-program.ts';
 import type { ScriptDependencies } from './script-probe.ts';
 

@@ -3,6 +3,7 @@
 // a timeout.
 
 import { printableText } from '../../common/printable-text.ts';
+import { isShortage } from '../../common/runtime/error-text.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
 import { opensslReason } from '../../common/tls/tls-problem.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
@@ -59,13 +60,6 @@ export function probeResult(status: CheckStatus, summary: string): ProbeResult {
 export function probeFailure(head: string, error: unknown, reason: string = describeFailure(error)): ProbeResult {
   const result = probeResult('critical', `${head}: ${reason}`);
   return isShortage(error) ? { ...result, undecided: true } : result;
-}
-
-const shortages: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'ENOBUFS', 'EAGAIN']);
-
-export function isShortage(error: unknown): boolean {
-  if (error instanceof AggregateError) return error.errors.some(isShortage);
-  return error instanceof Error && 'code' in error && shortages.has(error.code);
 }
 
 /**

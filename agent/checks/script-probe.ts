@@ -2,9 +2,10 @@
 // everything else is critical (the rule of Consul, and of Nagios except for its codes above 2).
 
 import type { Clock } from '../../common/runtime/clock.ts';
+import { isShortage } from '../../common/runtime/error-text.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
 import { type Random, randomMark } from '../../common/runtime/random.ts';
-import { isShortage, type Probe, type ProbeResult, probeOutput, probeOutputBytesMax, probeResult } from './probe.ts';
+import { type Probe, type ProbeResult, probeOutput, probeOutputBytesMax, probeResult } from './probe.ts';
 import { type ProgramEnd, runProgram } from './run-program.ts';
 
 export interface ScriptDependencies {

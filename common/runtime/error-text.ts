@@ -15,3 +15,11 @@ export function codeOf(error: unknown): string {
 export function retryAfterMsOf(error: unknown): number {
   return Number(Object(error).retryAfterMs ?? Object(Object(error).cause).retryAfterMs) || 0;
 }
+
+const shortages: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'ENOBUFS', 'EAGAIN']);
+
+/** Whether this process has lacked descriptors or memory. That says nothing about the other side. */
+export function isShortage(error: unknown): boolean {
+  if (error instanceof AggregateError) return error.errors.some(isShortage);
+  return shortages.has(codeOf(error));
+}

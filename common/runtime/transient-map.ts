@@ -118,21 +118,37 @@ export class TransientMap<K extends number | bigint, V> {
   }
 }
 
-/** Listeners that come and go with requests. */
-export class TransientListeners {
-  readonly #byNumber = new TransientMap<number, () => void>();
+/** Objects that come and go with connections. */
+export class TransientSet<T> implements Iterable<T> {
+  readonly #byNumber = new TransientMap<number, T>();
   #added = 0;
 
-  /** Returns a function that removes it. */
-  readonly add = (listener: () => void): (() => void) => {
-    const number = ++this.#added;
-    this.#byNumber.set(number, listener);
-    return () => void this.#byNumber.delete(number);
-  };
+  get size(): number {
+    return this.#byNumber.size;
+  }
 
-  /** Calls those that are there from now until their turn, in no particular order. */
+  /** Returns a function that removes it. */
+  add(item: T): () => void {
+    const number = ++this.#added;
+    this.#byNumber.set(number, item);
+    return () => void this.#byNumber.delete(number);
+  }
+
+  /** Yields those that are there from now until their turn, in no particular order. */
+  *[Symbol.iterator](): Iterator<T> {
+    for (const [number, item] of this.#byNumber.entries()) if (this.#byNumber.get(number) !== undefined) yield item;
+  }
+}
+
+/** Listeners that come and go with requests. */
+export class TransientListeners {
+  readonly #listeners = new TransientSet<() => void>();
+
+  /** Returns a function that removes it. */
+  readonly add = (listener: () => void): (() => void) => this.#listeners.add(listener);
+
   tell(): void {
-    for (const [number] of this.#byNumber.entries()) this.#byNumber.get(number)?.();
+    for (const listener of this.#listeners) listener();
   }
 }
 

@@ -30,6 +30,29 @@ export interface GateOptions {
   readonly cannotJudge?: (label: string) => boolean;
 }
 
+export interface Question {
+  /** Without one, the client counts as the whole machine. */
+  readonly sender: Sender | undefined;
+  readonly place: HostPort;
+  readonly instance: Pick<Instance, 'datacenter' | 'service'> | undefined;
+  /** The instance is in another datacenter although its name has not failed over, so our intention applies. */
+  readonly isStandIn: boolean;
+  /** Whether the asker takes the verdicts `try` and `wait`. */
+  readonly mayTry: boolean;
+  readonly mayWait: boolean;
+}
+
+export type Verdict =
+  | { readonly kind: 'allow' }
+  /** The receiver probably refuses. The proxy dials it, and counts a SYN without an answer as a denial. */
+  | { readonly kind: 'try' }
+  /** The host name may lead to a guarded port. The proxy must ask about its address, and dial that. */
+  | { readonly kind: 'wait'; readonly address: Promise<string | undefined> }
+  /** `isProvisional`: see `isUnknown`. */
+  | { readonly kind: 'deny'; readonly cause: string; readonly isProvisional: boolean };
+
+const allow: Verdict = { kind: 'allow' };
+
 /** The programs of this machine that an intention allows. */
 interface Allowed extends ReturnType<typeof programsOf> {
   readonly service: string;
@@ -59,13 +82,17 @@ export class Gate {
     if (view !== undefined || this.#options.cannotJudge !== undefined) this.#passed.tell();
   }
 
-  /**
-   * A host name may lead to a guarded port. The proxy must then ask about the address that this
-   * resolves with, and dial that. Returns undefined if the name does not matter.
-   */
-  addressFor({ host, port }: HostPort): Promise<string | undefined> | undefined {
-    if (!this.#state?.verdicts.hasPort(port) || isIP(host) !== 0) return undefined;
-    return this.#options.lookup(host).then((found) => found.find((address) => isIPv4(address)) ?? found[0]);
+  /** What the proxy does with one way from a client to an instance. */
+  judge({ instance, isStandIn, mayTry, mayWait, place, sender }: Question): Verdict {
+    if (this.#state === undefined && !isStandIn) return allow;
+    if (mayWait && this.#state?.verdicts.hasPort(place.port) && isIP(place.host) === 0) {
+      const address = this.#options.lookup(place.host).then((all) => all.find((it) => isIPv4(it)) ?? all[0]);
+      return { kind: 'wait', address };
+    }
+    if (mayTry && this.#isGuess(place, instance)) return { kind: 'try' };
+    const ofOurs = isStandIn ? this.refusalOfStandIn(sender, instance!.service) : undefined;
+    const cause = ofOurs ?? this.refusalOf(sender, place, instance);
+    return cause === undefined ? allow : { kind: 'deny', cause, isProvisional: this.isUnknown(sender) };
   }
 
   /** Why a client of the proxy may not go there. Without a `sender`, the client counts as the whole machine. */
@@ -107,7 +134,7 @@ export class Gate {
    * Whether a refusal would only predict the receiver's verdict on this whole machine. The receiver may
    * know it by another address, or may have been opened. It answers each SYN of a core node, which proves nothing.
    */
-  isGuess(place: HostPort, instance: Pick<Instance, 'datacenter' | 'service'> | undefined): boolean {
+  #isGuess(place: HostPort, instance: Pick<Instance, 'datacenter' | 'service'> | undefined): boolean {
     const allowed = instance && this.#allowedAt(instance);
     if (allowed?.intention.mode !== 'enforce' || this.#doorAt(place) !== undefined) return false;
     const { addresses, probers } = this.#state!.machine;

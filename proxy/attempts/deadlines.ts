@@ -1,5 +1,5 @@
 // The time limits of one request or connection: when a leg is given up, when another instance is asked
-// as well, and when an instance is doubted. attempts.ts decides what follows from that.
+// as well, and when an instance is doubted. next-step.ts decides what follows from that.
 //
 // Without a limit that the operator has set, only one thing ends a connection that TCP would keep: its
 // machine answers nothing, and the registry no longer offers its instance. A process that ignores
@@ -45,7 +45,7 @@ export interface TimedLoop {
   readonly legs: readonly Leg[];
   readonly isAnswered: boolean;
   /** Gives the work to one more instance that is not avoided. Returns false if it cannot. */
-  openAnother(): boolean;
+  hedge(): boolean;
   /** Gives up a leg that is still connecting, unless it is the last candidate. */
   passOver(leg: Leg, cause: string): void;
   abort(failure: Failure): void;
@@ -143,10 +143,10 @@ export class Deadlines {
     if (repeat !== 'safe') return;
     const isLate = hedgeMs > 0 && this.#counted('hedgeMs', leg.silentMs) > hedgeMs;
     if (isRequest && frozenForMs > 0 && this.#standingOf(leg) === 'down') {
-      if (leg.hasFailedHedge || this.#loop.openAnother()) leg.lost('timeout', 'it is frozen and has failed its checks');
+      if (leg.hasFailedHedge || this.#loop.hedge()) leg.lost('timeout', 'it is frozen and has failed its checks');
     } else if (leg.hasFailedHedge && frozenForMs >= frozenHedgeMs) {
       leg.lost('timeout', 'it is frozen, and another instance has failed');
-    } else if ((isLate || frozenForMs >= frozenHedgeMs) && this.#loop.openAnother()) {
+    } else if ((isLate || frozenForMs >= frozenHedgeMs) && this.#loop.hedge()) {
       leg.attempt?.doubted({ waitedMs: leg.silentMs, isFirst: true });
     }
   }

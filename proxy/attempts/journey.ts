@@ -1,13 +1,15 @@
-// The way that one request or connection has come: its line in the access log, and the form in which
-// the next process gets it. Pure.
+// What has happened to one request or connection: the progress by which next-step.ts decides, its line
+// in the access log, and the form in which the next process gets it. Pure.
 
 import { formatHostPort } from '../../common/config/host-port.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { AccessRecord } from '../access-log.ts';
+import type { Attempt } from '../balance/attempt.ts';
 import { type SavedInstance, savedInstance } from '../balance/saved-instance.ts';
 import type { Place } from '../sockets/open-instance.ts';
-import type { Leg } from './leg.ts';
-import type { Plan } from './work.ts';
+import type { Leg, Loss } from './leg.ts';
+import type { Opening, Progress } from './next-step.ts';
+import type { Failure, Plan } from './work.ts';
 
 /** Work at an instance, as the next process gets it. Later releases read it, so fields may only be added. */
 export interface SavedWork extends Pick<Plan, 'address' | 'limits' | 'sender' | 'target'> {
@@ -24,10 +26,24 @@ export interface SavedWork extends Pick<Plan, 'address' | 'limits' | 'sender' | 
   readonly bytesReceived: number;
 }
 
-export class Journey {
+/** One unanswered trial may be a dead machine. After two, the gate is believed. */
+const trialsMax = 2;
+const none: readonly never[] = [];
+
+export class Journey implements Progress {
+  /** The open legs: one, or two while the work is hedged. */
+  legs: readonly Leg[] = none;
   /** The leg that has answered, or else the newest. */
   latest: Leg | undefined;
   legCount = 0;
+  deliveries = 0;
+  isPaid = false;
+  failure: Failure | undefined;
+  denial: Progress['denial'];
+  unansweredTrials = 0;
+  /** The attempts whose instances have refused the connection. */
+  refusers: readonly Attempt[] = none;
+  isOver = false;
   /** The next process writes the line of the access log. */
   isSaved = false;
   readonly #clock: Clock;
@@ -46,9 +62,40 @@ export class Journey {
     return this.#answeredMs !== undefined;
   }
 
-  opened(leg: Leg): void {
+  get openLegs(): number {
+    return this.legs.length;
+  }
+
+  /** Whether a leg may be dialed although the gate guesses that its receiver refuses it. */
+  get mayTry(): boolean {
+    return this.unansweredTrials < trialsMax;
+  }
+
+  opened(leg: Leg, { kind }: Pick<Opening, 'kind'>): void {
+    this.legs = this.legs.length === 0 ? [leg] : [...this.legs, leg];
     this.legCount++;
     this.latest = leg;
+    this.isPaid ||= kind !== 'connect';
+  }
+
+  ended(leg: Leg): void {
+    this.legs = this.legs.length === 1 && this.legs[0] === leg ? none : this.legs.filter((other) => other !== leg);
+  }
+
+  /** Returns whether the instance may have processed the work. */
+  lost({ attempt, isConnected }: Leg, loss: Loss, cause: string): boolean {
+    if (loss === 'refused' && attempt !== undefined) this.refusers = [...this.refusers, attempt];
+    if (loss === 'shortage') this.failure ??= { kind: 'full', cause };
+    if (!isConnected || loss === 'declined') return false;
+    this.deliveries++;
+    this.failure = { kind: loss === 'timeout' ? 'timeout' : 'broken', cause };
+    return true;
+  }
+
+  /** Forgets the legs that were denied provisionally. */
+  startOver(): void {
+    this.denial = undefined;
+    this.legCount = 0;
   }
 
   answered(leg: Leg): void {
@@ -57,10 +104,10 @@ export class Journey {
   }
 
   /** Continues the journey of an earlier process on `leg`. */
-  resume({ ageMs, answeredMs, bytesReceived, bytesSent, isStandIn = false }: SavedWork, leg: Leg): void {
+  resume({ ageMs, answeredMs, bytesReceived, bytesSent }: SavedWork, leg: Leg): void {
     this.#beganMs -= ageMs;
     this.#answeredMs = answeredMs;
-    this.opened(Object.assign(leg, { bytesSent, bytesReceived, isConnected: true, isStandIn }));
+    this.opened(Object.assign(leg, { bytesSent, bytesReceived, isConnected: true }), { kind: 'connect' });
   }
 
   /** `record`: the fields of the protocol. */

@@ -3,6 +3,7 @@
 // decides what follows (attempts.ts).
 
 import type { LinkState } from '../../common/port/listener/kernel-tcp.ts';
+import { codeOf, isShortage } from '../../common/runtime/error-text.ts';
 import type { FaultKind } from '../../registry/model/proxy-reports.ts';
 import type { Attempt } from '../balance/attempt.ts';
 import type { Dialogue } from '../sockets/dialogue.ts';
@@ -11,12 +12,13 @@ import type { Place } from '../sockets/open-instance.ts';
 /**
  * How a leg ends early. `declined`: the instance says that it has not processed the request.
  * `stale`: a connection that was used before ended without a byte, perhaps because it was idle.
+ * `refused`: nothing listens at the port. `denied`: by an intention. `shortage`: this process lacks descriptors or memory.
  */
-export type Loss = 'declined' | 'stale' | 'broken' | 'timeout';
+export type Loss = 'declined' | 'stale' | 'broken' | 'timeout' | 'refused' | 'denied' | 'shortage';
 
 export interface LegOwner {
   answered(leg: Leg): void;
-  lost(leg: Leg, loss: Loss, cause: string): void;
+  lost(leg: Leg, loss: Loss, cause: string): boolean;
 }
 
 /** The connection that a leg uses. */
@@ -27,6 +29,14 @@ export interface Link {
   askServer?(): boolean;
   /** Whether nothing has arrived since that question. */
   readonly isAsked?: boolean;
+}
+
+export interface Candidate {
+  readonly place: Place;
+  /** Absent for a host that is no instance. */
+  readonly attempt?: Attempt | undefined;
+  /** See `Leg`. */
+  readonly isStandIn?: boolean | undefined;
 }
 
 export class Leg {
@@ -43,7 +53,7 @@ export class Leg {
   /** Its hedge was answered with an error, so no further instance will get the work. */
   hasFailedHedge = false;
   /** It leads to another datacenter although the name had not failed over, so the intention of ours applies. */
-  isStandIn = false;
+  readonly isStandIn: boolean;
   /** Bytes of the client, and of the instance. */
   bytesSent = 0;
   bytesReceived = 0;
@@ -64,11 +74,12 @@ export class Leg {
   cancel: (() => void) | undefined;
   readonly #owner: LegOwner;
 
-  constructor(owner: LegOwner, { host, port }: Place, attempt: Attempt | undefined) {
+  constructor(owner: LegOwner, { attempt, isStandIn = false, place: { host, port } }: Candidate) {
     this.#owner = owner;
     this.host = host;
     this.port = port;
     this.attempt = attempt;
+    this.isStandIn = isStandIn;
   }
 
   /** Passes on the client's keepalive. */
@@ -118,8 +129,21 @@ export class Leg {
     else this.attempt?.failed('error', error, kind);
   }
 
-  /** Does nothing if the leg has ended. */
-  lost(loss: Loss, cause: string): void {
-    this.#owner.lost(this, loss, cause);
+  /** Returns false, and does nothing, if the leg has ended. */
+  lost(loss: Loss, cause: string): boolean {
+    return this.#owner.lost(this, loss, cause);
+  }
+
+  /** Reports the error of its socket. */
+  failed(error: Error): void {
+    const ofConnecting = isShortage(error) ? 'shortage' : codeOf(error) === 'ECONNREFUSED' ? 'refused' : 'broken';
+    this.lost(this.isConnected ? 'broken' : ofConnecting, error.message);
+  }
+
+  /** Counts the loss against the instance, if that has caused it. */
+  blame(loss: Loss, cause: string): void {
+    if (loss === 'denied' || loss === 'shortage') return;
+    if (!this.isConnected) this.attempt?.failed('unreachable', cause);
+    else if (loss === 'broken' || loss === 'timeout') this.attempt?.failed(loss, cause);
   }
 }

@@ -4,6 +4,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Gate } from '../../network/intentions/gate.ts';
 import type { Sender } from '../../network/intentions/plan.ts';
 import type { AccessLog, AccessRecord } from '../access-log.ts';
+import type { Attempt } from '../balance/attempt.ts';
 import type { Absence, Balancer, Destination } from '../balance/balancer.ts';
 import type { Client } from '../balance/destination-rules.ts';
 import type { InstanceLoad } from '../balance/instance-load.ts';
@@ -29,6 +30,10 @@ export interface Work {
   readonly isClientsTurn: boolean;
   /** Whether the client certainly waits for more from the instance that it stays with. */
   isOwed?(leg: Leg): boolean;
+  /** Whether the client may have sent everything and closed, so that it would not notice a refusal. */
+  isUnattended?(): boolean;
+  /** Called about once a second, or more often, while the work is open. */
+  lasted?(): void;
   /** Starts the work on this leg, and sets `leg.cancel`. */
   open(leg: Leg): void;
   /** The loop has given up and cancelled all legs. Informs the client. */
@@ -51,7 +56,7 @@ export interface AttemptsContext {
   readonly clock: Clock;
   readonly accessLog: Pick<AccessLog, 'write'> | undefined;
   /** Without it, no intention applies. */
-  readonly gate?: Gate | undefined;
+  readonly gate?: Pick<Gate, 'isUnknown' | 'judge' | 'onChange' | 'refusalOfStandIn'> | undefined;
   /** Without them, no work is refused. */
   readonly shares?: SocketShares | undefined;
 }
@@ -65,4 +70,8 @@ export interface Plan extends SocketUser, Client {
   readonly preferred?: InstanceLoad | undefined;
   /** A health check of Rollcall, which counts as no use. */
   readonly isProbe?: boolean;
+  /** Counts the client against the limit of its route, or returns why that has no place for it. */
+  readonly takePlace?: (() => string | undefined) | undefined;
+  /** Called when no instance is left, with the attempts whose connections were refused. */
+  readonly onRefusals?: ((refusers: readonly Attempt[]) => void) | undefined;
 }

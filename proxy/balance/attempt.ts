@@ -68,6 +68,7 @@ export class Attempt {
   #isStalled = false;
   #isHung = false;
   #dialogue: Dialogue | undefined;
+  #forgetDialogue: (() => void) | undefined;
 
   constructor(environment: AttemptEnvironment, choice: Choice) {
     const { service, load, host, nowMs } = choice;
@@ -90,6 +91,11 @@ export class Attempt {
     this.#isRequest = isRequest;
   }
 
+  /** It is a hedge. `drop` ends it for a client that needs its place, and returns whether it could. */
+  yieldsBy(drop: () => boolean): void {
+    this.#choice.service.hedges.set(this, drop);
+  }
+
   /** Whether a drain waits for it. */
   isAwaited(nowMs: number): boolean {
     const phase = this.#dialogue?.phase(nowMs);
@@ -99,7 +105,7 @@ export class Attempt {
   /** It has become a joined connection. */
   carries(dialogue: Dialogue): void {
     this.#dialogue = dialogue;
-    if (!this.#isOver) this.load.dialogues.add(dialogue);
+    if (!this.#isOver) this.#forgetDialogue = this.load.dialogues.add(dialogue);
   }
 
   connected(): void {
@@ -147,14 +153,24 @@ export class Attempt {
     log.warn(`${message}: using the others`, { ...this.#fields(), cause });
   }
 
+  /** A later probe was refused as well. After each pause, that counts like a client's try, so operators learn of it. */
+  stillRefuses(): void {
+    const nowMs = this.#environment.clock.monotonicMs();
+    if (this.load.pauseLeftMs(nowMs) > 0) return;
+    const again = new Attempt(this.#environment, { ...this.#choice, nowMs });
+    again.failed('unreachable', 'the connection of a probe was refused');
+    again.closed();
+  }
+
   closed(): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.countAsRequest(false);
     this.#setStalled(false);
-    if (this.#dialogue !== undefined) this.load.dialogues.delete(this.#dialogue);
+    this.#forgetDialogue?.();
     this.load.open--;
     this.#choice.service.open--;
+    if (this.#choice.service.hedges.size > 0) this.#choice.service.hedges.delete(this);
     if (this.#isGood) this.load.errors = 0;
   }
 

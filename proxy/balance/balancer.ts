@@ -86,10 +86,7 @@ export class Balancer {
    * failed instances are left out, so that they keep no client from a successor.
    */
   openAt(destination: Destination, max = 0): number {
-    const { resolver } = this.#options;
-    const label = labelOf(resolver, destination);
-    const names = [label, ...Array.from(resolver.remotes.keys(), (datacenter) => `${label}.${datacenter}`)];
-    const services = names.flatMap((name) => this.#services.get(name) ?? []);
+    const services = this.#servicesOf(destination);
     const sumOf = (all: readonly { open: number }[]): number => all.reduce((sum, { open }) => sum + open, 0);
     const counts = ({ instance, open }: InstanceLoad): boolean => {
       const now = open > 0 ? this.#present(instance) : undefined;
@@ -97,6 +94,18 @@ export class Balancer {
     };
     const total = sumOf(services);
     return total < max ? total : sumOf(services.flatMap((service) => [...service.loads()].filter(counts)));
+  }
+
+  /** Ends one hedge of the service. Returns false if it has none. */
+  dropHedge(destination: Destination): boolean {
+    return this.#servicesOf(destination).some(({ hedges }) => [...hedges.values()].some((drop) => drop()));
+  }
+
+  #servicesOf(destination: Destination): ServiceLoad[] {
+    const { resolver } = this.#options;
+    const label = labelOf(resolver, destination);
+    const names = [label, ...Array.from(resolver.remotes.keys(), (datacenter) => `${label}.${datacenter}`)];
+    return names.flatMap((name) => this.#services.get(name) ?? []);
   }
 
   /** Resolves when the resolver has an answer. Undefined if it has one now. */

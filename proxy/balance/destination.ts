@@ -2,6 +2,7 @@
 // for it. Pure.
 
 import type { VirtualName } from '../../network/virtual/virtual-name.ts';
+import type { Versioned } from '../../registry/catalog/selection.ts';
 import type { Obstacle } from '../../registry/catalog/source.ts';
 import { dnsLabel } from '../../registry/model/dns-label.ts';
 import { executionOf } from '../../registry/queries/execution.ts';
@@ -35,7 +36,13 @@ export type Absence =
   | 'unreachable';
 
 /** Routes and the names of the HTTP port keep their destinations, so each is translated once. */
-const queries = new WeakMap<Destination, Query>();
+const translations = new WeakMap<Destination, Translation>();
+
+interface Translation {
+  readonly query: Query;
+  /** The latest answer that has found instances. Like a cached answer of DNS, it is good while the versions stay. */
+  found?: Located & { readonly resolver: Resolver; readonly dependsOn: Versioned; readonly versions: number };
+}
 
 export interface Located {
   /** Undefined if there is no such prepared query. */
@@ -47,10 +54,7 @@ export interface Located {
 }
 
 export function locate(resolver: Resolver, destination: Destination, mayWait: boolean): Located {
-  if (!destination.isQuery) {
-    const query = queryOf(destination);
-    return { query, resolution: resolver.resolve(query, mayWait) };
-  }
+  if (!destination.isQuery) return locateService(resolver, destination, mayWait);
   const { datacenter = resolver.home.datacenter, service: name } = destination;
   const listing = resolver.list('routing', datacenter, mayWait);
   if (listing.kind !== 'found') return { resolution: listing };
@@ -72,15 +76,34 @@ function atPortOf({ portName, portNumber }: Destination, selector: Selector): Se
   return portNumber === undefined ? atPortNamed(selector, portName) : atPortNumber(selector, portNumber, portName);
 }
 
-function queryOf(destination: Destination): Query {
-  let query = queries.get(destination);
-  if (query === undefined) {
-    const { datacenter, id, service, tag } = destination;
-    const selector = id === undefined ? byTag(tag) : byId(dnsLabel(id));
-    query = { service, datacenter, selector: atPortOf(destination, selector) };
-    queries.set(destination, query);
-  }
-  return query;
+function locateService(resolver: Resolver, destination: Destination, mayWait: boolean): Located {
+  const translation = translations.get(destination) ?? translate(destination);
+  const { found, query } = translation;
+  if (found?.resolver === resolver && found.versions === versionsOf(resolver, found.dependsOn)) return found;
+  const resolution = resolver.resolve(query, mayWait);
+  // An answer that was not allowed to wait may be one that others should wait for.
+  const dependsOn =
+    mayWait && resolution.kind === 'found' && isOnlyAtHome(resolution) ? resolution.dependsOn : undefined;
+  if (dependsOn === undefined) return { query, resolution };
+  translation.found = { query, resolution, resolver, dependsOn, versions: versionsOf(resolver, dependsOn) };
+  return translation.found;
+}
+
+function isOnlyAtHome({ tiers }: Known): boolean {
+  return tiers.every(({ place }) => place.isHome);
+}
+
+/** The balancer also uses the instances that an answer leaves out, so any change of the catalog counts. */
+function versionsOf({ status, version }: Resolver, dependsOn: Versioned): number {
+  return version + status.catalog.version + dependsOn.version;
+}
+
+function translate(destination: Destination): Translation {
+  const { datacenter, id, service, tag } = destination;
+  const selector = id === undefined ? byTag(tag) : byId(dnsLabel(id));
+  const translation = { query: { service, datacenter, selector: atPortOf(destination, selector) } };
+  translations.set(destination, translation);
+  return translation;
 }
 
 export function absenceOf(resolution: Known | Unavailable | undefined): Absence {

@@ -4,6 +4,7 @@
 
 import { backoffMs } from '../../common/runtime/backoff.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { TransientSet } from '../../common/runtime/transient-map.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { Dialogue } from '../sockets/dialogue.ts';
 import { doubtMs, ProbeRation, type Wait } from './probe-ration.ts';
@@ -25,7 +26,7 @@ export class InstanceLoad {
   /** The part of `open` that will end by itself: HTTP requests and gRPC calls. */
   requests = 0;
   /** One for each joined connection in `open`. */
-  readonly dialogues = new Set<Dialogue>();
+  readonly dialogues = new TransientSet<Dialogue>();
   readonly ration = new ProbeRation();
   /** Connections and requests since this proxy first used the instance. */
   total = 0;

@@ -13,7 +13,7 @@ import type { InstanceLoad } from './instance-load.ts';
 
 export interface Wish {
   /** Instances that must not be chosen. */
-  readonly tried: readonly InstanceLoad[];
+  readonly tried: readonly (InstanceLoad | undefined)[];
   /** Chosen out of turn, unless it is avoided. */
   readonly preferred?: InstanceLoad | undefined;
   /** No instance that is avoided, or whose priority value is higher than this. */

@@ -26,6 +26,8 @@ export class ServiceLoad {
   readonly service: string;
   readonly failures = new RecentFailures();
   readonly budget = new RetryBudget();
+  /** The open attempts that began as hedges, each with the function that ends it if it still is one. */
+  readonly hedges = new Map<object, () => boolean>();
   open = 0;
   /** Totals, which include instances that have gone. */
   total = 0;

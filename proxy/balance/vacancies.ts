@@ -1,7 +1,10 @@
 // Knows which destinations certainly have no available instance. Their ports then refuse connections,
 // as the port of a server that is down does. A port that accepts and resets would look open.
 
+import { TransientListeners } from '../../common/runtime/transient-map.ts';
+import type { Changes } from '../../common/runtime/wait.ts';
 import type { Versioned } from '../../registry/catalog/selection.ts';
+import type { Instance } from '../../registry/model/instance.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { absenceOf, type Destination, locate } from './destination.ts';
 
@@ -20,6 +23,9 @@ interface Watch {
 export class Vacancies {
   readonly #resolver: Resolver;
   readonly #watches = new Set<Watch>();
+  readonly #listeners = new TransientListeners();
+  /** Tells of changes of the registry, while anything is watched. */
+  readonly onChange: Changes = this.#listeners.add;
   #isDue = false;
 
   constructor(resolver: Resolver) {
@@ -34,6 +40,19 @@ export class Vacancies {
     return () => void this.#watches.delete(watch);
   }
 
+  /** Whether a client can reach nothing but these instances at their `port`, whichever number it dials. */
+  leadsOnlyTo(destination: Destination, instances: readonly Instance[]): boolean {
+    const { resolution } = locate(this.#resolver, destination, false);
+    const isAmong = ({ address, port, ports = [] }: Instance): boolean => {
+      const named =
+        destination.portName === undefined ? ports.filter((it) => it.protocol?.toLowerCase() !== 'udp') : [];
+      const has = (number: number): boolean => instances.some((it) => it.address === address && it.port === number);
+      return port === 0 || (has(port) && named.every((it) => has(it.port)));
+    };
+    if (resolution?.kind !== 'found') return false;
+    return resolution.ranked.every(({ selection }) => selection.serving.every(({ instance }) => isAmong(instance)));
+  }
+
   /** Call this when an answer of the resolver may have changed. */
   changed(): void {
     if (this.#isDue || this.#watches.size === 0) return;
@@ -42,6 +61,7 @@ export class Vacancies {
     queueMicrotask(() => {
       for (const watch of this.#watches) this.#review(watch);
       this.#isDue = false;
+      this.#listeners.tell();
     });
   }
 

@@ -7,6 +7,7 @@ import { sequenceTaken } from '../../common/port/listener/kernel-tcp.ts';
 import type { Parcel } from '../../common/port/listener/parcel-queue.ts';
 import { descriptorOf } from '../../common/port/listener/socket-facts.ts';
 import type { Departure } from '../http/client-request.ts';
+import { unreadOf } from '../sockets/endings.ts';
 import { adoptInstance } from '../sockets/open-instance.ts';
 import { SocketWriter } from '../sockets/socket-writer.ts';
 import type { JoinedParts } from '../tunnel/joined-sockets.ts';
@@ -55,13 +56,6 @@ function unwrittenOf(writer: SocketWriter, fd: number): Buffer | undefined {
   if (writer.socket.writableLength === 0) return noBytes;
   const taken = sequenceTaken(fd);
   return taken === undefined ? undefined : writer.after(taken - Number(writer.isDialed));
-}
-
-function unreadOf(socket: Socket): Buffer {
-  const chunks: Buffer[] = [];
-  socket.removeAllListeners('data').pause();
-  while (socket.readableLength > 0) chunks.push(socket.read() as Buffer);
-  return Buffer.concat(chunks);
 }
 
 /** The first socket of a parcel, which has begun to write what the last process could not. */

@@ -12,6 +12,7 @@ import { loadCLibrary } from '../../common/runtime/c-library.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { TransientSet } from '../../common/runtime/transient-map.ts';
 import { Attempts } from '../attempts/attempts.ts';
 import type { SavedWork } from '../attempts/journey.ts';
 import type { Limits } from '../attempts/limits.ts';
@@ -40,8 +41,8 @@ interface ProcessLabel {
 const endingMs = 3_600_000;
 
 export class Handover {
-  readonly joined: JoinedTable = new Map();
-  readonly connecting = new Set<Tunnel>();
+  readonly joined: JoinedTable = new TransientSet();
+  readonly connecting = new TransientSet<Tunnel>();
   /** See `ProcessLabel`. That of the last process, until this one sets its own. */
   readerKey: string | undefined;
   /** Whether the last process has left something that needs the registry, even if no setting does. */
@@ -83,7 +84,7 @@ export class Handover {
   /** Call this before the proxy accepts a client. Resolves when the registry has answered for all services in use. */
   async attach(context: TunnelContext, sides: () => HttpSides): Promise<void> {
     this.#share.end();
-    const works = Array.from(this.joined.values(), (joined) => resumeJoined(joined, context));
+    const works = Array.from(this.joined, (joined) => resumeJoined(joined, context));
     for (const parcel of this.#waiting.splice(0)) {
       if (parcel.label.tunnel !== undefined) {
         beginAgain(parcel, context);
@@ -102,7 +103,7 @@ export class Handover {
     this.#hasPassed = true;
     const ending = Array.from(this.#ending, (writer) => ({ writers: [writer] }));
     const connecting = [...this.connecting].map((tunnel) => tunnel.depart());
-    const departures = [...Array.from(this.joined.values(), departureOf), ...connecting, ...ending, ...others].filter(
+    const departures = [...Array.from(this.joined, departureOf), ...connecting, ...ending, ...others].filter(
       ({ writers }) => writers.length > 0,
     );
     const parcels = departures.map((departure) => pack(departure));
@@ -190,6 +191,7 @@ function resumeJoined(joined: JoinedSockets, context: TunnelContext): SavedWork 
     repeat: 'never',
     open: () => assert(false, 'work that is never repeated gets no further leg'),
     abort: (failure) => joined.abort(failure),
+    lasted: () => joined.keepAlive(),
     ended: () => {},
     record: () => saved.record,
   };

@@ -38,7 +38,7 @@ export class StartShare {
   /** The start is over. */
   end(): void {
     this.#timer?.cancel();
-    for (const joined of this.#joined.values()) joined.resume();
+    for (const joined of this.#joined) joined.resume();
   }
 
   #flow(forMs = flowMs): void {
@@ -50,7 +50,7 @@ export class StartShare {
   }
 
   #hold(): void {
-    for (const joined of this.#joined.values()) joined.pause();
+    for (const joined of this.#joined) joined.pause();
     this.#timer = this.#clock.after(holdMs, () => this.#flow());
   }
 }

@@ -4,6 +4,7 @@
 import type { Socket } from 'node:net';
 import type { Sender } from '../../network/intentions/plan.ts';
 import type { SavedWork } from '../attempts/journey.ts';
+import type { Plan } from '../attempts/work.ts';
 import type { Destination } from '../balance/destination.ts';
 import type { InstanceLoad } from '../balance/instance-load.ts';
 import type { ClientBytes } from '../sockets/client-bytes.ts';
@@ -24,6 +25,7 @@ export interface Peer {
   readonly target?: (() => Destination) | undefined;
   /** As in `Plan`. */
   readonly sender?: Sender | undefined;
+  readonly onRefusals?: Plan['onRefusals'];
   readonly socket: Socket;
   /** A closed socket no longer knows it. */
   readonly address: string | undefined;
@@ -45,7 +47,7 @@ export interface SavedExchange extends Pick<RequestHead, 'method' | 'version'> {
 }
 
 export interface DepartingExchange {
-  readonly instance: Socket;
+  readonly instance: SocketWriter;
   readonly work: SavedWork;
   readonly exchange: SavedExchange;
 }
@@ -71,6 +73,8 @@ export interface RequestListener {
   /** The body of the request is invalid. */
   clientFailed(error: MessageError): void;
   clientLeft(): void;
+  /** The request may change something, and no instance has it yet. */
+  readonly isUndelivered: boolean;
   /** Whether the next process could finish the exchange. */
   readonly isPassable: boolean;
   /** What it needs for that. Call this only if it could. */

@@ -1,7 +1,7 @@
 // The protocol of HTTP requests, upgrades included: sends one request on each leg that the loop
 // opens (attempts.ts), says whether it may be repeated, and forwards the response while it arrives.
 
-import { hasOwnUserAgent } from '../../common/http/own-user-agent.ts';
+import { inputOf } from '../../common/port/listener/kernel-tcp.ts';
 import type { AccessRecord } from '../access-log.ts';
 import { Attempts } from '../attempts/attempts.ts';
 import type { SavedWork } from '../attempts/journey.ts';
@@ -9,27 +9,17 @@ import type { Leg } from '../attempts/leg.ts';
 import type { Failure, Repeat, Target, Work } from '../attempts/work.ts';
 import type { ClientBytes } from '../sockets/client-bytes.ts';
 import { Dialogue } from '../sockets/dialogue.ts';
-import { SocketWriter } from '../sockets/socket-writer.ts';
 import { JoinedSockets } from '../tunnel/joined-sockets.ts';
 import type { ClientRequest, DepartingExchange, RequestListener, SavedExchange } from './client-request.ts';
 import { fieldValue, MessageError, type RawHeaders } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
-import { type Refusal, refusalOfFailure, refusalOfMessage, refuse } from './refusal.ts';
+import { type AnyRequest, Outcome, repeats } from './outcome.ts';
+import { refusalOfMessage, refuse } from './refusal.ts';
 import { headText } from './request-fields.ts';
-import { recordOf } from './request-record.ts';
 import type { RequestTarget } from './request-target.ts';
 import type { ResponseHead } from './response-head.ts';
 import type { ConnectionUser, UpstreamConnection } from './upstream-connection.ts';
 
-/** RFC 9110 sections 9.2.1 and 9.2.2. */
-export const repeats: ReadonlyMap<string, Repeat> = new Map([
-  ['GET', 'safe'],
-  ['HEAD', 'safe'],
-  ['OPTIONS', 'safe'],
-  ['TRACE', 'safe'],
-  ['PUT', 'idempotent'],
-  ['DELETE', 'idempotent'],
-]);
 /** Host names at which one connection of a client may be logged in. */
 const loginsMax = 16;
 
@@ -45,13 +35,12 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   readonly #context: HttpContext;
   readonly #parts: ExchangeParts;
   readonly #request: ClientRequest;
+  readonly #outcome: Outcome;
   readonly #attempts: Attempts;
   /** The one that has sent something last. */
   #connection: UpstreamConnection | undefined;
   /** Those of all legs. */
   readonly #connections: UpstreamConnection[] = [];
-  /** 0 until the response begins. */
-  #status = 0;
   #isContinued = false;
   #isAnswered = false;
   #hasLength = false;
@@ -70,17 +59,14 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     this.#parts = parts;
     this.#request = request;
     this.body = request.body;
+    this.#outcome = new Outcome(context, describe(request, url));
     const preferred = request.peer.logins?.get(url.authority.host);
-    this.#attempts = new Attempts(context, this, {
-      target,
-      limits: context.limits.request,
-      request: this,
-      preferred,
-      address: request.peer.address,
-      sender: request.peer.sender,
-      protocol: request.head.version === '2' ? 'http2' : 'http1',
-      isProbe: hasOwnUserAgent(request.head.fields),
-    });
+    const protocol = request.head.version === '2' ? 'http2' : 'http1';
+    this.#attempts = new Attempts(
+      context,
+      this,
+      this.#outcome.plan(target, context.limits.request, protocol, preferred),
+    );
   }
 
   start(): void {
@@ -91,7 +77,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   /** Instead of `start`, for a request that an earlier process has sent on the connection `fd`. */
   resume({ position, status }: SavedExchange, work: SavedWork, fd: number): void {
     this.#request.listener = this;
-    this.#status = status;
+    this.#outcome.status = status;
     this.#inherited = work.record;
     this.body.end();
     this.body.forget();
@@ -115,10 +101,10 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
       version,
       host: authority.text,
       path,
-      status: this.#status,
+      status: this.#outcome.status,
       position: remainder.position,
     };
-    return { instance: remainder.socket, work: this.#attempts.save(remainder.leg), exchange };
+    return { instance: remainder.writer, work: this.#attempts.save(remainder.leg), exchange };
   }
 
   // Called by the loop.
@@ -137,8 +123,16 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     return this.#hasLength && this.#hasRoom && !this.#isAnswered;
   }
 
-  header(lowerName: string): string | undefined {
-    return fieldValue(this.#request.head.fields, lowerName);
+  isUnattended(): boolean {
+    return (
+      this.#request.head.version !== '2' &&
+      this.repeat !== 'safe' &&
+      inputOf(this.#request.peer.socket)?.hasEnded === true
+    );
+  }
+
+  lasted(): void {
+    this.#joined?.keepAlive();
   }
 
   open(leg: Leg): void {
@@ -163,21 +157,25 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   }
 
   abort(failure: Failure): void {
-    if (this.#joined === undefined) this.#refuse(refusalOfFailure(failure, this.#parts.target));
+    if (this.#joined === undefined) this.#outcome.fail(failure, this.#parts.target);
     else this.#joined.abort(failure);
   }
 
   ended(service: string): void {
     if (this.#joined === undefined) this.#request.release();
-    this.#context.metrics.finished(service, this.#status);
+    this.#outcome.ended(service);
   }
 
   record(): AccessRecord {
-    const record = requestRecord(this.#request, this.#parts.url, this.#status);
+    const record = this.#outcome.record();
     return this.#inherited === undefined ? record : { ...this.#inherited, ...record };
   }
 
   // Called by the client.
+
+  get isUndelivered(): boolean {
+    return this.repeat !== 'safe' && !this.#attempts.legs.some(({ isConnected }) => isConnected);
+  }
 
   clientDrained(): void {
     this.#hasRoom = true;
@@ -190,7 +188,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   }
 
   clientFailed(error: MessageError): void {
-    this.#refuse(refusalOfMessage(error));
+    this.#outcome.refuse(refusalOfMessage(error));
     this.#attempts.finish(error.message);
   }
 
@@ -212,10 +210,9 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     this.#isContinued ||= status === 100;
     this.#request.sendHead(head);
     if (status < 200 && status !== 101) return;
-    this.#status = status;
     this.#hasLength = typeof head.framing === 'number' && head.framing > 0;
-    leg.answered();
-    leg.judged(status >= 500 ? `status ${status}` : undefined);
+    this.#outcome.answered(leg, status);
+    leg.judged(this.#outcome.error);
     this.body.forget();
     if (!this.#request.head.logsIn) return;
     const { peer } = this.#request;
@@ -240,7 +237,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     this.#isAnswered = true;
     this.#request.sendEnd(trailers);
     // An instance may accept an upload before it has all of it.
-    return this.#status < 300 && this.#maySend;
+    return this.#outcome.status < 300 && this.#maySend;
   }
 
   done(connection: UpstreamConnection): void {
@@ -250,34 +247,25 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
 
   upgraded(connection: UpstreamConnection, leg: Leg): void {
     leg.attempt?.countAsRequest(false);
-    const sockets = {
-      client: this.#request.takeOver(),
-      instance: new SocketWriter(connection.takeOver(), { isDialed: true }),
-    };
-    const dialogue = new Dialogue({ isUpgraded: true });
+    const sockets = { client: this.#request.takeOver(), instance: connection.takeOver() };
+    const dialogue = new Dialogue({ isUpgraded: this.#outcome.status === 101 });
     this.#joined = new JoinedSockets({ ...sockets, dialogue, leg, attempts: this.#attempts }, this.#context);
   }
 
   get #maySend(): boolean {
     return !this.#request.head.expectsContinue || this.#isContinued || this.body.length > 0;
   }
-
-  /** Once the response has begun, the client notices a failure by the broken connection. */
-  #refuse(refusal: Refusal): void {
-    if (this.#status !== 0) return;
-    this.#status = refusal.status;
-    refuse(this.#request, refusal);
-  }
 }
 
-/** `url` is undefined if the request was refused. */
-export function requestRecord(
-  { head, peer }: ClientRequest,
-  url: RequestTarget | undefined,
-  status: number,
-): AccessRecord {
-  const host = url?.authority.text ?? head.hosts[0];
-  const path = url?.path ?? head.url;
-  const traceparent = fieldValue(head.fields, 'traceparent');
-  return recordOf({ kind: 'http', client: peer.address, method: head.method, host, path, status }, traceparent);
+/** `url` is undefined if the request has no valid target. */
+export function describe(request: ClientRequest, url: RequestTarget | undefined): AnyRequest {
+  const { head, peer } = request;
+  return {
+    peer,
+    method: head.method,
+    host: url?.authority.text ?? head.hosts[0],
+    path: url?.path ?? head.url,
+    header: (lowerName) => fieldValue(head.fields, lowerName),
+    refuse: (refusal) => refuse(request, refusal),
+  };
 }

@@ -4,7 +4,6 @@
 // for an instance that runs, because clients have deadlines and streams may be silent. Other requests to a gRPC
 // service come here too (http2-side.ts), with the limits and repeats of HTTP.
 
-import { isOwnUserAgent } from '../../common/http/own-user-agent.ts';
 import { Status } from '../../common/wire/api/status.ts';
 import { isGrpc } from '../../common/wire/grpc/server-connection.ts';
 import { errorResponse, errorTrailers } from '../../common/wire/grpc/status-fields.ts';
@@ -19,14 +18,13 @@ import type { Leg } from '../attempts/leg.ts';
 import type { Failure, Repeat, Target, Work } from '../attempts/work.ts';
 import { ClientBytes, type Sink } from '../sockets/client-bytes.ts';
 import type { Peer } from './client-request.ts';
-import { repeats } from './exchange.ts';
 import { forwardedTrailers } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { fieldsOf, rawOf } from './http2-request.ts';
 import type { Http2Upstream } from './http2-upstream.ts';
-import { type Refusal, refusalOfFailure } from './refusal.ts';
+import { type AnyRequest, Outcome, repeats } from './outcome.ts';
+import { grpcStatusOf, partsOf } from './refusal.ts';
 import { withForwarded } from './request-fields.ts';
-import { recordOf } from './request-record.ts';
 
 const noBytes: Buffer = Buffer.alloc(0);
 /** What status 5xx is in HTTP. */
@@ -42,31 +40,25 @@ export class GrpcRelay implements Work, StreamReceiver {
   readonly isRequest = true;
   readonly #context: HttpContext;
   readonly #call: GrpcCall;
+  readonly #isGrpc: boolean;
   readonly #target: Target;
+  readonly #outcome: Outcome;
   readonly #attempts: Attempts;
   readonly #messages: ClientBytes;
   /** The stream of the leg that has answered, or else of the latest one. */
   #instance: Http2Stream | undefined;
   /** The request has ended with its headers. */
   #isBare = false;
-  /** The HTTP status, for the metrics; 0 until the response begins. */
-  #httpStatus = 0;
-  #status: string | undefined;
 
   constructor(context: HttpContext, call: GrpcCall, target: Target) {
     this.#context = context;
     this.#call = call;
+    this.#isGrpc = isGrpc(call.head);
     this.#target = target;
     this.#messages = new ClientBytes(call.client);
-    this.#attempts = new Attempts(context, this, {
-      target,
-      limits: isGrpc(call.head) ? context.limits.call : context.limits.request,
-      request: this,
-      address: call.peer.address,
-      sender: call.peer.sender,
-      protocol: 'grpc',
-      isProbe: call.head.fields.some(({ name, value }) => name === 'user-agent' && isOwnUserAgent(value)),
-    });
+    this.#outcome = new Outcome(context, describeCall(call));
+    const limits = this.#isGrpc ? context.limits.call : context.limits.request;
+    this.#attempts = new Attempts(context, this, this.#outcome.plan(target, limits, 'grpc'));
   }
 
   start(hasEnded: boolean): this {
@@ -80,16 +72,12 @@ export class GrpcRelay implements Work, StreamReceiver {
 
   /** A gRPC stream may wait for either side. */
   get isClientsTurn(): boolean {
-    return !isGrpc(this.#call.head) && this.#instance !== undefined && this.#messages.isAwaited;
+    return !this.#isGrpc && this.#instance !== undefined && this.#messages.isAwaited;
   }
 
   get repeat(): Repeat {
     if (!this.#messages.isKept) return 'never';
     return repeats.get(this.#call.head.method) ?? 'unprocessed';
-  }
-
-  header(lowerName: string): string | undefined {
-    return headerOf(this.#call.head, lowerName);
   }
 
   open(leg: Leg): void {
@@ -98,32 +86,28 @@ export class GrpcRelay implements Work, StreamReceiver {
       limits: this.#attempts.limits,
       fields: this.#call.head.fields,
       ready: (upstream: Http2Upstream) => this.#send(leg, upstream),
-      failed: (cause: string) => leg.lost('broken', cause),
+      failed: (error: Error) => leg.failed(error),
     };
     leg.cancel = () => http2Pool.cancel(leg, waiting);
     http2Pool.request(leg, waiting);
   }
 
   abort(failure: Failure): void {
-    const { client, head } = this.#call;
-    const refusal = refusalOfFailure(failure, this.#target);
-    const text = `rollcall: ${refusal.message}`;
-    const [status, httpStatus] =
-      failure.kind === 'denied' ? [Status.PERMISSION_DENIED, 403] : [Status.UNAVAILABLE, 503];
-    if (this.#httpStatus === 0) refuseCall(this.#call, status, refusal);
-    else if (isGrpc(head)) client.sendTrailers(errorTrailers(status, text));
+    const hasBegun = this.#outcome.status !== 0;
+    const refusal = this.#outcome.fail(failure, this.#target);
+    if (!hasBegun) return;
+    const { client } = this.#call;
+    if (this.#isGrpc) client.sendTrailers(errorTrailers(grpcStatusOf(refusal), `rollcall: ${refusal.message}`));
     else client.reset(ErrorCode.INTERNAL_ERROR);
-    this.#httpStatus ||= isGrpc(head) ? httpStatus : refusal.status;
-    this.#status = String(status);
   }
 
   ended(service: string): void {
     this.#messages.forget();
-    this.#context.metrics.finished(service, this.#httpStatus);
+    this.#outcome.ended(service);
   }
 
   record(): AccessRecord {
-    return callRecord(this.#call, this.#status, this.#httpStatus);
+    return this.#outcome.record();
   }
 
   // Called by the client's stream.
@@ -191,16 +175,17 @@ export class GrpcRelay implements Work, StreamReceiver {
       makeField(':path', head.path),
       makeField(':authority', head.authority),
       ...(origin === undefined ? fields : fieldsOf(withForwarded(rawOf(fields), origin))),
-      isGrpc(head) ? makeField('via', this.#context.via.replace('1.1 ', '2.0 ')) : makeField('cdn-loop', 'rollcall'),
+      this.#isGrpc ? makeField('via', this.#context.via.replace('1.1 ', '2.0 ')) : makeField('cdn-loop', 'rollcall'),
     ];
   }
 
   #receiverFor(leg: Leg, streamOf: () => Http2Stream): StreamReceiver {
-    const { client } = this.#call;
+    const [{ client }, outcome] = [this.#call, this.#outcome];
     const end = (fields: readonly HeaderField[]): void => {
-      this.#status = fields.find(({ name }) => name === 'grpc-status')?.value;
-      if (this.#httpStatus >= 500) leg.judged(`status ${this.#httpStatus}`);
-      else leg.judged(serverErrors.includes(this.#status ?? '') ? `gRPC status ${this.#status}` : undefined, 'grpc');
+      const status = fields.find(({ name }) => name === 'grpc-status')?.value;
+      outcome.grpcStatus = status;
+      if (outcome.error !== undefined) leg.judged(outcome.error);
+      else leg.judged(serverErrors.includes(status ?? '') ? `gRPC status ${status}` : undefined, 'grpc');
       this.#attempts.finish();
     };
     return {
@@ -209,16 +194,15 @@ export class GrpcRelay implements Work, StreamReceiver {
         if (this.#attempts.discards(leg, status)) return;
         client.sendHeaders(encodeStateless(fields), endStream);
         if (status < 200) return;
-        this.#httpStatus = status;
         this.#instance = streamOf();
-        leg.answered();
+        outcome.answered(leg, status);
         this.#messages.forget();
         if (endStream) end(fields);
       },
       data: (source, start, stop, endStream) => {
         leg.received(stop - start);
         // A stream may never end, so its first message is its outcome until then.
-        if (leg.bytesReceived === stop - start && this.#httpStatus < 500) leg.judged(undefined);
+        if (leg.bytesReceived === stop - start && outcome.error === undefined) leg.judged(undefined);
         const hasRoom = client.sendData(source.subarray(start, stop), endStream);
         if (endStream) end([]);
         else if (!hasRoom) this.#instance!.pause();
@@ -229,7 +213,7 @@ export class GrpcRelay implements Work, StreamReceiver {
       },
       aborted: ({ code, message, source, unprocessed }) => {
         // The reset of one instance must not end a request that another one may answer.
-        if (unprocessed || source !== 'peer' || (this.#httpStatus === 0 && repeats.has(this.#call.head.method))) {
+        if (unprocessed || source !== 'peer' || (outcome.status === 0 && repeats.has(this.#call.head.method))) {
           leg.lost(unprocessed ? 'declined' : 'broken', message);
           return;
         }
@@ -241,24 +225,21 @@ export class GrpcRelay implements Work, StreamReceiver {
   }
 }
 
-/** gRPC reports errors under the HTTP status 200, which any other client would take for a success. */
-export function refuseCall({ client, head }: GrpcCall, grpcStatus: Status, { error, message, status }: Refusal): void {
-  const plain = [makeField(':status', String(status)), makeField('proxy-status', `rollcall; error=${error}`)];
-  const fields = isGrpc(head) ? errorResponse(grpcStatus, `rollcall: ${message}`) : encodeStateless(plain);
-  client.sendHeaders(fields, true);
-}
-
-/** A request that is no gRPC call is logged like any other one of HTTP. */
-export function callRecord({ head, peer }: GrpcCall, grpcStatus: string | undefined, status: number): AccessRecord {
-  const { authority: host, method, path } = head;
-  return recordOf(
-    isGrpc(head)
-      ? { kind: 'grpc', client: peer.address, host, path, status: grpcStatus }
-      : { kind: 'http', client: peer.address, method, host, path, status },
-    headerOf(head, 'traceparent'),
-  );
-}
-
-function headerOf({ fields }: RequestHead, lowerName: string): string | undefined {
-  return fields.find(({ name }) => name === lowerName)?.value;
+export function describeCall({ client, head, peer }: GrpcCall): AnyRequest {
+  const isCall = isGrpc(head);
+  return {
+    peer,
+    isGrpc: isCall,
+    method: head.method,
+    host: head.authority,
+    path: head.path,
+    header: (lowerName) => head.fields.find(({ name }) => name === lowerName)?.value,
+    refuse(refusal) {
+      // gRPC reports errors under the HTTP status 200, which any other client would take for a success.
+      if (isCall) return client.sendHeaders(errorResponse(grpcStatusOf(refusal), `rollcall: ${refusal.message}`), true);
+      const { body, headers } = partsOf(refusal);
+      client.sendHeaders(encodeStateless([makeField(':status', String(refusal.status)), ...fieldsOf(headers)]), false);
+      client.sendData(head.method === 'HEAD' ? noBytes : body, true);
+    },
+  };
 }

@@ -2,6 +2,8 @@
 // a proxy removes these and writes its own (RFC 9110 section 7.6.1). All text is latin1, one
 // character for each byte, so values pass unchanged. Pure.
 
+import { assert } from '../../common/runtime/assert.ts';
+
 /** Names and values in turn. */
 export type RawHeaders = readonly string[];
 
@@ -32,25 +34,21 @@ const notInTrailers = new Set(['content-length', 'host', 'expect', 'trailer', 'c
 const fieldName = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
 /** A line that no client can take for a field that frames the message, or for the rest of one. */
 const harmlessLine = /^[!-~\x80-\xff][\t -~\x80-\xff]*$/;
-/** Clients and instances repeat a few names. The cache starts again when it is full. */
-const cachedNamesMax = 500;
-const cachedLengthMax = 40;
-const lowerNames = new Map<string, string>();
+/** The fields that mean something to the proxy, by the length and the first letter of their names. */
+const knownNames: (string | undefined)[] = new Array(1024).fill(undefined);
+const shapeOf = (name: string): number => ((name.length & 31) << 5) | (name.charCodeAt(0) & 31);
+for (const name of [
+  ...connectionFields,
+  ...'authorization cdn-loop content-length cookie expect host max-forwards via'.split(' '),
+]) {
+  assert(knownNames[shapeOf(name)] === undefined, 'known names differ in their length or their first letter');
+  knownNames[shapeOf(name)] = name;
+}
 
-/**
- * The name of a field in lower case; undefined if it is not a valid name, such as HTTP/2's `:path`.
- * Cached, because this is asked for every field of every message.
- */
-export function lowerNameOf(name: string): string | undefined {
-  const known = lowerNames.get(name);
-  if (known !== undefined) return known;
-  if (!fieldName.test(name)) return undefined;
-  if (name.length > cachedLengthMax) return name.toLowerCase();
-  if (lowerNames.size >= cachedNamesMax) lowerNames.clear();
-  // A copy: part of a text keeps the whole text in memory.
-  const copy = Buffer.from(name, 'latin1').toString('latin1');
-  lowerNames.set(copy, copy.toLowerCase());
-  return copy.toLowerCase();
+/** The name in lower case if the proxy acts on such a field, and otherwise empty. A `Map` would have to hash every name. */
+export function knownNameOf(name: string): string {
+  const known = knownNames[shapeOf(name)];
+  return known !== undefined && name.toLowerCase() === known ? known : '';
 }
 
 export function isConnectionField(lowerName: string): boolean {
@@ -77,7 +75,7 @@ export function parseFields(lines: readonly string[]): string[] {
     let nameEnd = Math.max(colon, 0);
     while (isBlank(line, nameEnd - 1)) nameEnd--;
     const name = line.slice(0, nameEnd);
-    if (lowerNameOf(name) !== undefined) fields.push(name, trimmed(line, colon + 1));
+    if (fieldName.test(name)) fields.push(name, trimmed(line, colon + 1));
     else if (harmlessLine.test(line)) fields.push('', line);
     else throw invalidLine(line);
   }
@@ -125,7 +123,8 @@ export function fieldsWhere(fields: RawHeaders, test: (lowerName: string) => boo
 /** The value of the first field with this name. */
 export function fieldValue(fields: RawHeaders, lowerName: string): string | undefined {
   for (let index = 0; index + 1 < fields.length; index += 2) {
-    if (lowerNameOf(fields[index]!) === lowerName) return fields[index + 1];
+    const name = fields[index]!;
+    if (name.length === lowerName.length && name.toLowerCase() === lowerName) return fields[index + 1];
   }
   return undefined;
 }

@@ -1,9 +1,7 @@
 // Takes the requests of the HTTP port, finds out where each may go, and starts what answers it: an
 // exchange, a tunnel, a gRPC call, or a refusal.
 
-import { Status } from '../../common/wire/api/status.ts';
 import { type StreamReceiver, silentReceiver } from '../../common/wire/http2/stream.ts';
-import type { AccessRecord } from '../access-log.ts';
 import type { Target } from '../attempts/work.ts';
 import type { Destination } from '../balance/destination.ts';
 import { resetSocket } from '../sockets/endings.ts';
@@ -11,11 +9,12 @@ import type { SocketWriter } from '../sockets/socket-writer.ts';
 import { Tunnel } from '../tunnel/tunnel.ts';
 import type { AccessRules } from './access-rules.ts';
 import type { ClientRequest, Peer } from './client-request.ts';
-import { Exchange, requestRecord } from './exchange.ts';
-import { callRecord, type GrpcCall, GrpcRelay, refuseCall } from './grpc-relay.ts';
-import { fieldValue, itemsOf, type MessageError } from './header-fields.ts';
+import { describe, Exchange } from './exchange.ts';
+import { describeCall, type GrpcCall, GrpcRelay } from './grpc-relay.ts';
+import { itemsOf, type MessageError } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
-import { badRequest, type Refusal, refusalOfFailure, refusalText, refuse } from './refusal.ts';
+import { Outcome } from './outcome.ts';
+import { badRequest, type Refusal, refusalOfMessage, refusalText } from './refusal.ts';
 import type { RequestHead } from './request-fields.ts';
 import { parseAuthority, parseTarget, type RequestTarget } from './request-target.ts';
 
@@ -55,8 +54,7 @@ export class HttpProxy {
       authority ? this.#rules.target(authority, 80) : badRequest('the :authority is not a valid host');
     const target = loopRefusal(...hops) ?? call.peer.target?.() ?? named();
     if (!('error' in target)) return new GrpcRelay(this.#context, call, target).start(hasEnded);
-    refuseCall(call, Status.PERMISSION_DENIED, target);
-    this.#refused(callRecord(call, String(Status.PERMISSION_DENIED), target.status), target);
+    new Outcome(this.#context, describeCall(call)).reject(target);
     return silentReceiver;
   }
 
@@ -81,57 +79,47 @@ export class HttpProxy {
       target: peer.target!(),
       limits: this.#context.limits.tunnel,
       isVirtual: true,
+      onRefusals: peer.onRefusals,
       isPassable: true,
       refuse: () => resetSocket(peer.socket),
       record: () => ({ kind: 'tcp', client: peer.address }),
     }).start();
   }
 
-  /** Counts and logs a request that could not be read. */
-  unreadable({ address }: Peer, error: MessageError): void {
-    this.#refused({ kind: 'http', client: address, status: error.status }, error);
+  /** Refuses a request that could not be read. The caller ends the connection. */
+  unreadable(peer: Peer, writer: SocketWriter, error: MessageError): void {
+    const refuse = (refusal: Refusal): void => void writer.write(Buffer.from(refusalText(refusal)));
+    new Outcome(this.#context, { peer, header: () => undefined, refuse }).reject(refusalOfMessage(error));
   }
 
   /** A service has its own port, whatever port the client names. */
   #connect(request: ClientRequest, url: RequestTarget, target: Target): void {
-    const { limits, metrics } = this.#context;
     const writer = request.takeOver();
     const client = writer.socket;
-    let status = 0;
-    new Tunnel(this.#context, {
-      client,
-      writer,
-      address: request.peer.address,
-      sender: request.peer.sender,
-      protocol: 'http1',
-      target,
-      limits: limits.tunnel,
-      request: { header: (name) => fieldValue(request.head.fields, name) },
-      accept() {
-        status = 200;
-        writer.write('HTTP/1.1 200 Connection established\r\n\r\n');
-      },
-      refuse(failure) {
-        const refusal = refusalOfFailure(failure, target);
-        status = refusal.status;
+    const outcome = new Outcome(this.#context, {
+      ...describe(request, url),
+      refuse(refusal) {
         writer.allowOrderlyClose();
         client.resume().end(refusalText(refusal), () => client.destroy());
       },
-      ended: (service) => metrics.finished(service, status),
-      record: () => requestRecord(request, url, status),
+    });
+    new Tunnel(this.#context, {
+      ...outcome.plan(target, this.#context.limits.tunnel, 'http1'),
+      client,
+      writer,
+      accept() {
+        outcome.status = 200;
+        writer.write(Buffer.from('HTTP/1.1 200 Connection established\r\n\r\n'));
+      },
+      refuse: (failure) => outcome.fail(failure, target),
+      ended: (service) => outcome.ended(service),
+      record: () => outcome.record(),
     }).start();
   }
 
   #refuse(request: ClientRequest, refusal: Refusal): void {
-    this.#refused(requestRecord(request, undefined, refusal.status), refusal);
-    refuse(request, refusal);
+    new Outcome(this.#context, describe(request, undefined)).reject(refusal);
     request.release();
-  }
-
-  #refused(record: AccessRecord, { status, message }: Pick<Refusal, 'status' | 'message'>): void {
-    const { metrics, accessLog, clock } = this.#context;
-    metrics.finished('', status);
-    accessLog?.write({ time: new Date(clock.wallMs()).toISOString(), ...record, problem: message });
   }
 }
 

@@ -12,6 +12,7 @@ import type { SavedWork } from '../attempts/journey.ts';
 import { limitsFor } from '../attempts/limits.ts';
 import type { ProxyValues } from '../options.ts';
 import type { SocketWriter } from '../sockets/socket-writer.ts';
+import { hasUnjoined } from '../tunnel/joined-sockets.ts';
 import { AccessRules } from './access-rules.ts';
 import type { Departure, Peer, SavedExchange } from './client-request.ts';
 import { Exchange } from './exchange.ts';
@@ -87,7 +88,14 @@ export class HttpSides implements Sides {
       peerOf,
     };
     const handler = new HttpProxy(this.#context, new AccessRules(rules));
-    this.http = new Http1Side({ handler, clock, idleMs, joined, peerOf, writes: new TurnWrites(clock) });
+    this.http = new Http1Side({
+      handler,
+      clock,
+      idleMs,
+      left: new Set(),
+      peerOf,
+      writes: new TurnWrites(clock),
+    });
     this.http2 = createHttp2Side(this.#context, handler);
     this.#addressCheck = clock.every(addressCheckMs, () => this.#dropLost());
   }
@@ -99,9 +107,11 @@ export class HttpSides implements Sides {
     if (addresses.length > 0) for (const pool of pools) pool.dropFrom(lostTest(new Set(addresses)));
   }
 
-  /** See `Http1Connection.isBusy`. */
+  /** Whether something is under way that the next process could not finish. */
   get isBusy(): boolean {
-    return [...this.http.connections].some((connection) => connection.isBusy);
+    const all = [...this.http.connections];
+    const tunnels = all.filter(({ isTunnel }) => isTunnel).map(({ peer }) => peer.socket);
+    return all.some(({ isBusy }) => isBusy) || hasUnjoined(tunnels, this.#context.joined);
   }
 
   /** Tells the clients of HTTP/2 to connect again, and gives their streams `graceMs` to end. */

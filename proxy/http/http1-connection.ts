@@ -5,13 +5,13 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Activity, Occupant } from '../../common/wire/occupant.ts';
 import { keepAliveMs } from '../attempts/limits.ts';
 import { cutSocket, resetSocket } from '../sockets/endings.ts';
-import { SocketWriter } from '../sockets/socket-writer.ts';
+import type { SocketWriter } from '../sockets/socket-writer.ts';
 import type { Departure, Peer, SavedExchange } from './client-request.ts';
 import { MessageError } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import type { HttpProxy } from './http-proxy.ts';
 import { Http1Request } from './http1-request.ts';
-import { refusalOfMessage, refusalText } from './refusal.ts';
+import { keepUnread, leftClientsMax } from './left-requests.ts';
 import { readRequestHead } from './request-fields.ts';
 import { RequestParser } from './request-parser.ts';
 import type { TurnWrites } from './turn-writes.ts';
@@ -25,12 +25,14 @@ const halfOpenMs = 5_000;
 /** Each keeps its whole buffer in memory. */
 const headChunksMax = 32;
 
-export interface ConnectionContext extends Pick<HttpContext, 'joined' | 'peerOf'> {
+export interface ConnectionContext extends Pick<HttpContext, 'peerOf'> {
   readonly handler: HttpProxy;
   readonly clock: Clock;
   readonly writes: TurnWrites;
   /** How long a client may leave the end of a response unread. 0: without a limit. */
   readonly idleMs: number;
+  /** The closed connections whose requests are still being delivered. */
+  readonly left: Set<Http1Connection>;
 }
 
 export class Http1Connection implements Occupant {
@@ -50,6 +52,10 @@ export class Http1Connection implements Occupant {
   readonly #headChunks: Buffer[] = [];
   #quietMs = 0;
   #halfOpen: Timer | undefined;
+  /** Set once the client has sent a request before it had the response to the last (left-requests.ts). */
+  #takeUnread: (() => Buffer) | undefined;
+  /** The requests that remain after the socket has closed. */
+  #left: Buffer | undefined;
 
   constructor(context: ConnectionContext, writer: SocketWriter) {
     const { socket } = writer;
@@ -59,10 +65,14 @@ export class Http1Connection implements Occupant {
     this.writes = context.writes;
     this.peer = context.peerOf(socket);
     socket.on('data', this.#read).on('end', this.#ended).on('drain', this.#drained);
-    socket.on('close', () => {
-      this.#halfOpen?.cancel();
-      this.#parser.close();
-      this.#request?.listener?.clientLeft();
+    socket.on('close', (hadError) => {
+      const { left } = context;
+      const hasMore = this.#takeUnread !== undefined || this.#request?.listener?.isUndelivered === true;
+      if (hadError && hasMore && this.#state === 'used' && left.size < leftClientsMax) {
+        this.#left = this.#takeUnread?.() ?? Buffer.alloc(0);
+        left.add(this);
+      }
+      this.#goOnAlone();
     });
   }
 
@@ -74,10 +84,14 @@ export class Http1Connection implements Occupant {
     return request.body.isAwaited && request.framing === undefined ? 'waiting' : 'serving';
   }
 
-  /** Whether something is under way that the next process could not finish. */
+  get isTunnel(): boolean {
+    return this.#state === 'tunnel';
+  }
+
+  /** Whether a request is under way that the next process could not finish. */
   get isBusy(): boolean {
     const [request, socket] = [this.#request, this.#socket];
-    if (this.#state === 'tunnel') return !this.#context.joined?.has(socket);
+    if (this.#state === 'tunnel') return false;
     if (request?.isReleased === false) return 'encrypted' in socket || !request.listener?.isPassable;
     return this.#state === 'head' || ('encrypted' in socket && socket.writableLength > 0);
   }
@@ -96,11 +110,12 @@ export class Http1Connection implements Occupant {
   depart(): Departure | undefined {
     const [request, client] = [this.#request, this.writer];
     if (this.#state === 'tunnel') return undefined;
+    client.flush();
     if (request?.isReleased !== false) return this.#socket.writableLength > 0 ? { writers: [client] } : undefined;
     if (!request.listener?.isPassable) return undefined;
     const saved = request.listener.save();
     const exchange = { ...saved.exchange, framing: request.framing };
-    return { writers: [client, new SocketWriter(saved.instance, { isDialed: true })], work: saved.work, exchange };
+    return { writers: [client, saved.instance], work: saved.work, exchange };
   }
 
   close(): void {
@@ -136,13 +151,16 @@ export class Http1Connection implements Occupant {
     const request = this.#request!;
     this.#quietMs = 0;
     this.#halfOpen?.cancel();
+    if (this.#left !== undefined) this.#context.clock.atTurnEnd(this.#goOnAlone);
     // An orderly end would make the broken response look complete.
-    if (!request.isAnswered && request.framing === 'close') resetSocket(this.#socket);
+    else if (!request.isAnswered && request.framing === 'close') resetSocket(this.#socket);
     else if (!request.isAnswered || !request.isPersistent) this.#linger();
     else if (request.body.isComplete) this.#next();
   }
 
   takeOver(): SocketWriter {
+    this.writer.onBroken = undefined;
+    this.writer.flush();
     this.#state = 'tunnel';
     this.#request = undefined;
     this.#halfOpen?.cancel();
@@ -155,8 +173,33 @@ export class Http1Connection implements Occupant {
     if (this.#request === undefined && this.#state === 'used') [this.#state, this.#quietMs] = ['head', 0];
     const used = this.#parser.read(chunk);
     if (this.#request === undefined && this.#passesThrough(chunk)) return;
-    if (used < chunk.length) this.#socket.pause().unshift(chunk.subarray(used));
+    if (this.#left !== undefined) this.#left = chunk.subarray(used);
+    else if (used < chunk.length) {
+      this.#takeUnread ??= keepUnread(this.writer);
+      this.#socket.pause().unshift(chunk.subarray(used));
+    }
     this.#advance();
+  };
+
+  /** The socket has closed. Delivers the requests that its client has left, and waits `halfOpenMs` for each response. */
+  readonly #goOnAlone = (): void => {
+    const { clock, left } = this.#context;
+    this.#halfOpen?.cancel();
+    while (this.#left?.length && (this.#state === 'used' || this.#state === 'head')) {
+      const last = this.#request;
+      if (last?.body.isComplete && !(last.isReleased && last.head.isPersistent)) break;
+      if (last?.body.isComplete) this.#forget();
+      this.#read(this.#left);
+    }
+    const request = this.#request;
+    if (this.#left !== undefined && request?.body.isComplete && !request.isReleased) {
+      this.#halfOpen = clock.after(halfOpenMs, () => request.listener?.clientLeft());
+      return;
+    }
+    this.#left = undefined;
+    left.delete(this);
+    this.#parser.close();
+    request?.listener?.clientLeft();
   };
 
   /** At a virtual address, the connection becomes a tunnel from the first request on that is not ordinary. */
@@ -193,10 +236,8 @@ export class Http1Connection implements Occupant {
 
   /** `request`: the one that the handler knows. */
   #invalid(error: MessageError, request: Http1Request | undefined): void {
-    if (request === undefined) {
-      this.#context.handler.unreadable(this.peer, error);
-      this.writer.write(Buffer.from(refusalText(refusalOfMessage(error))));
-    } else {
+    if (request === undefined) this.#context.handler.unreadable(this.peer, this.writer, error);
+    else {
       request.isPersistent = false;
       request.listener?.clientFailed(error);
     }
@@ -205,11 +246,15 @@ export class Http1Connection implements Occupant {
 
   /** Requests that came together take turns with other clients, and wait for a slow reader. */
   #next(): void {
-    this.#request = undefined;
-    this.#parser = new RequestParser();
+    this.#forget();
     if (this.#socket.writableNeedDrain) this.#socket.pause();
     else if (this.#socket.isPaused()) this.#context.clock.atTurnEnd(this.#continue);
     else if (this.#socket.readableEnded) this.#linger();
+  }
+
+  #forget(): void {
+    this.#request = undefined;
+    this.#parser = new RequestParser();
   }
 
   readonly #continue = (): void => {
@@ -220,6 +265,7 @@ export class Http1Connection implements Occupant {
 
   #linger(): void {
     this.#state = 'closing';
+    this.writer.flush();
     this.#socket.end().resume();
   }
 
@@ -240,9 +286,9 @@ export class Http1Connection implements Occupant {
     else if (!request.body.isComplete) this.#invalid(new MessageError('the request ends within its body'), request);
     else if (request.framing !== undefined) request.listener?.clientEnded();
     else {
-      let written = this.#socket.bytesWritten;
+      let written = this.writer.bytesWritten;
       this.#halfOpen = this.#context.clock.every(halfOpenMs, () => {
-        const { bytesWritten, writableLength } = this.#socket;
+        const [{ bytesWritten }, { writableLength }] = [this.writer, this.#socket];
         if (bytesWritten === written && writableLength === 0) request.listener?.clientEnded();
         written = bytesWritten;
       });

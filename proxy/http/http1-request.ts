@@ -9,9 +9,6 @@ import type { Http1Connection } from './http1-connection.ts';
 import type { RequestHead } from './request-fields.ts';
 import type { ResponseHead } from './response-head.ts';
 
-/** Longer pieces are cheaper to write as buffers than as text. */
-const joinedBytesMax = 8 * 1024;
-
 export class Http1Request implements ClientRequest {
   readonly head: RequestHead;
   readonly body: ClientBytes;
@@ -24,7 +21,6 @@ export class Http1Request implements ClientRequest {
   /** Whether another request may follow. */
   isPersistent: boolean;
   readonly #owner: Http1Connection;
-  #unwritten = '';
   #isContinued = false;
 
   constructor(owner: Http1Connection, head: RequestHead) {
@@ -35,11 +31,11 @@ export class Http1Request implements ClientRequest {
     this.isPersistent = head.isPersistent;
   }
 
-  sendHead({ status, reason, headers, oddLines = '', framing, upgrade }: ResponseHead): void {
+  sendHead({ status, reason, headers, oddLines = '', framing, isSwitch, upgrade }: ResponseHead): void {
     const { version, expectsContinue } = this.head;
     const options = upgrade === '' ? [] : ['Upgrade'];
     let text = `HTTP/1.1 ${status} ${reason}\r\n${linesOf(headers)}${upgrade && `Upgrade: ${upgrade}\r\n`}`;
-    if (status >= 200) {
+    if (status >= 200 && !isSwitch) {
       this.framing = typeof framing === 'number' ? 'counted' : version === '1.0' ? 'close' : 'chunked';
       if (this.framing === 'close') this.#owner.writer.resetUnlessEnded();
       if (this.framing === 'chunked') text += 'Transfer-Encoding: chunked\r\n';
@@ -51,32 +47,24 @@ export class Http1Request implements ClientRequest {
     } else if (version === '1.0') return;
     this.#isContinued ||= status === 100;
     if (options.length > 0) text += `Connection: ${options.join(', ')}\r\n`;
-    this.#unwritten += `${text}${oddLines}\r\n`;
+    this.#owner.writer.add(`${text}${oddLines}\r\n`);
   }
 
   sendData(chunk: Buffer): void {
     if (chunk.length === 0) return;
-    if (this.framing === 'chunked') this.#unwritten += `${chunk.length.toString(16)}\r\n`;
-    if (chunk.length <= joinedBytesMax) this.#unwritten += chunk.toString('latin1');
-    else {
-      const { socket } = this.peer;
-      if (socket.writableCorked === 0) socket.cork();
-      this.#write();
-      this.#owner.writer.writeBorrowed(chunk);
-    }
-    if (this.framing === 'chunked') this.#unwritten += '\r\n';
+    const { writer } = this.#owner;
+    if (this.framing === 'chunked') writer.add(`${chunk.length.toString(16)}\r\n`);
+    writer.add(chunk);
+    if (this.framing === 'chunked') writer.add('\r\n');
   }
 
   sendEnd(trailers: RawHeaders): void {
     this.isAnswered = true;
-    if (this.framing === 'chunked') this.#unwritten += `0\r\n${linesOf(trailers)}\r\n`;
+    if (this.framing === 'chunked') this.#owner.writer.add(`0\r\n${linesOf(trailers)}\r\n`);
   }
 
   flush(): boolean {
-    const { socket } = this.peer;
-    this.#write();
-    socket.uncork();
-    return socket.writableLength < socket.writableHighWaterMark;
+    return this.#owner.writer.flush();
   }
 
   release(): void {
@@ -84,22 +72,14 @@ export class Http1Request implements ClientRequest {
     this.isReleased = true;
     this.listener = undefined;
     // A broken response may end with a reset, which would drop what is held.
-    if (this.isAnswered) {
-      this.#owner.writes.hold(this.peer.socket);
-      this.#write();
-    } else this.flush();
+    if (this.isAnswered) this.#owner.writes.hold(this.#owner.writer);
+    else this.flush();
     this.body.forget();
     this.#owner.released();
   }
 
   takeOver(): SocketWriter {
     this.listener = undefined;
-    this.flush();
     return this.#owner.takeOver();
-  }
-
-  #write(): void {
-    if (this.#unwritten !== '') this.#owner.writer.write(this.#unwritten);
-    this.#unwritten = '';
   }
 }

@@ -24,7 +24,7 @@ export interface Waiting {
   /** The call may open its stream on this connection. */
   ready(upstream: Http2Upstream): void;
   /** There is no connection. The call has not been sent. */
-  failed(cause: string): void;
+  failed(error: Error): void;
 }
 
 interface Entry {
@@ -60,7 +60,7 @@ export class Http2Pool {
       if (!entry.upstream.isReady) opening = entry;
     }
     if (opening === undefined && entries.size >= connectionsMax) {
-      call.failed('all connections to the instance are full');
+      call.failed(new Error('all connections to the instance are full'));
       return;
     }
     (opening ?? this.#open(place, call, entries)).waiting.add(call);
@@ -102,12 +102,12 @@ export class Http2Pool {
           else this.request(place, call);
         }
       },
-      gone: (message) => {
+      gone: (error) => {
         entries.delete(entry);
         if (entries.size === 0 && this.#entries.get(key) === entries) this.#entries.delete(key);
         for (const call of [...waiting]) {
           waiting.delete(call);
-          call.failed(message);
+          call.failed(error);
         }
       },
     });

@@ -9,7 +9,7 @@ import { encodeStateless } from '../../common/wire/http2/hpack-encoder.ts';
 import type { Http2Stream, StreamReceiver } from '../../common/wire/http2/stream.ts';
 import { ClientBytes } from '../sockets/client-bytes.ts';
 import type { ClientRequest, Peer, RequestListener } from './client-request.ts';
-import { forwardedTrailers, lowerNameOf, type RawHeaders } from './header-fields.ts';
+import { forwardedTrailers, type RawHeaders } from './header-fields.ts';
 import { type RequestHead, readRequestHead } from './request-fields.ts';
 import type { ResponseHead } from './response-head.ts';
 
@@ -150,6 +150,6 @@ export function rawOf(fields: readonly HeaderField[]): string[] {
 
 export function fieldsOf(raw: RawHeaders): HeaderField[] {
   const fields: HeaderField[] = [];
-  for (let at = 0; at + 1 < raw.length; at += 2) fields.push(makeField(lowerNameOf(raw[at]!)!, raw[at + 1]!));
+  for (let at = 0; at + 1 < raw.length; at += 2) fields.push(makeField(raw[at]!.toLowerCase(), raw[at + 1]!));
   return fields;
 }

@@ -35,8 +35,8 @@ export interface Http2UpstreamOptions {
 export interface Http2UpstreamEvents {
   /** The instance speaks HTTP/2, and streams may be opened. */
   ready(): void;
-  /** No new streams from now on. `message` says why. */
-  gone(message: string): void;
+  /** No new streams from now on. The error says why. */
+  gone(error: Error): void;
 }
 
 /** The latest question for a sign of life. */
@@ -159,7 +159,7 @@ export class Http2Upstream implements ConnectionEvents, Link {
   streamsFreed(): void {}
 
   exhausted(_code: number, message: string): void {
-    this.#events.gone(message);
+    this.#events.gone(new Error(message));
   }
 
   flushWanted(): void {
@@ -168,6 +168,6 @@ export class Http2Upstream implements ConnectionEvents, Link {
 
   closed({ message }: AbortCause): void {
     this.#transport.closed();
-    this.#events.gone(message);
+    this.#events.gone(new Error(message, { cause: this.#socket.errored }));
   }
 }

@@ -51,6 +51,7 @@ const HPE_OK = 0;
 const HPE_PAUSED = 21;
 /** How much of a chunk one call reads. Each call copies it, also for a short pipelined request. */
 const inputBytesMax = 16 * 1024;
+const usualHeadBytes = 1024;
 
 /** One instance serves all parsers: `execute` is synchronous, and none calls it for another. */
 class Machine {
@@ -60,11 +61,11 @@ class Machine {
   readonly #methods = new Map<number, string>();
   #view: Buffer = Buffer.alloc(0);
   /** The arguments of the `execute` in progress. */
-  #running: { readonly chunk: Buffer; readonly listener: LlhttpListener } | undefined;
+  #running: { readonly chunk: Buffer; readonly listener: LlhttpListener; text: string | undefined } | undefined;
 
   constructor() {
     const text = (part: 'url' | 'name' | 'value') => (_parser: number, at: number, length: number) => {
-      this.#running!.listener[part](this.#view.toString('latin1', at, at + length));
+      this.#running!.listener[part](this.#textOf(at, length));
       return HPE_OK;
     };
     const env = {
@@ -98,13 +99,21 @@ class Machine {
     // The view is empty at first, and after the memory has grown.
     if (this.#view.length === 0) this.#view = Buffer.from(library.memory.buffer);
     const length = chunk.copy(this.#view, this.#input, 0, inputBytesMax);
-    this.#running = { chunk, listener };
+    this.#running = { chunk, listener, text: undefined };
     const errno = library.llhttp_execute(parser, this.#input, length);
     this.#running = undefined;
     if (errno === HPE_OK) return length;
     if (errno === HPE_PAUSED) return library.llhttp_get_error_pos(parser) - this.#input;
     const reason = this.#textAt(library.llhttp_get_error_reason(parser));
     return { code: this.#textAt(library.llhttp_errno_name(errno)), reason };
+  }
+
+  /** Each conversion is a call into Node, so the start of a chunk is converted once. */
+  #textOf(at: number, length: number): string {
+    const [running, start] = [this.#running!, at - this.#input];
+    if (start < 0 || start + length > usualHeadBytes) return this.#view.toString('latin1', at, at + length);
+    running.text ??= running.chunk.toString('latin1', 0, usualHeadBytes);
+    return running.text.slice(start, start + length);
   }
 
   #methodOf(parser: number): string {

@@ -18,6 +18,7 @@ const sectionBytesMax = 64 * 1024;
 /** How many bytes become text at once: a usual head, and little of its body. */
 const textBytes = 512;
 
+const carriageReturn = 0x0d;
 const statusLine = /^HTTP\/1\.([0-9]) +([1-9][0-9][0-9])(?: (.*))?$/;
 
 type State = 'head' | 'length' | 'chunk size' | 'chunk' | 'chunk end' | 'trailers' | 'close' | 'complete';
@@ -119,7 +120,7 @@ export class MessageReader {
     }
     this.#partial = '';
     // Old scripts end lines with LF only.
-    const line = text.endsWith('\r') ? text.slice(0, -1) : text;
+    const line = text.charCodeAt(text.length - 1) === carriageReturn ? text.slice(0, -1) : text;
     // Empty lines may come before the status line (section 2.2).
     if (isFirst && line !== '') this.#startLine = statusLine.exec(line) ?? notHttp(line);
     if (line.includes('\r') || line.includes('\0')) throw new MessageError('a line has CR or NUL in it');

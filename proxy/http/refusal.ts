@@ -2,6 +2,7 @@
 // for programs in Proxy-Status (RFC 9209), which also shows that the answer is not the service's.
 
 import { STATUS_CODES } from 'node:http';
+import { Status } from '../../common/wire/api/status.ts';
 import { obstacleText } from '../../registry/resolve/resolution.ts';
 import type { Failure, Target } from '../attempts/work.ts';
 import type { Absence, Destination } from '../balance/balancer.ts';
@@ -69,7 +70,12 @@ function noInstance(destination: Destination, absence: Absence, cause: string): 
   }
 }
 
-function partsOf({ status, error, message }: Refusal): { reason: string; headers: RawHeaders; body: Buffer } {
+/** gRPC clients try again after UNAVAILABLE, which is of no use if the request itself is the cause. */
+export function grpcStatusOf({ status }: Refusal): Status {
+  return status >= 502 && status <= 504 ? Status.UNAVAILABLE : Status.PERMISSION_DENIED;
+}
+
+export function partsOf({ status, error, message }: Refusal): { reason: string; headers: RawHeaders; body: Buffer } {
   const body = Buffer.from(`rollcall: ${message}\n`);
   const content = ['content-type', 'text/plain; charset=utf-8', 'content-length', String(body.length)];
   const headers = [...content, 'proxy-status', `rollcall; error=${error}`];

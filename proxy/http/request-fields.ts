@@ -7,8 +7,8 @@ import {
   isConnectionField,
   itemsOf,
   joined,
+  knownNameOf,
   linesOf,
-  lowerNameOf,
   MessageError,
   parseLength,
   type RawHeaders,
@@ -59,7 +59,7 @@ export function readRequestHead(line: Pick<RequestHead, 'method' | 'url' | 'vers
   let length: number | undefined;
   let maxForwards: number | undefined;
   for (let index = 0; index + 1 < raw.length; index += 2) {
-    const name = lowerNameOf(raw[index]!);
+    const name = knownNameOf(raw[index]!);
     const value = raw[index + 1]!;
     if (name === 'host') hosts.push(value);
     else if (name === 'content-length') length = parseLength(value, length);
@@ -74,7 +74,7 @@ export function readRequestHead(line: Pick<RequestHead, 'method' | 'url' | 'vers
     else if (name === 'cookie' && version === '2') cookie = cookie === '' ? value : `${cookie}; ${value}`;
     else if (name === 'max-forwards' && (method === 'OPTIONS' || method === 'TRACE') && /^[0-9]{1,9}$/.test(value)) {
       maxForwards = Number(value);
-    } else if (name !== undefined && !isConnectionField(name)) {
+    } else if (name === '' ? !raw[index]!.startsWith(':') : !isConnectionField(name)) {
       logsIn ||= name === 'authorization' && connectionLogin.test(value);
       if (name === 'cdn-loop') cdnLoop = joined(cdnLoop, value);
       fields.push(raw[index]!, value);

@@ -6,12 +6,13 @@ import {
   isConnectionField,
   itemsOf,
   joined,
-  lowerNameOf,
+  knownNameOf,
   MessageError,
   parseLength,
   type RawHeaders,
 } from './header-fields.ts';
 import type { Framing } from './message-reader.ts';
+import type { RequestHead } from './request-fields.ts';
 
 export interface ResponseHead {
   readonly status: number;
@@ -25,10 +26,16 @@ export interface ResponseHead {
   readonly isPersistent: boolean;
   /** The protocols that the instance offers, or has changed to; mostly empty. */
   readonly upgrade: string;
+  /** After this head, both sides speak another protocol. */
+  readonly isSwitch?: boolean;
 }
 
-/** `method` is that of the request. Throws a MessageError. */
-export function readResponseHead(startLine: RegExpExecArray, fields: RawHeaders, method: string): ResponseHead {
+/** Throws a MessageError. */
+export function readResponseHead(
+  startLine: RegExpExecArray,
+  fields: RawHeaders,
+  request: Pick<RequestHead, 'method' | 'upgrade'>,
+): ResponseHead {
   const status = Number(startLine[2]);
   const headers: string[] = [];
   let connection = '';
@@ -37,9 +44,9 @@ export function readResponseHead(startLine: RegExpExecArray, fields: RawHeaders,
   let oddLines = '';
   let length: number | undefined;
   for (let index = 0; index + 1 < fields.length; index += 2) {
-    const name = lowerNameOf(fields[index]!);
+    const name = knownNameOf(fields[index]!);
     const value = fields[index + 1]!;
-    if (name === undefined) oddLines += `${value}\r\n`;
+    if (fields[index] === '') oddLines += `${value}\r\n`;
     else if (name === 'connection') connection = joined(connection, value);
     else if (name === 'transfer-encoding') coding = joined(coding, value);
     else if (name === 'upgrade') upgrade = joined(upgrade, value);
@@ -48,9 +55,9 @@ export function readResponseHead(startLine: RegExpExecArray, fields: RawHeaders,
       const items = value.includes(',') ? itemsOf(value) : [value];
       if (length === undefined) headers.push(fields[index]!, items[0]!);
       for (const item of items) length = parseLength(item, length);
-    } else if (!isConnectionField(name)) headers.push(fields[index]!, value);
+    } else if (name === '' || !isConnectionField(name)) headers.push(fields[index]!, value);
   }
-  const hasBody = method !== 'HEAD' && status >= 200 && status !== 204 && status !== 304;
+  const hasBody = request.method !== 'HEAD' && status >= 200 && status !== 204 && status !== 304;
   // Gateways repeat `chunked` without applying it twice, and `identity` is RFC 2616's name for no coding.
   const codings = itemsOf(coding);
   const isChunked = codings.includes('chunked');
@@ -74,5 +81,7 @@ export function readResponseHead(startLine: RegExpExecArray, fields: RawHeaders,
     framing,
     isPersistent: isKeptAlive && isRegular && framing !== 'close',
     upgrade,
+    // Docker's API and similar servers accept an upgrade with 200 and no length, and then read the client's bytes.
+    isSwitch: status === 101 || (request.upgrade !== '' && status < 300 && framing === 'close'),
   };
 }

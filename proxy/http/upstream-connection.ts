@@ -7,6 +7,7 @@ import type { BulkTurns } from '../sockets/bulk-turns.ts';
 import type { ClientBytes, Sink } from '../sockets/client-bytes.ts';
 import { wasReset } from '../sockets/endings.ts';
 import { adoptInstance, type InstanceSocket, openInstance, type Place } from '../sockets/open-instance.ts';
+import { SocketWriter } from '../sockets/socket-writer.ts';
 import { invalidLine, linesOf, MessageError, type RawHeaders } from './header-fields.ts';
 import type { ReaderPosition } from './message-reader.ts';
 import { type Framing, MessageReader, type MessageReceiver } from './message-reader.ts';
@@ -28,7 +29,7 @@ export interface ConnectionUser {
   settled(connection: UpstreamConnection, hasTime?: boolean): void;
   /** The connection has nothing more to do for this user. */
   done(connection: UpstreamConnection): void;
-  /** After a 101 response. */
+  /** After a response that switches protocols. */
   upgraded(connection: UpstreamConnection, leg: Leg): void;
   /** The instance has closed the connection after `halfClose`. */
   clientLeft(): void;
@@ -45,7 +46,7 @@ export interface Delivery {
 export interface ConnectionOptions {
   /** What the instance gets first. */
   readonly preamble: Buffer | undefined;
-  /** The socket may be taken over after a 101 response. */
+  /** The socket may be taken over after a switch of protocols. */
   readonly becomesStream: boolean;
   /** The instance has closed the connection while it was idle, or just when it was used again. */
   readonly onStale: () => void;
@@ -72,6 +73,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   /** The client of a virtual address that has used it last; upstream-pool.ts sets it. */
   client: Socket | undefined;
   readonly #socket: InstanceSocket;
+  readonly #writer: SocketWriter;
   readonly #reader = new MessageReader(this);
   #delivery: Delivery | undefined;
   #response: ResponseHead | undefined;
@@ -91,6 +93,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     if (becomesStream) socket.on('data', this.#read);
     socket.on('drain', this.#drained).on('end', this.#ended).on('error', this.#failed);
     this.#socket = socket;
+    this.#writer = new SocketWriter(socket, { isDialed: true });
   }
 
   /** Whether it can carry another request. */
@@ -127,10 +130,11 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   }
 
   /** What the next process needs to read the rest of the response. Undefined if it could not. */
-  get remainder(): { readonly leg: Leg; readonly socket: Socket; readonly position: ReaderPosition } | undefined {
-    const [socket, { position }] = [this.#socket, this.#reader];
+  get remainder(): { readonly leg: Leg; readonly writer: SocketWriter; readonly position: ReaderPosition } | undefined {
+    const [socket, writer, { position }] = [this.#socket, this.#writer, this.#reader];
+    writer.flush();
     const isSettled = this.#isSent && socket.writableLength === 0 && socket.readableLength === 0;
-    return isSettled && position && this.#delivery ? { leg: this.#delivery.leg, socket, position } : undefined;
+    return isSettled && position && this.#delivery ? { leg: this.#delivery.leg, writer, position } : undefined;
   }
 
   /** Closes it if it still works for this leg. */
@@ -149,13 +153,16 @@ export class UpstreamConnection implements MessageReceiver, Sink {
    */
   retire(): void {
     this.idleSinceMs = undefined;
+    this.#writer.flush();
     if (!this.#isSent || !this.#socket.readable) this.destroy();
     else this.#socket.setTimeout(this.#socket.writableLength > 0 ? unwrittenMs : closeMs, () => this.destroy()).unref();
   }
 
   /** Ends our side, if it still works for this user. */
   halfClose(user: ConnectionUser): void {
-    if (this.#delivery?.user === user && this.#isSent) this.#socket.end();
+    if (this.#delivery?.user !== user || !this.#isSent) return;
+    this.#writer.flush();
+    this.#socket.end();
   }
 
   pause(): void {
@@ -167,14 +174,11 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     this.#inTurn(this.#resume);
   }
 
-  /** After a 101 response: the socket, paused. `cancel` still closes it. */
-  takeOver(): Socket {
+  /** After a switch of protocols. The socket is paused, and `cancel` still closes it. */
+  takeOver(): SocketWriter {
     this.#delivery!.user.body.detach(this);
-    return this.#socket
-      .off('data', this.#read)
-      .off('drain', this.#drained)
-      .off('end', this.#ended)
-      .off('error', this.#failed);
+    this.#socket.off('data', this.#read).off('drain', this.#drained).off('end', this.#ended).off('error', this.#failed);
+    return this.#writer;
   }
 
   // Called by the body of the request.
@@ -183,25 +187,24 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     const { leg, head } = this.#delivery!;
     leg.sent(chunk.length);
     const hasTime = this.options.turns?.spend(chunk.length) ?? true;
-    const hasRoom = head.framing === 'chunked' ? this.#writeChunk(chunk) : this.#socket.write(chunk);
+    const writer = this.#writer;
+    if (head.framing === 'chunked') writer.add(`${chunk.length.toString(16)}\r\n`);
+    writer.add(chunk);
+    if (head.framing === 'chunked') writer.add('\r\n');
+    this.options.writes.hold(writer);
+    const hasRoom = !this.#socket.writableNeedDrain;
     if (hasRoom && !hasTime) this.#drained();
     return hasRoom && hasTime;
-  }
-
-  #writeChunk(chunk: Buffer): boolean {
-    this.#socket.cork();
-    this.#socket.write(`${chunk.length.toString(16)}\r\n`, 'latin1');
-    this.#socket.write(chunk);
-    const hasRoom = this.#socket.write('\r\n', 'latin1');
-    this.#socket.uncork();
-    return hasRoom;
   }
 
   end(trailers: RawHeaders): void {
     const { leg, head } = this.#delivery!;
     this.#isSent = true;
     if (this.#response === undefined) leg.sent(0);
-    if (head.framing === 'chunked') this.#socket.write(`0\r\n${linesOf(trailers)}\r\n`, 'latin1');
+    if (head.framing === 'chunked') {
+      this.#writer.add(`0\r\n${linesOf(trailers)}\r\n`);
+      this.options.writes.hold(this.#writer);
+    }
     if (this.#isAnswered) this.#done();
   }
 
@@ -209,7 +212,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
 
   head(startLine: RegExpExecArray, fields: RawHeaders): Framing | 'interim' {
     const { leg, user, head: request } = this.#delivery!;
-    const head = readResponseHead(startLine, fields, request.method);
+    const head = readResponseHead(startLine, fields, request);
     if (head.oddLines && !user.takesOddLines) throw invalidLine(head.oddLines.split('\r')[0]!);
     const isInterim = head.status < 200 && head.status !== 101;
     if (isInterim && ++this.#interims > interimMax) throw new MessageError('too many informational responses');
@@ -219,7 +222,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     }
     if (!isInterim) this.#response = head;
     user.head(head, leg);
-    return isInterim ? 'interim' : head.framing;
+    return isInterim ? 'interim' : head.isSwitch ? 0 : head.framing;
   }
 
   data(chunk: Buffer): void {
@@ -236,8 +239,8 @@ export class UpstreamConnection implements MessageReceiver, Sink {
       return;
     }
     leg.sent(0);
-    this.options.writes.hold(this.#socket);
-    this.#socket.write(text, 'latin1');
+    this.#writer.add(text);
+    this.options.writes.hold(this.#writer);
     user.body.attach(this);
   }
 
@@ -258,7 +261,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
       return;
     }
     this.#hasExcess = used < chunk.length;
-    if (this.#response?.status === 101) {
+    if (this.#response?.isSwitch) {
       this.#socket.pause();
       if (this.#hasExcess) this.#socket.unshift(chunk.subarray(used));
       user.upgraded(this, leg);
@@ -306,9 +309,9 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     else this.#lost('the instance closed the connection');
   };
 
-  readonly #failed = ({ message }: Error): void => this.#lost(message);
+  readonly #failed = (error: Error): void => this.#lost(error.message, error);
 
-  #lost(cause: string): void {
+  #lost(cause: string, error?: Error): void {
     const delivery = this.#delivery;
     const isHalfClosed = this.#socket.writableEnded;
     this.#socket.destroy();
@@ -317,7 +320,8 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     else {
       this.wasStale = this.idleSinceMs !== undefined && delivery?.leg.isHeard !== true;
       if (this.wasStale) this.options.onStale();
-      delivery?.leg.lost(this.wasStale ? 'stale' : 'broken', cause);
+      if (error === undefined || this.wasStale) delivery?.leg.lost(this.wasStale ? 'stale' : 'broken', cause);
+      else delivery?.leg.failed(error);
     }
   }
 }

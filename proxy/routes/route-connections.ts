@@ -6,18 +6,25 @@ import { peerNetwork } from '../../common/host/peer-network.ts';
 import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
 import { shownName } from '../../common/runtime/holder-names.ts';
 import type { Limit } from '../../common/runtime/limit-list.ts';
+import { TransientSet } from '../../common/runtime/transient-map.ts';
 import type { Route } from './route.ts';
 
 const connectionsMaxDefault = 10_000;
+
+interface Client {
+  readonly socket: Socket;
+  /** Set while it has a place. */
+  holder?: Holder | undefined;
+}
 
 export class RouteConnections implements Limit {
   readonly name = 'connections of a route';
   readonly #route: () => Route;
   readonly #ruledMax: () => number | undefined;
-  readonly #holders = new Map<Socket, Holder>();
+  readonly #clients = new TransientSet<Client>();
   #counted: { readonly route: Route; readonly share: FairShare } | undefined;
 
-  /** The route may be replaced while connections are open. `ruledMax` only raises the default: attempts.ts enforces it. */
+  /** The route may be replaced while connections are open. `ruledMax` only raises the default: terms.ts enforces it. */
   constructor(route: () => Route, ruledMax: () => number | undefined = () => undefined) {
     this.#ruledMax = ruledMax;
     this.#route = route;
@@ -28,29 +35,35 @@ export class RouteConnections implements Limit {
   }
 
   get used(): number {
-    return this.#holders.size;
+    return this.#share().used;
   }
 
   largestHolder(): string {
     return `${this.#share().largestHolder()}, ${shownName('service', this.#route().service)}`;
   }
 
+  /** All clients, also those that wait for a place. */
   sockets(): Iterable<Socket> {
-    return this.#holders.keys();
+    return Array.from(this.#clients, ({ socket }) => socket);
   }
 
-  /** Counts the connection until it closes. Returns false if its client may not have it. */
-  admit(socket: Socket): boolean {
+  /** Returns the `takePlace` of the client's plan. A place lasts until the socket closes. */
+  add(socket: Socket): () => string | undefined {
     const holder: Holder = [shownName('address', peerNetwork(socket.remoteAddress))];
-    const share = this.#share();
-    if (!share.admits(holder)) return false;
-    share.add(holder);
-    this.#holders.set(socket, holder);
-    socket.once('close', () => {
-      this.#share().remove(holder);
-      this.#holders.delete(socket);
+    const client: Client = { socket };
+    const forget = this.#clients.add(client);
+    socket.on('close', () => {
+      if (client.holder !== undefined) this.#share().remove(holder);
+      forget();
     });
-    return true;
+    return () => {
+      if (client.holder !== undefined || socket.destroyed) return undefined;
+      const share = this.#share();
+      if (!share.admits(holder)) return `max-connections=${this.max}`;
+      share.add(holder);
+      client.holder = holder;
+      return undefined;
+    };
   }
 
   #share(): FairShare {
@@ -58,7 +71,7 @@ export class RouteConnections implements Limit {
     if (this.#counted?.route === route && this.#counted.share.max === this.max) return this.#counted.share;
     const reserve = route.settings.maxConnections === undefined ? connectionsMaxDefault / 2 : 0;
     const share = new FairShare({ name: this.name, max: this.max, reserve });
-    for (const holder of this.#holders.values()) share.add(holder);
+    for (const { holder } of this.#clients) if (holder !== undefined) share.add(holder);
     this.#counted = { route, share };
     return share;
   }

@@ -4,7 +4,6 @@
 import type { Socket } from 'node:net';
 import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
 import type { LogFields, Logger } from '../../common/log.ts';
-import { keepAlive } from '../../common/port/listener/kernel-tcp.ts';
 import type { LimitList } from '../../common/runtime/limit-list.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { Limits } from '../attempts/limits.ts';
@@ -12,6 +11,7 @@ import type { Failure } from '../attempts/work.ts';
 import { causeOf } from '../balance/destination.ts';
 import type { Vacancies } from '../balance/vacancies.ts';
 import { cutSocket, resetSocket } from '../sockets/endings.ts';
+import { hasUnjoined } from '../tunnel/joined-sockets.ts';
 import { Tunnel, type TunnelContext } from '../tunnel/tunnel.ts';
 import type { Route } from './route.ts';
 import { limitsOf } from './route.ts';
@@ -87,7 +87,7 @@ export class TcpRoute {
 
   /** Whether a client is not joined with an instance yet. */
   get isConnecting(): boolean {
-    return [...this.#clients.sockets()].some((client) => !this.#context.joined?.has(client));
+    return hasUnjoined(this.#clients.sockets(), this.#context.joined);
   }
 
   /** Accepts no more connections. Resolves when those that are open have ended. */
@@ -108,25 +108,21 @@ export class TcpRoute {
   #serve(client: Socket): void {
     client.on('error', () => {});
     const { route } = this;
-    if (!this.#clients.admit(client)) {
-      this.#refuse(client, { kind: 'full', cause: `max-connections=${this.#clients.max}` });
-      return;
-    }
     this.total++;
-    keepAlive(client);
     // The addresses of a closed socket are unknown.
     const { remoteAddress: address, remotePort: port = 0 } = client;
-    const peer = formatHostPort({ host: address ?? '', port });
+    const listen = formatHostPort(this.address);
     new Tunnel(this.#context, {
       client,
       address,
       target: route,
-      route: formatHostPort(this.address),
+      route: listen,
       limits: this.#limits,
+      takePlace: this.#clients.add(client),
       isPassable: true,
       accept: () => this.#report(undefined),
       refuse: (failure) => this.#refuse(client, failure),
-      record: () => ({ kind: 'tcp', listen: formatHostPort(this.address), client: peer }),
+      record: () => ({ kind: 'tcp', listen, client: formatHostPort({ host: address ?? '', port }) }),
     }).start();
   }
 

@@ -22,3 +22,11 @@ export function cutSocket(socket: Socket): void {
   resetSocket(socket);
   socket.destroy();
 }
+
+/** What Node has read from the socket and not passed on. The socket delivers nothing more. */
+export function unreadOf(socket: Socket): Buffer {
+  const chunks: Buffer[] = [];
+  socket.removeAllListeners('data').pause();
+  while (socket.readableLength > 0) chunks.push(socket.read() as Buffer);
+  return Buffer.concat(chunks);
+}

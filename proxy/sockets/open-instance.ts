@@ -1,15 +1,17 @@
 // Adapter: opens the connection to an instance, and refuses one that ends at Rollcall itself.
 
-import { Socket, type SocketConstructorOpts } from 'node:net';
+import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
 import { keepAlive, type LinkState, linkState } from '../../common/port/listener/kernel-tcp.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 import { isOwnPort, isVirtual } from './own-ports.ts';
-import { readBuffer } from './socket-writer.ts';
 
 export interface Place {
   readonly host: string;
   readonly port: number;
 }
+
+/** All connections to instances read into it. A read and its callback are one step of the event loop. */
+export const readBuffer: Buffer = Buffer.allocUnsafeSlow(256 * 1024);
 
 type Written = (error?: Error | null) => void;
 
@@ -45,12 +47,17 @@ export interface InstanceListener {
   opened?(): void;
   /** Takes the place of the socket's `data` event. The chunk is valid only during the call. */
   readonly read?: ((chunk: Buffer) => void) | undefined;
+  /** The caller turns the keepalive on, if the connection lasts. */
+  readonly mayBeBrief?: boolean;
 }
 
 /** The socket is half-open. If it does not open, it emits `error`. */
-export function openInstance({ host, port }: Place, { opened, read }: InstanceListener): InstanceSocket {
-  const options = { ...readingWith(read), noDelay: true };
-  const socket = new InstanceSocket(options);
+export function openInstance({ host, port }: Place, { mayBeBrief, opened, read }: InstanceListener): InstanceSocket {
+  const socket = new InstanceSocket({
+    allowHalfOpen: true,
+    noDelay: true,
+    onread: readingWith(read),
+  } as SocketConstructorOpts);
   const refuseVirtual = (address: string): void => {
     if (isVirtual(address)) socket.destroy(new Error(`${address} is a virtual address, which no instance can have`));
   };
@@ -65,9 +72,9 @@ export function openInstance({ host, port }: Place, { opened, read }: InstanceLi
     socket.resume();
     opened?.();
   };
-  return socket.once('connect', () => {
-    keepAlive(socket);
-    const isOwn = isOwnPort(socket);
+  return socket.on('connect', () => {
+    if (!mayBeBrief) keepAlive(socket);
+    const isOwn = isOwnPort(socket, { host, port });
     if (typeof isOwn === 'boolean') decide(isOwn);
     else isOwn.then(decide, (error: Error) => socket.destroy(error));
   });
@@ -75,13 +82,19 @@ export function openInstance({ host, port }: Place, { opened, read }: InstanceLi
 
 /** The same for a connection that an earlier process has opened. */
 export function adoptInstance(fd: number, read: InstanceListener['read']): InstanceSocket {
-  return new InstanceSocket({ ...readingWith(read), fd, readable: true, writable: true });
+  return new InstanceSocket({
+    allowHalfOpen: true,
+    onread: readingWith(read),
+    fd,
+    readable: true,
+    writable: true,
+  } as SocketConstructorOpts);
 }
 
-function readingWith(read: InstanceListener['read']): SocketConstructorOpts {
+function readingWith(read: InstanceListener['read']): OnReadOpts | undefined {
   const callback = (bytes: number): boolean => {
     read!(readBuffer.subarray(0, bytes));
     return true;
   };
-  return { allowHalfOpen: true, ...(read && { onread: { buffer: readBuffer, callback } }) };
+  return read && { buffer: readBuffer, callback };
 }

@@ -4,14 +4,13 @@
 
 import { createSocket } from 'node:dgram';
 import { isIPv4, type Socket } from 'node:net';
-import { isLoopback } from '../../common/config/host-port.ts';
-import { isMarked, isMarkedHere, plainAddress } from '../../common/port/listener/port-marks.ts';
+import { type HostPort, isLoopback } from '../../common/config/host-port.ts';
+import { isMarked, marksVersion, plainAddress } from '../../common/port/listener/port-marks.ts';
 import type { Block } from '../../network/virtual/range.ts';
 
 /** How long a place where something listens, and for which there is no mark, stays unmarked. */
 const knownMs = 1_000;
-const unmarked = new Set<string>();
-let knownUntilMs = 0;
+let known = { unmarked: new Set<string>(), untilMs: 0, version: 0 };
 const discardPort = 9;
 /** Binding fails for the address of another machine; with `ip_nonlocal_bind`, connecting does. */
 const foreign: readonly unknown[] = ['EADDRNOTAVAIL', 'ENETUNREACH', 'EINVAL'];
@@ -27,19 +26,20 @@ export function isVirtual(address: string): boolean {
   return virtualRange?.has(address) ?? false;
 }
 
-/** `socket` is connected. Takes no time for a place that was just asked about. May reject. */
-export function isOwnPort({ localAddress, remoteAddress, remotePort: port }: Socket): boolean | Promise<boolean> {
+/** `socket` is connected to `dialed`. Takes no time for an address that was just asked about. May reject. */
+export function isOwnPort(socket: Socket, dialed: HostPort): boolean | Promise<boolean> {
+  if (performance.now() > known.untilMs || known.version !== marksVersion()) {
+    known = { unmarked: new Set(), untilMs: performance.now() + knownMs, version: marksVersion() };
+  }
+  const { unmarked } = known;
+  if (unmarked.has(`${dialed.host} ${dialed.port}`)) return false;
+  const { localAddress, remoteAddress, remotePort: port } = socket;
   // The connection has been reset, and carries nothing.
   if (localAddress === undefined || remoteAddress === undefined || port === undefined) return false;
   const host = plainAddress(remoteAddress);
-  const wildcards = (isIPv4(host) ? ['0.0.0.0', '::'] : ['::']).map((each) => ({ host: each, port }));
-  const places = [{ host, port }, ...wildcards];
-  if (performance.now() > knownUntilMs) {
-    unmarked.clear();
-    knownUntilMs = performance.now() + knownMs;
-  }
   const key = `${host} ${port}`;
-  if (unmarked.has(key) && !places.some(isMarkedHere)) return false;
+  if (unmarked.has(key)) return false;
+  const places = [host, ...(isIPv4(host) ? ['0.0.0.0', '::'] : ['::'])].map((each) => ({ host: each, port }));
   return Promise.all(places.map(isMarked)).then(([isBoundThere, ...everywhere]) => {
     if (isBoundThere) return true;
     // This is never remembered, because an address may move here at any time.

@@ -3,7 +3,9 @@
 // gets an orderly end only if the other has ended. Every other end is a reset, also if we are killed.
 
 import type { Socket } from 'node:net';
+import { keepAlive } from '../../common/port/listener/kernel-tcp.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { TransientSet } from '../../common/runtime/transient-map.ts';
 import type { Attempts } from '../attempts/attempts.ts';
 import type { Leg } from '../attempts/leg.ts';
 import type { Failure } from '../attempts/work.ts';
@@ -34,8 +36,14 @@ export interface JoinedParts extends Omit<JoinedOwner, 'turns'> {
   readonly dialogue: Dialogue;
 }
 
-/** The joined connections of a process, by the sockets of their clients. */
-export type JoinedTable = Map<Socket, JoinedSockets>;
+/** The joined connections of a process. */
+export type JoinedTable = TransientSet<JoinedSockets>;
+
+/** Whether one of these clients is not joined with an instance. */
+export function hasUnjoined(clients: Iterable<Socket>, table: JoinedTable | undefined): boolean {
+  const joined = new Set(Array.from(table ?? [], ({ client }) => client.socket));
+  return [...clients].some((client) => !joined.has(client));
+}
 
 export class JoinedSockets {
   readonly client: SocketWriter;
@@ -43,9 +51,10 @@ export class JoinedSockets {
   readonly dialogue: Dialogue;
   /** A connection of the last process gets another one when the proxy has started. */
   owner: JoinedOwner;
-  readonly #table: JoinedTable | undefined;
+  readonly #leaveTable: (() => void) | undefined;
   #problem: string | undefined;
   #open = 2;
+  #isKeptAlive = false;
 
   /** It is in `joined` until both sockets have closed. */
   constructor({ attempts, client, dialogue, instance, leg }: JoinedParts, { clock, joined, turns }: JoinedContext) {
@@ -53,24 +62,30 @@ export class JoinedSockets {
     this.instance = instance;
     this.dialogue = dialogue;
     this.owner = { attempts, leg, turns };
-    this.#table = joined?.set(client.socket, this);
+    this.#leaveTable = joined?.add(this);
     leg.joined(dialogue);
     for (const writer of [client, instance]) writer.resetUnlessEnded();
-    instance.socket.once('end', () => dialogue.instanceEnded());
+    instance.socket.on('end', () => dialogue.instanceEnded());
     client.socket.on('drain', () => {
       dialogue.isBlocked = false;
     });
-    this.#follow('client', client.socket, instance.socket, (chunk) => {
+    this.#follow('client', client.socket, instance, (chunk) => {
       this.owner.leg.sent(chunk.length);
       dialogue.clientSent(chunk);
       return instance.write(chunk);
     });
-    this.#follow('instance', instance.socket, client.socket, (chunk) => {
+    this.#follow('instance', instance.socket, client, (chunk) => {
       this.owner.leg.received(chunk.length);
       dialogue.instanceSent(chunk, clock.monotonicMs());
-      dialogue.isBlocked = !client.writeBorrowed(chunk);
+      dialogue.isBlocked = !client.write(chunk);
       return !dialogue.isBlocked;
     });
+  }
+
+  /** Call this once the connection has lasted. Most end sooner, and so save eight system calls. */
+  keepAlive(): void {
+    if (!this.#isKeptAlive) for (const { socket } of [this.client, this.instance]) keepAlive(socket);
+    this.#isKeptAlive = true;
   }
 
   pause(): void {
@@ -104,7 +119,8 @@ export class JoinedSockets {
     return [this.client, this.instance].filter(({ socket }) => !socket.destroyed);
   }
 
-  #follow(side: string, from: Socket, to: Socket, pass: (chunk: Buffer) => boolean): void {
+  #follow(side: string, from: Socket, writer: SocketWriter, pass: (chunk: Buffer) => boolean): void {
+    const to = writer.socket;
     const resume = (): void => void (to.writableNeedDrain || from.resume());
     const resumeInTurn = (): void => (this.owner.turns === undefined ? resume() : this.owner.turns.wait(resume));
     from.on('data', (chunk: Buffer) => {
@@ -120,14 +136,19 @@ export class JoinedSockets {
     const closed = (hadError: boolean): void => {
       passClose(from, to, hadError);
       if (--this.#open > 0) return;
-      this.#table?.delete(this.client.socket);
+      this.#leaveTable?.();
       this.owner.attempts.finish(this.#problem);
     };
     if (from.destroyed) closed(false);
     else from.on('close', closed);
-    const ended = (): void => void (wasReset(from) ? from.destroy(new Error('read ECONNRESET')) : to.end());
+    const ended = (): void => {
+      if (wasReset(from)) from.destroy(new Error('read ECONNRESET'));
+      // When the other direction has ended too, closing sends the end, and needs no further turn of the event loop.
+      else if (from.writableFinished && to.writableLength === 0) writer.allowOrderlyClose().socket.destroy();
+      else to.end();
+    };
     if (from.readableEnded) ended();
-    else from.prependOnceListener('end', ended);
+    else from.prependListener('end', ended);
     from.resume();
   }
 }

@@ -3,6 +3,8 @@
 // a route's `answer-timeout` does the client stay undecided until an instance has sent something.
 
 import type { Socket } from 'node:net';
+import { inputOf } from '../../common/port/listener/kernel-tcp.ts';
+import type { TransientSet } from '../../common/runtime/transient-map.ts';
 import type { AccessRecord } from '../access-log.ts';
 import { Attempts } from '../attempts/attempts.ts';
 import type { Leg } from '../attempts/leg.ts';
@@ -16,7 +18,7 @@ import { type JoinedContext, JoinedSockets } from './joined-sockets.ts';
 
 export interface TunnelContext extends AttemptsContext, JoinedContext {
   /** Tunnels that the next process can begin again. Absent like `joined`. */
-  readonly connecting?: Set<Tunnel> | undefined;
+  readonly connecting?: TransientSet<Tunnel> | undefined;
 }
 
 export interface TunnelParts extends Plan, Source {
@@ -39,6 +41,7 @@ export interface SavedTunnel extends Pick<TunnelParts, 'address' | 'isVirtual' |
   readonly record: AccessRecord;
 }
 
+const uploadBytesMin = 32 * 1024;
 const noAnswer = 'closed the connection without an answer';
 
 export class Tunnel implements Work {
@@ -50,6 +53,7 @@ export class Tunnel implements Work {
   readonly #firstBytes: ClientBytes | undefined;
   readonly #context: TunnelContext;
   readonly #client: SocketWriter;
+  #leaveConnecting: (() => void) | undefined;
   #isJoined = false;
   #sockets: JoinedSockets | undefined;
 
@@ -64,11 +68,11 @@ export class Tunnel implements Work {
   start(): void {
     const { client } = this.#parts;
     this.#client.resetUnlessEnded();
-    client.once('close', () => {
+    client.on('close', () => {
       if (!this.#isJoined) this.#attempts.finish('client: left');
     });
     if (this.#firstBytes !== undefined) client.on('data', this.#keep).on('end', this.#keepEnd).resume();
-    else if (this.#parts.isPassable) this.#context.connecting?.add(this);
+    else if (this.#parts.isPassable) this.#leaveConnecting = this.#context.connecting?.add(this);
     this.#attempts.start();
   }
 
@@ -89,6 +93,16 @@ export class Tunnel implements Work {
     return bytesSent > 0 && !isHeard && this.#sockets?.dialogue.isCancel === false;
   }
 
+  /** The end of a long upload waits behind the bytes that nobody reads. */
+  isUnattended(): boolean {
+    const { bytes = 0, hasEnded = false } = inputOf(this.#parts.client) ?? {};
+    return bytes >= (hasEnded ? 1 : uploadBytesMin);
+  }
+
+  lasted(): void {
+    this.#sockets?.keepAlive();
+  }
+
   open(leg: Leg): void {
     const { client } = this.#parts;
     const instance = openInstance(leg, {
@@ -98,22 +112,19 @@ export class Tunnel implements Work {
         if (this.#firstBytes === undefined) this.#join(leg, instance);
         else this.#race(leg, instance, this.#firstBytes);
       },
-      read: (chunk) => instance.emit('data', chunk),
+      read: (chunk) => {
+        if (!leg.isHeard) leg.judged(undefined);
+        if (!this.#isJoined) this.#join(leg, instance);
+        instance.emit('data', chunk);
+      },
+      mayBeBrief: true,
     });
     leg.link = instance;
     leg.cancel = () => instance.destroy();
-    instance.on('error', ({ message }) => {
-      if (!this.#isJoined || !leg.isHeard) leg.lost('broken', message);
+    instance.on('error', (error) => {
+      if (!this.#isJoined || !leg.isHeard) leg.failed(error);
     });
-    instance.once('data', (chunk: Buffer) => {
-      leg.judged(undefined);
-      if (this.#isJoined) return;
-      this.#join(leg, instance);
-      leg.received(chunk.length);
-      this.#sockets!.dialogue.instanceSent(chunk, this.#context.clock.monotonicMs());
-      if (!this.#client.writeBorrowed(chunk)) instance.pause();
-    });
-    instance.once('end', () => {
+    instance.on('end', () => {
       if (leg.isHeard) return;
       // Without a byte, an end is an answer only if the client has ended as well, or expects nothing else.
       const isAnswer = client.readableEnded || this.#sockets?.dialogue.isCancel === true;
@@ -131,7 +142,7 @@ export class Tunnel implements Work {
   }
 
   ended(service: string): void {
-    this.#context.connecting?.delete(this);
+    this.#leaveConnecting?.();
     this.#parts.ended?.(service);
   }
 
@@ -167,7 +178,7 @@ export class Tunnel implements Work {
   #join(leg: Leg, instance: Socket): void {
     const { client } = this.#parts;
     this.#isJoined = true;
-    this.#context.connecting?.delete(this);
+    this.#leaveConnecting?.();
     client.off('data', this.#keep).off('end', this.#keepEnd);
     leg.answered();
     this.#firstBytes?.forget();

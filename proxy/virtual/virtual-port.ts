@@ -13,6 +13,7 @@ import { Sniffer } from '../../common/port/serve/client-port.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 import { type RoleEnvironment, StartError } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/task.ts';
+import { TransientSet } from '../../common/runtime/transient-map.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { Sender } from '../../network/intentions/plan.ts';
 import { testGreeting } from '../../network/virtual/machine-setup.ts';
@@ -20,21 +21,22 @@ import type { VirtualAddresses } from '../../network/virtual/virtual-addresses.t
 import { nameText } from '../../network/virtual/virtual-name.ts';
 import { keepAliveMs, limitsFor } from '../attempts/limits.ts';
 import { httpPortLimits } from '../attempts/socket-shares.ts';
+import type { Plan } from '../attempts/work.ts';
 import type { Destination } from '../balance/balancer.ts';
 import { causeOf } from '../balance/destination.ts';
-import type { Vacancies } from '../balance/vacancies.ts';
 import type { HttpSides } from '../http/http-sides.ts';
 import type { RouteContext } from '../routes/tcp-route.ts';
 import { cutSocket, resetSocket } from '../sockets/endings.ts';
 import { setVirtualRange } from '../sockets/own-ports.ts';
 import { untilQuiet } from '../sockets/until-quiet.ts';
+import { hasUnjoined } from '../tunnel/joined-sockets.ts';
 import { Tunnel } from '../tunnel/tunnel.ts';
 import { ClosedAddresses } from './closed-addresses.ts';
+import type { RefusingParts } from './refusing-names.ts';
 
-export interface VirtualPortParts {
+export interface VirtualPortParts extends Pick<RefusingParts, 'probePort' | 'random' | 'vacancies'> {
   readonly addresses: VirtualAddresses;
   readonly context: RouteContext;
-  readonly vacancies: Vacancies;
   /** Made at the first client of an HTTP service. */
   readonly sides: () => HttpSides;
 }
@@ -49,7 +51,7 @@ export class VirtualPort {
   readonly #listening: Task;
   readonly #warnings: ThrottledLog;
   /** Those that are not served as HTTP. */
-  readonly #clients = new Set<Socket>();
+  readonly #clients = new TransientSet<Socket>();
   #listener: { readonly server: Server; readonly place: HostPort; readonly closed: ClosedAddresses } | undefined;
   #sniffer: Sniffer | undefined;
 
@@ -73,7 +75,7 @@ export class VirtualPort {
 
   /** Whether a client is not joined with an instance yet. */
   get isBusy(): boolean {
-    return [...this.#clients].some((client) => !this.#parts.context.joined?.has(client));
+    return hasUnjoined(this.#clients, this.#parts.context.joined);
   }
 
   /** Like `ClientPort.close`. */
@@ -93,7 +95,7 @@ export class VirtualPort {
   }
 
   async #listen(): Promise<void> {
-    const { addresses, context, vacancies } = this.#parts;
+    const { addresses, context } = this.#parts;
     const { setup } = addresses;
     // The table may no longer be that of the set-up.
     if (addresses.isOfOther) this.#unbind();
@@ -110,7 +112,12 @@ export class VirtualPort {
     if (context.gate !== undefined) saveSyns(server);
     server.on('error', (error) => this.#warnings.warn('accepting a connection failed', { error: error.message }));
     this.#unbind();
-    const closed = new ClosedAddresses({ vacancies, clock: context.clock, warnings: this.#warnings, port: place.port });
+    const closed = new ClosedAddresses({
+      ...this.#parts,
+      clock: context.clock,
+      warnings: this.#warnings,
+      port: place.port,
+    });
     this.#listener = { server, place, closed };
     for (const [address, name] of addresses.lately()) closed.used(address, name);
     setVirtualRange(setup.range);
@@ -132,26 +139,28 @@ export class VirtualPort {
     if (dialed === addresses.range.testAddress) client.end(testGreeting).destroySoon();
     else if (destination === undefined) this.#refuse(client, { address: dialed, cause: 'no name has this address' });
     else {
-      keepAlive(client);
-      this.#clients.add(client);
-      client.once('close', () => this.#clients.delete(client));
+      const forget = this.#clients.add(client);
+      client.on('close', forget);
       const sender = context.gate && (isLocal ? stampedUser(client) : remoteAddress);
+      const dialing = { client, destination, dialed, forget, from, sender };
       const pending = context.balancer.pending(destination);
-      if (pending === undefined) this.#serve({ client, destination, dialed, from, sender });
-      else void pending.then(() => this.#serve({ client, destination, dialed, from, sender }));
+      if (pending === undefined) this.#serve(dialing);
+      else void pending.then(() => this.#serve(dialing));
     }
   }
 
-  #serve({ client, destination: named, dialed, from, sender }: Dialing): void {
+  #serve({ client, destination: named, dialed, forget, from, sender }: Dialing): void {
     const { context, sides } = this.#parts;
     if (client.destroyed) return;
     const target = context.balancer.atPort(named, dialedPlace(client)?.port ?? 0);
     const destination = target();
+    const onRefusals: Plan['onRefusals'] = (refusers) => this.#listener?.closed.refused(dialed, refusers);
     if (context.balancer.isHttp(destination)) {
+      keepAlive(client);
       const { http, http2, peers } = sides();
       const { clock, log } = context;
-      this.#clients.delete(client);
-      peers.set(client, { socket: client, address: from.host, destination: named, target, sender });
+      forget();
+      peers.set(client, { socket: client, address: from.host, destination: named, target, sender, onRefusals });
       this.#sniffer ??= new Sniffer({
         clock,
         log,
@@ -170,6 +179,7 @@ export class VirtualPort {
       sender,
       target: destination,
       limits,
+      onRefusals,
       isVirtual: true,
       isPassable: true,
       refuse: ({ absence, cause }) => {
@@ -194,6 +204,8 @@ interface Dialing {
   readonly destination: Destination;
   /** The virtual address. */
   readonly dialed: string;
+  /** Takes it out of `#clients`. */
+  readonly forget: () => void;
   readonly from: HostPort;
   readonly sender: Sender | undefined;
 }

@@ -49,7 +49,7 @@ function forwardRequest(input: Buffer): void {
 function forwardResponse(input: Buffer): void {
   const reader = new MessageReader({
     head(startLine, fields) {
-      const { status, headers, framing } = readResponseHead(startLine, fields, 'GET');
+      const { status, headers, framing } = readResponseHead(startLine, fields, { method: 'GET', upgrade: '' });
       assert.equal(linesOf(headers).split(/\r\n|[\r\n\0]/).length - 1, headers.length / 2);
       return status < 200 ? 'interim' : framing;
     },

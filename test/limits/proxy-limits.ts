@@ -50,7 +50,7 @@ export const proxyLimits: readonly SharedLimit[] = [
       limitList.add(connections);
       const addresses = { first: '127.0.0.1', second: '127.0.0.2' };
       const socketOf = (who: Who) => Object.assign(new EventEmitter(), { remoteAddress: addresses[who] }) as Socket;
-      return { ask: async (who) => connections.admit(socketOf(who)) };
+      return { ask: async (who) => connections.add(socketOf(who))() === undefined };
     },
   },
   {

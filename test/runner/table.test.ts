@@ -49,7 +49,8 @@ test('each tier keeps its budget of processor time', (t) => {
 
 test('npm test has tests of every part, and runs the main job', (t) => {
   const quick = rowsOf(rows, ['quick']).map(({ file }) => file);
-  const parts = 'agent bin cli common contract dashboard deploy dns docs proxy registry server simulation sync ui';
+  const parts =
+    'access agent bin cli common contract dashboard deploy dns docs network proxy registry server simulation sync ui';
   for (const part of parts.split(' '))
     t.true(
       quick.some((file) => file.startsWith(`${part}/`)),

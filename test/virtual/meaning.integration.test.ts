@@ -61,6 +61,29 @@ test('connecting fails while no instance is available, also after a restart', as
   for (const place of places) await eventually('the instance', async () => (await dial(place, address)) === 'db');
 });
 
+test('connecting fails while all instances refuse, and works again when one listens', async (t) => {
+  const { machine, places, world } = await sharedWorld();
+  const [a, b, admin] = [world.nextPort(), world.nextPort(), world.nextPort()];
+  await world.greeter('admin', admin);
+  await world.register('half/a', { port: a, ports: [{ name: 'admin', port: admin }] });
+  await world.register('page/a', { port: a, protocol: 'http' });
+  for (const [id, port] of Object.entries({ a, b })) await world.register(`down/${id}`, { port });
+  const [half, page, down] = await Promise.all(['half', 'page', 'down'].map((it) => world.addressOf(`${it}.virtual`)));
+  const isRefused = async (address) => (await dial(machine, address, 80, 2_000)) === 'ECONNREFUSED';
+  await eventually('the refusal', () => isRefused(down));
+  for (const place of places) t.is(await dial(place, down), 'ECONNREFUSED');
+  t.regex((await machine.run(['curl', '-s', `http://${page}/`])).stdout, /cannot reach any instance/);
+  t.true(await isRefused(page));
+  for (const _ of 'ab') t.false(await isRefused(half), 'its other port may work');
+  t.is(await dial(machine, half, admin), 'admin');
+  const server = await world.greeter('b', b);
+  await eventually('the return', async () => (await dial(machine, down)) === 'b');
+  await server.end('SIGKILL');
+  await eventually('the next refusal', () => isRefused(down));
+  await world.serve('down/c');
+  await eventually('the new instance', async () => (await dial(machine, down)) === 'down/c');
+});
+
 test('the number of a named port leads to that port, and only UDP gets no address', async (t) => {
   const { machine, places, world } = await sharedWorld();
   const [plain, secure] = [world.nextPort(), world.nextPort()];
@@ -401,7 +424,7 @@ test('a gRPC service that speaks only HTTP/2 gets plain requests too', async (t)
     machine.shell(`curl -sS --http2-prior-knowledge ${flags} -w ' %{http_code}' http://rpc.${kind}.${domain}:${port}/`);
   t.deepEqual([await ask('service'), await ask('virtual')], ['hello 200', 'hello 200']);
   await world.rollcall('service', 'rules', 'set', 'rpc', '--response-timeout=1s');
-  t.is(await ask('virtual', '--request-target /slow'), ' 504');
+  t.regex(await ask('virtual', '--request-target /slow'), /^rollcall: .*no response within 1s.*\n 504$/);
   await server.end('SIGKILL');
   t.is(await ask('virtual', '-G -d token=secret'), ' 502');
   await world.host.process.waitFor('"path":"/slow","status":504');

@@ -32,7 +32,9 @@ const options = {
   savedSyn: [6, 28],
 } as const;
 /** Offsets in `struct tcp_info`. */
-const infoAt = { retransmits: 2, probes: 3, sinceAckMs: 56, bytesAcked: 120, end: 128 } as const;
+const infoAt = { retransmits: 2, probes: 3, sinceAckMs: 56, bytesAcked: 120, bytesReceived: 128, end: 136 } as const;
+/** The first field of that structure when the peer has ended its side. */
+const closeWait = 8;
 /** SIOCOUTQ: the bytes that were accepted, and are not acknowledged yet. */
 const outputQueue = 0x5411;
 /** MSG_PEEK and MSG_DONTWAIT; SOCK_NONBLOCK and SOCK_CLOEXEC; F_DUPFD_CLOEXEC. */
@@ -102,6 +104,14 @@ export function linkState(socket: Socket): LinkState | undefined {
   return { awayMs: isAsked ? value.readUInt32LE(infoAt.sinceAckMs) : 0, bytesAccepted: bytesAcked() };
 }
 
+/** What the peer has sent since the connection began, whether or not that has been read. */
+export function inputOf(socket: Socket): { readonly bytes: number; readonly hasEnded: boolean } | undefined {
+  if (!read(descriptorOf(socket), options.info, infoAt.end)) return undefined;
+  const hasEnded = value[0] === closeWait;
+  // The FIN counts as a byte.
+  return { bytes: Number(value.readBigUInt64LE(infoAt.bytesReceived)) - Number(hasEnded), hasEnded };
+}
+
 /** How far the kernel has got in sending: the bytes that it has taken, and one each for our first SYN and our FIN. */
 export function sequenceTaken(fd: number): number | undefined {
   for (let readings = 0; readings < readingsMax && read(fd, options.info, infoAt.end); readings++) {
@@ -116,7 +126,7 @@ export function sequenceTaken(fd: number): number | undefined {
 /** The IPv4 address and the port that the client has dialed, before a firewall rule changed them. */
 export function dialedPlace(socket: Socket): HostPort | undefined {
   if (!read(descriptorOf(socket), options.originalDestination, 16)) return undefined;
-  return { host: value.subarray(4, 8).join('.'), port: value.readUInt16BE(2) };
+  return { host: `${value[4]}.${value[5]}.${value[6]}.${value[7]}`, port: value.readUInt16BE(2) };
 }
 
 /** Has the kernel keep the SYN of each connection to this IPv4 listener, for `stampedUser`. */
@@ -127,9 +137,9 @@ export function saveSyns(server: Server): void {
 /** The user id that the guard's rules have written into the SYN of a local client. It can be read once. */
 export function stampedUser(socket: Socket): number | undefined {
   read(descriptorOf(socket), options.savedSyn, value.fill(0).length);
-  const tcp = value.subarray(4 * (value[0]! & 15));
-  const [acknowledgment, urgentPointer] = [tcp.readUInt32BE(8), tcp.readUInt16BE(18)];
-  return urgentPointer === 1 ? acknowledgment : undefined;
+  const tcpAt = 4 * (value[0]! & 15);
+  const urgentPointer = value.readUInt16BE(tcpAt + 18);
+  return urgentPointer === 1 ? value.readUInt32BE(tcpAt + 8) : undefined;
 }
 
 /** The user who has opened the other end of a Unix socket. */

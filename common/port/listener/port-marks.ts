@@ -17,6 +17,8 @@ const ownMarks = new Map<string, Server>();
 /** Questions in progress, by name. A burst of connections shares one, because each takes a file descriptor. */
 const questions = new Map<string, Promise<boolean>>();
 
+let markedCount = 0;
+
 /** Makes `mark` listen at `path`. Rejects with Node's error. */
 export type OpenMark = (mark: Server, path: string) => Promise<void>;
 
@@ -26,6 +28,7 @@ export async function markPort(server: Server, open: OpenMark): Promise<void> {
   const name = markName({ host: address, port });
   let mark: Server | undefined;
   ownMarks.set(name, server);
+  markedCount++;
   server.once('close', () => {
     if (ownMarks.get(name) === server) ownMarks.delete(name);
     mark?.close();
@@ -44,6 +47,11 @@ export async function markPort(server: Server, open: OpenMark): Promise<void> {
     if (code !== 'EADDRINUSE') throw new Error(`cannot open the Unix socket that marks the port for proxies: ${code}`);
     void takeOver();
   });
+}
+
+/** Grows whenever this process marks a port. */
+export function marksVersion(): number {
+  return markedCount;
 }
 
 /** Whether this process has marked a listener there. `host` is an IP address, or `0.0.0.0` or `::`. */

@@ -1,6 +1,8 @@
 // The attempt loop on a simulated clock. The test plays the protocol.
 
 import test from 'ava';
+import { Gate } from '../../../network/intentions/gate.ts';
+import { emptyPlan } from '../../../network/intentions/plan.ts';
 import type { AccessRecord } from '../../../proxy/access-log.ts';
 import { Attempts } from '../../../proxy/attempts/attempts.ts';
 import type { Leg } from '../../../proxy/attempts/leg.ts';
@@ -59,7 +61,7 @@ function registryOf(instances: Record<string, Registered>, isFrozen = false): Re
 const idsOf = (legs: readonly Leg[]): string => legs.map(({ attempt }) => attempt!.instance.id).join('');
 
 /** `web` has `a` and `b` here, and fails over to `c` in dc2. */
-function withStandIn(gate) {
+function withStandIn(answers) {
   const registry = registryOf({ 'web/a': { priority: 1 }, 'web/b': { priority: 2 } });
   const { balancer, clock, resolver } = registry;
   const far = registryOf({ 'web/c': {} });
@@ -82,10 +84,12 @@ function withStandIn(gate) {
     ended() {},
     record: () => ({}),
   };
+  const gate = new Gate({ onRefused() {} });
+  gate.set({ plan: emptyPlan, machine: { addresses: [] }, intentions: new Map() });
   const context = {
     balancer,
     clock,
-    gate: { onChange() {}, addressFor() {}, isGuess: () => false, isUnknown: () => false, ...gate },
+    gate: Object.assign(gate, answers),
   };
   const begin = () => new Attempts(context, work, { target: { service: 'web' }, limits: defaults });
   return Object.assign(world, { begin });
@@ -272,4 +276,13 @@ test('a connection ends when its instance has not matched for the whole limit', 
   await registry.clock.runFor(600);
   t.is(limited.failure?.cause, 'the instance no longer matches');
   t.is(usual.failure, undefined);
+});
+
+test('a lack of descriptors is no evidence against an instance, and the client learns of the limit', (t) => {
+  const registry = registryOf(ranked);
+  const started = start(registry, 'safe', {}, false);
+  for (const leg of started.legs) leg.failed(Object.assign(new Error('connect EMFILE'), { code: 'EMFILE' }));
+  t.deepEqual(started.failure, { kind: 'full', cause: 'connect EMFILE' });
+  t.deepEqual(registry.log.of('warn', 'cannot reach an instance: using the others'), []);
+  t.deepEqual(registry.ids(1), ['a']);
 });

@@ -17,7 +17,7 @@ function read(bytes: string, { method = 'GET', cuts = [] as readonly number[], c
   const result: Read = { heads: [], body: '', trailers: [], isOver: false, hasExcess: false };
   const reader = new MessageReader({
     head(startLine, fields) {
-      const head = readResponseHead(startLine, fields, method);
+      const head = readResponseHead(startLine, fields, { method, upgrade: '' });
       result.heads.push(head);
       return head.status < 200 ? 'interim' : head.framing;
     },

@@ -131,3 +131,19 @@ test('the body of a request that offers an upgrade arrives, and so does the next
   const client = connect(port, '127.0.0.1').end([...requests, ...requests].join(''));
   t.deepEqual((await client.toArray()).join('').match(/<.*?>/g), Array(8).fill('<ab>'));
 });
+
+test('an upgrade that is answered with 200 and no length becomes a tunnel, and one with a length does not', async (t) => {
+  const { port, serve } = await startPort(t);
+  const answer = (socket) => (head) => {
+    const isStream = `${head}`.startsWith('POST /attach');
+    socket.write(`HTTP/1.1 200 OK\r\n${isStream ? '' : 'Content-Length: 0\r\n'}\r\n`);
+    if (isStream) socket.once('data', (input) => socket.end(`got ${input}`));
+    else socket.once('data', answer(socket));
+  };
+  serve(await rawInstance(t, (socket) => socket.once('data', answer(socket))));
+  const asking = (line) => `${line} HTTP/1.1\r\nHost: ${web}\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n`;
+  t.is(
+    await exchangeBytes(port, `${asking('GET /')}${asking('POST /attach')}input`),
+    'HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\nHTTP/1.1 200 OK\r\n\r\ngot input',
+  );
+});

@@ -4,6 +4,7 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
+import { TransientSet } from '../../../common/runtime/transient-map.ts';
 import { parseRoute, type Route } from '../../../proxy/routes/route.ts';
 import { RouteTable } from '../../../proxy/routes/route-table.ts';
 import type { JoinedTable } from '../../../proxy/tunnel/joined-sockets.ts';
@@ -16,7 +17,7 @@ const balancerClock: Clock = { ...realClock, monotonicMs: () => realClock.monoto
 
 export class Routed {
   readonly registry = new Registry(1, balancerClock);
-  readonly joined: JoinedTable = new Map();
+  readonly joined: JoinedTable = new TransientSet();
   readonly table: RouteTable;
 
   private constructor(clock: Clock) {

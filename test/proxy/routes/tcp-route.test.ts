@@ -187,7 +187,7 @@ test('a route has at most max-connections', async (t) => {
   const open = [await openClient(t, routed.port), await openClient(t, routed.port)];
   const [route] = routed.table.routes();
   await eventually('two connections', () => route!.connections === 2);
-  t.is((await exchange(routed.port, 'x')).error, 'ECONNRESET');
+  t.is((await exchange(routed.port, '')).error, 'ECONNRESET');
   const [line] = routed.registry.log.of('warn', 'too many connections: refused a new one');
   t.is(line?.fields.limit, 'max-connections=2');
   open[0]!.destroy();
@@ -295,7 +295,7 @@ test('a reset in the turn of a handover leaves the next process nothing to end i
   const routed = await Routed.start(t, [await startServer(t, (socket) => socket.write('hello'))]);
   const client = await openClient(t, routed.port);
   await nextEvent(client, 'data');
-  const [joined] = routed.joined.values();
+  const [joined] = routed.joined;
   t.is(joined!.remaining().length, 2);
 
   client.resetAndDestroy();

@@ -361,7 +361,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
       function (this: Inside, ...args: never[]) {
         const next = original.apply(this, args) as ReturnType<Rotation['next']>;
         const [{ tried }] = args as unknown as [Wish];
-        return tried.every(({ instance }) => instance.tags[0] === next?.instance.tags[0]) ? next : undefined;
+        return tried.every((load) => load!.instance.tags[0] === next?.instance.tags[0]) ? next : undefined;
       },
   },
   {

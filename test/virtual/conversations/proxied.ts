@@ -3,6 +3,7 @@
 
 import { loadKernelTcp } from '../../../common/port/listener/kernel-tcp.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
+import { TransientSet } from '../../../common/runtime/transient-map.ts';
 import { TcpRoute } from '../../../proxy/routes/tcp-route.ts';
 import { FrozenProbes } from '../../../proxy/sockets/frozen-probes.ts';
 import { Registry } from '../../proxy/routes/registry.ts';
@@ -27,7 +28,7 @@ export async function startProxy(instance: Address, clock: Clock): Promise<Proxi
     clock,
     log,
     accessLog: undefined,
-    joined: new Map(),
+    joined: new TransientSet(),
   });
   return {
     address: route.address,

@@ -1,0 +1,85 @@
+import test from 'ava';
+import { nextStep } from '../../../proxy/attempts/next-step.ts';
+
+const fresh = { isAnswered: false, openLegs: 0, legCount: 0, deliveries: 0, isPaid: false };
+const broken = { kind: 'broken', cause: 'reset' };
+const delivered = { legCount: 1, deliveries: 1, failure: broken };
+const open = { legCount: 1, openLegs: 1 };
+const [final, provisional] = [false, true].map((isProvisional) => ({ denial: { cause: 'no', isProvisional } }));
+
+const begun = { kind: 'begun' };
+const slow = { kind: 'slow' };
+const late = { kind: 'late', hasRoom: true };
+const none = { kind: 'no candidate', cause: '' };
+const full = (waitedMs, queueMs = 0) => ({ kind: 'begun', noRoom: { cause: 'limit', waitedMs, queueMs } });
+const missed = (loss) => ({ kind: 'lost', loss, wasDelivered: false, wasHeard: false, cause: loss });
+const lost = (loss, wasHeard = false) => ({ ...missed(loss), wasDelivered: true, wasHeard });
+
+const [get, put, post, upload] = ['safe', 'idempotent', 'unprocessed', 'never'].map((repeat) => ({
+  repeat,
+  isRequest: true,
+}));
+const tcp = { repeat: 'unprocessed', isRequest: false };
+
+const table = [
+  ['new work', begun, post, {}, 'connect: untried'],
+  ['new work whose body is too long to repeat', begun, upload, {}, 'connect: untried'],
+  ['new work after 32 denied legs', begun, get, { legCount: 32, ...final }, 'give up: denied'],
+
+  ['a request without room', full(0), get, {}, 'give up: full'],
+  ['a connection without room', full(0), tcp, {}, 'wait: room, 10 ms'],
+  ['a connection near the end of its wait', full(310), tcp, {}, 'wait: room, 190 ms'],
+  ['a connection that has waited', full(500), tcp, {}, 'give up: full'],
+  ['a connection whose client has sent and closed', full(500, 5_000), tcp, {}, 'wait: room, 250 ms'],
+  ['a request whose client has sent and closed', full(0, 5_000), post, {}, 'wait: room, 10 ms'],
+  ['the end of that wait', full(5_000, 5_000), tcp, {}, 'give up: full'],
+
+  ['a refused connection', missed('refused'), post, { legCount: 1 }, 'connect: untried slow'],
+  ['a denied leg', missed('denied'), post, { legCount: 1, ...final }, 'connect: untried slow'],
+  ['a refusal after the body is gone', missed('refused'), upload, { legCount: 1 }, 'give up: no instance'],
+  ['the 32nd refusal', missed('refused'), get, { legCount: 32 }, 'give up: no instance'],
+  ['a declined request', missed('declined'), post, { legCount: 1 }, 'connect: equal same untried slow'],
+  ['a refusal of the retry', missed('refused'), get, { ...delivered, isPaid: true }, 'retry: untried slow'],
+
+  ['a broken GET', lost('broken'), get, delivered, 'retry: untried slow, charged'],
+  ['a broken PUT', lost('broken'), put, delivered, 'retry: untried slow, charged'],
+  ['a broken POST', lost('broken'), post, delivered, 'give up: broken'],
+  ['a PUT that breaks after a first byte', lost('broken', true), put, delivered, 'give up: broken'],
+  ['a GET that times out', lost('timeout'), get, delivered, 'retry: untried slow, charged'],
+  ['a PUT that times out', lost('timeout'), put, delivered, 'give up: broken'],
+  ['a GET on a closed idle connection', lost('stale'), get, delivered, 'retry: equal same untried slow'],
+  ['a POST on a closed idle connection', lost('stale'), post, delivered, 'give up: broken'],
+  ['a response that breaks', lost('broken', true), get, { ...delivered, isAnswered: true }, 'give up: broken'],
+  ['a second delivery that breaks', lost('broken'), get, { ...delivered, deliveries: 2 }, 'give up: broken'],
+  ['the loss of one of two legs', lost('broken'), get, { ...delivered, openLegs: 1 }, 'wait: leg'],
+
+  ['a slow handshake', slow, post, open, 'connect: untried'],
+  ['a slow handshake of the retry', slow, get, { ...delivered, ...open, isPaid: true }, 'retry: untried'],
+  ['a slow handshake after the body is gone', slow, upload, open, 'wait: leg'],
+
+  ['a late GET', late, get, open, 'hedge: sound, charged'],
+  ['a late PUT', late, put, open, 'wait: leg'],
+  ['a late GET without room', { ...late, hasRoom: false }, get, open, 'wait: leg'],
+  ['a late GET that is hedged', late, get, { legCount: 2, openLegs: 2 }, 'wait: leg'],
+  ['a late retry', late, get, { ...delivered, ...open }, 'wait: leg'],
+
+  ['no instance', none, get, {}, 'give up: no instance'],
+  ['no instance for a hedge', none, get, open, 'wait: leg'],
+  ['no instance for a retry', none, get, { ...delivered, ...final }, 'give up: broken'],
+  ['no descriptors', none, get, { failure: { kind: 'full', cause: 'EMFILE' } }, 'give up: full'],
+  ['only denied instances', none, get, final, 'give up: denied'],
+  ['a container that is not reported yet', none, tcp, provisional, 'wait: container'],
+  ['that container, after the body is gone', none, upload, provisional, 'give up: denied'],
+];
+
+function textOf(step) {
+  if (step.kind === 'give up') return `give up: ${step.failure.kind}`;
+  if (step.kind === 'wait') return `wait: ${step.for}${step.ms ? `, ${step.ms} ms` : ''}`;
+  return `${step.kind}: ${step.among.join(' ')}${step.isCharged ? ', charged' : ''}`;
+}
+
+test('the next step follows from the event, the kind of work and its progress', (t) => {
+  for (const [title, event, work, progress, expected] of table) {
+    t.is(textOf(nextStep(event, work, { ...fresh, ...progress })), expected, title);
+  }
+});
