@@ -63,6 +63,7 @@ export const goals: Readonly<Record<string, Goals>> = {
     'added to a request, one at a time, p99': { kind: 'within', figure: 0.3 },
   },
   'http-route': published('http-route'),
+  'virtual-path': published('virtual-path'),
   dns: published('dns'),
   health: published('health'),
   'store-1': published('store-1'),

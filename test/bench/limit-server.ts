@@ -1,7 +1,8 @@
 // The least that a Node.js program can do in the place of a role. Its figures are the limit that
 // tuning can approach with Node's sockets.
 //
-//   limit-server.js relay PORT INSTANCE-PORT   passes bytes on, without looking at them
+//   limit-server.js relay PORT INSTANCE-PORT [INSTANCE-HOST]
+//                                              passes bytes on, without looking at them
 //   limit-server.js http PORT BYTES            node:http with one fixed response, at the end of the turn
 //   limit-server.js dns PORT                   returns each query as its response, in batches
 
@@ -23,7 +24,12 @@ function relay(): void {
       client.write(buffer.subarray(0, bytes), () => instance.resume());
       return client.writableLength === 0;
     };
-    const instance = connect({ host, port: argument, noDelay: true, onread: { buffer, callback } });
+    const instance = connect({
+      host: process.argv[5] ?? host,
+      port: argument,
+      noDelay: true,
+      onread: { buffer, callback },
+    });
     client.on('data', (chunk) => instance.write(chunk));
     client.on('error', () => {}).on('close', () => instance.destroy());
     instance.on('error', () => {}).on('close', () => client.destroy());

@@ -28,6 +28,7 @@ import { steady } from './suites/steady.ts';
 import { storeOfOne, storeOfThree } from './suites/store.ts';
 import { usage } from './suites/usage.ts';
 import { virtual } from './suites/virtual.ts';
+import { virtualPath } from './suites/virtual-path.ts';
 import { watch } from './suites/watch.ts';
 
 export const suites: readonly Suite[] = [
@@ -46,6 +47,7 @@ export const suites: readonly Suite[] = [
   proxy,
   tcpRoute,
   httpRoute,
+  virtualPath,
   virtual,
   rules,
   dns,

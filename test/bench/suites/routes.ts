@@ -157,8 +157,8 @@ async function start(run: Run, protocol: 'tcp' | 'http'): Promise<Front> {
   return { instance, url, pid, checkChanges };
 }
 
-export function haproxyConfig(port: number, instances: readonly number[]): string {
-  const servers = instances.map((instance) => ` server i${instance} 127.0.0.1:${instance}\n`);
+export function haproxyConfig(port: number, instances: readonly number[], host = '127.0.0.1'): string {
+  const servers = instances.map((instance) => ` server i${instance} ${host}:${instance}\n`);
   return `global\n nbthread 1\ndefaults\n mode tcp\n timeout connect 5s\n timeout client 60s\n timeout server 60s
 listen web\n bind 127.0.0.1:${port}\n${servers.join('')}`;
 }
