@@ -1,6 +1,6 @@
 // The guard of a removed host may keep its last plan, which admits machines because they filter its ports.
 // So its places lose only their node, and callers go on filtering them for as long as the port is in use or guarded.
-// ../intentions/DESIGN.md has the rule.
+// network/intentions/DESIGN.md has the rule.
 
 import { eachKey, type ReadPage } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
