@@ -119,7 +119,10 @@ async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<voi
     if (before === undefined) await runAll(await undoing(setup)).catch(() => {}); // the first error says more
     throw error;
   });
-  if (!isBasic) await restoreTranslations(setup, nftVersion);
+  if (!isBasic)
+    await restoreTranslations(setup, nftVersion).catch((error: unknown) =>
+      out.complain(`Warning: open connections would not outlast a flush: ${messageOf(error)}`),
+    );
   out.write(
     `${range} is ready for virtual addresses${interfaces.length > 0 ? `, also behind ${interfaces.join(', ')}` : ''}\n`,
   );

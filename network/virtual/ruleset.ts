@@ -115,15 +115,17 @@ function sizeFor(nftVersion: string): number {
   return slowNft.versions.test(nftVersion) ? slowNft.connectionsMax : connectionsMax;
 }
 
-/** Replaces what the maps remember. It leaves half of them to new connections. */
+/** Adds to what the maps remember. It leaves half of them to new connections. */
 export function memoryScript(all: readonly Ends[], nftVersion: string): string {
   const known = all.slice(0, sizeFor(nftVersion) / 2);
   const lines = maps.map(({ name, of }) => {
     const elements = known.map((ends) => `${ends.seen.address} . ${ends.seen.port} : ${of(ends)}`);
-    return `flush map ${table} ${name}\nadd element ${table} ${name} { ${elements.join(', ')} }\n`;
+    return `add element ${table} ${name} { ${elements.join(', ')} }\n`;
   });
-  return known.length === 0 ? '' : `flush set ${table} ${lately}\n${lines.join('')}`;
+  return known.length === 0 ? '' : lines.join('');
 }
+
+export const withoutMemory = `flush set ${table} ${lately}\n${maps.map(({ name }) => `flush map ${table} ${name}\n`).join('')}`;
 
 export function rulesetOf(setup: Setup, { isBasic = false, nftVersion = '' }: Abilities = {}): Ruleset {
   const { interfaces, port, range, users } = setup;

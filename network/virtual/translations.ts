@@ -6,7 +6,7 @@ import { socketTableAddress } from '../../common/host/address-octets.ts';
 import { runTool, words } from '../../common/host/run-tool.ts';
 import { loadScript } from '../nft/nft.ts';
 import type { Setup } from './machine-setup.ts';
-import { type Ends, memoryScript } from './ruleset.ts';
+import { type Ends, memoryScript, withoutMemory } from './ruleset.ts';
 
 /** Each takes a run of `conntrack`. */
 const deletionsMax = 500;
@@ -25,7 +25,9 @@ export async function restoreTranslations(setup: Setup, nftVersion: string): Pro
   const own = await socketsIn('self', setup);
   if (own.length === 0) return;
   const others = setup.interfaces.length === 0 ? [] : await socketsOfContainers(setup);
-  await loadScript(memoryScript(endsOf(setup, own, others), nftVersion));
+  const script = memoryScript(endsOf(setup, own, others), nftVersion);
+  // A saved firewall may have brought back other values for the same keys.
+  await loadScript(script).catch(() => loadScript(withoutMemory + script));
   await forgetUntranslated(setup);
 }
 

@@ -142,8 +142,7 @@ export class Leg {
 
   /** Counts the loss against the instance, if that has caused it. */
   blame(loss: Loss, cause: string): void {
-    if (loss === 'denied' || loss === 'shortage') return;
-    if (!this.isConnected) this.attempt?.failed('unreachable', cause);
-    else if (loss === 'broken' || loss === 'timeout') this.attempt?.failed(loss, cause);
+    if (loss !== 'broken' && loss !== 'timeout' && loss !== 'refused') return;
+    this.attempt?.failed(this.isConnected && loss !== 'refused' ? loss : 'unreachable', cause);
   }
 }

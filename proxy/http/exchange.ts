@@ -124,10 +124,11 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
   }
 
   isUnattended(): boolean {
+    const { head, peer } = this.#request;
     return (
-      this.#request.head.version !== '2' &&
+      head.version !== '2' &&
       this.repeat !== 'safe' &&
-      inputOf(this.#request.peer.socket)?.hasEnded === true
+      (peer.socket.destroyed || inputOf(peer.socket)?.hasEnded === true)
     );
   }
 

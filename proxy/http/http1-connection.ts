@@ -78,7 +78,7 @@ export class Http1Connection implements Occupant {
 
   get activity(): Activity {
     const request = this.#request;
-    if (this.#state === 'tunnel' || this.#socket.writableLength > 0) return 'serving';
+    if (this.#state === 'tunnel' || this.writer.isWriting) return 'serving';
     if (request === undefined || request.isReleased) return this.#state === 'new' ? 'waiting' : 'idle';
     // A client may send a body as slowly as headers.
     return request.body.isAwaited && request.framing === undefined ? 'waiting' : 'serving';
@@ -90,10 +90,10 @@ export class Http1Connection implements Occupant {
 
   /** Whether a request is under way that the next process could not finish. */
   get isBusy(): boolean {
-    const [request, socket] = [this.#request, this.#socket];
+    const [request, { isTls, isWriting }] = [this.#request, this.writer];
     if (this.#state === 'tunnel') return false;
-    if (request?.isReleased === false) return 'encrypted' in socket || !request.listener?.isPassable;
-    return this.#state === 'head' || ('encrypted' in socket && socket.writableLength > 0);
+    if (request?.isReleased === false) return isTls || !request.listener?.isPassable;
+    return this.#state === 'head' || (isTls && isWriting);
   }
 
   /** The request that an earlier process has sent to an instance. The connection ends after its response. */
@@ -190,6 +190,8 @@ export class Http1Connection implements Occupant {
       if (last?.body.isComplete && !(last.isReleased && last.head.isPersistent)) break;
       if (last?.body.isComplete) this.#forget();
       this.#read(this.#left);
+      // It was refused at once, and `released` has asked for the next turn.
+      if (this.#request?.isReleased) return;
     }
     const request = this.#request;
     if (this.#left !== undefined && request?.body.isComplete && !request.isReleased) {

@@ -19,6 +19,8 @@ interface Client {
 
 export class RouteConnections implements Limit {
   readonly name = 'connections of a route';
+  /** How many clients have got a place. */
+  total = 0;
   readonly #route: () => Route;
   readonly #ruledMax: () => number | undefined;
   readonly #clients = new TransientSet<Client>();
@@ -62,6 +64,7 @@ export class RouteConnections implements Limit {
       if (!share.admits(holder)) return `max-connections=${this.max}`;
       share.add(holder);
       client.holder = holder;
+      this.total++;
       return undefined;
     };
   }

@@ -40,8 +40,7 @@ export class TcpRoute {
   #closed: Promise<void> | undefined;
   /** Why the route has no instance; logged when it changes. */
   #absence: string | undefined;
-  /** Connections accepted, and those that were then reset because there was no instance or no room. */
-  total = 0;
+  /** Connections that were reset because there was no instance or no room. */
   refused = 0;
 
   private constructor(route: Route, context: RouteContext) {
@@ -81,6 +80,10 @@ export class TcpRoute {
     return this.#listener.address;
   }
 
+  get total(): number {
+    return this.#clients.total;
+  }
+
   get connections(): number {
     return this.#clients.used;
   }
@@ -108,7 +111,6 @@ export class TcpRoute {
   #serve(client: Socket): void {
     client.on('error', () => {});
     const { route } = this;
-    this.total++;
     // The addresses of a closed socket are unknown.
     const { remoteAddress: address, remotePort: port = 0 } = client;
     const listen = formatHostPort(this.address);

@@ -6,7 +6,7 @@
 
 import { writeSync, writevSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import { resetOnClose } from '../../common/port/listener/kernel-tcp.ts';
+import { inputOf, resetOnClose } from '../../common/port/listener/kernel-tcp.ts';
 import { descriptorOf } from '../../common/port/listener/socket-facts.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 import { InstanceSocket, readBuffer } from './open-instance.ts';
@@ -24,6 +24,7 @@ export class SocketWriter {
   readonly socket: Socket;
   /** Our side has opened the connection. */
   readonly isDialed: boolean;
+  readonly isTls: boolean;
   /** Node closes a socket whose write has failed, and drops its unread input. This gets the descriptor first. */
   onBroken: ((fd: number) => void) | undefined;
   /** What has not passed the stream of this process: bytes of earlier processes, and direct writes. */
@@ -33,19 +34,18 @@ export class SocketWriter {
   /** What `add` has collected, with one character for each byte. */
   #text = '';
   #resetsOnClose = false;
-  readonly #isTls: boolean;
 
   constructor(socket: Socket, { bytesBefore = 0, isDialed = false } = {}) {
     this.socket = socket;
     this.isDialed = isDialed;
     this.#bytesBeside = bytesBefore;
-    this.#isTls = 'encrypted' in socket;
+    this.isTls = 'encrypted' in socket;
   }
 
   /** From now on, the peer gets a reset if the socket closes before its `end` has reached the kernel. */
   resetUnlessEnded(): void {
     // TLS has an end of its own.
-    if (this.#resetsOnClose || this.#isTls || this.socket.writableFinished) return;
+    if (this.#resetsOnClose || this.isTls || this.socket.writableFinished) return;
     this.#resetsOnClose = true;
     resetOnClose(descriptorOf(this.socket), true);
     this.socket.prependListener('finish', () => this.allowOrderlyClose());
@@ -60,6 +60,11 @@ export class SocketWriter {
   /** Since the connection began, including what is queued. */
   get bytesWritten(): number {
     return this.#bytesBeside + this.socket.bytesWritten;
+  }
+
+  /** Whether bytes are collected or queued. */
+  get isWriting(): boolean {
+    return this.#text !== '' || this.socket.writableLength > 0;
   }
 
   /** Collects a short piece until the next `flush` or `write`, so that a message is one packet. A long one is written now. */
@@ -85,6 +90,9 @@ export class SocketWriter {
     const taken = this.#writeDirectly(head === undefined ? chunk : [head, chunk]) - (head?.length ?? 0);
     if (taken < 0) this.#queue(head!.subarray(taken));
     if (taken === chunk.length) return true;
+    // After a part, Node tries the rest and drops the error, which may have been the one report of a reset.
+    if (taken > 0 && this.socket instanceof InstanceSocket)
+      this.socket.hasFailedByReset ||= inputOf(this.socket)?.isClosed === true;
     const rest = chunk.subarray(Math.max(0, taken));
     const isSpared = rest.length >= sparedBytesMin && rest.length <= readBuffer.length;
     if (!isSpared || this.socket.writableLength > sparedBytesMin) this.#queue(Buffer.from(rest));
@@ -106,7 +114,7 @@ export class SocketWriter {
   /** Returns how many bytes the kernel has taken. After an error, the write of the rest fails too, and Node reports that. */
   #writeDirectly(data: string | Buffer | Buffer[]): number {
     const { socket } = this;
-    const fd = this.#isTls || socket.writableLength > 0 || !socket.writable ? undefined : descriptorOf(socket);
+    const fd = this.isTls || socket.writableLength > 0 || !socket.writable ? undefined : descriptorOf(socket);
     if (fd === undefined) return 0;
     try {
       const isText = typeof data === 'string';

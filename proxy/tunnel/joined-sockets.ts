@@ -144,7 +144,7 @@ export class JoinedSockets {
     const ended = (): void => {
       if (wasReset(from)) from.destroy(new Error('read ECONNRESET'));
       // When the other direction has ended too, closing sends the end, and needs no further turn of the event loop.
-      else if (from.writableFinished && to.writableLength === 0) writer.allowOrderlyClose().socket.destroy();
+      else if (from.writableFinished && !writer.isWriting && !writer.isTls) writer.allowOrderlyClose().socket.destroy();
       else to.end();
     };
     if (from.readableEnded) ended();

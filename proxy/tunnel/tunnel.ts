@@ -3,7 +3,7 @@
 // a route's `answer-timeout` does the client stay undecided until an instance has sent something.
 
 import type { Socket } from 'node:net';
-import { inputOf } from '../../common/port/listener/kernel-tcp.ts';
+import { inputOf, keepAlive } from '../../common/port/listener/kernel-tcp.ts';
 import type { TransientSet } from '../../common/runtime/transient-map.ts';
 import type { AccessRecord } from '../access-log.ts';
 import { Attempts } from '../attempts/attempts.ts';
@@ -71,7 +71,8 @@ export class Tunnel implements Work {
     client.on('close', () => {
       if (!this.#isJoined) this.#attempts.finish('client: left');
     });
-    if (this.#firstBytes !== undefined) client.on('data', this.#keep).on('end', this.#keepEnd).resume();
+    // With an answer timeout, a connection can last without being joined.
+    if (this.#firstBytes !== undefined) keepAlive(client.on('data', this.#keep).on('end', this.#keepEnd).resume());
     else if (this.#parts.isPassable) this.#leaveConnecting = this.#context.connecting?.add(this);
     this.#attempts.start();
   }
@@ -117,7 +118,7 @@ export class Tunnel implements Work {
         if (!this.#isJoined) this.#join(leg, instance);
         instance.emit('data', chunk);
       },
-      mayBeBrief: true,
+      mayBeBrief: this.#firstBytes === undefined,
     });
     leg.link = instance;
     leg.cancel = () => instance.destroy();

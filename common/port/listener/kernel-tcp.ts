@@ -33,8 +33,8 @@ const options = {
 } as const;
 /** Offsets in `struct tcp_info`. */
 const infoAt = { retransmits: 2, probes: 3, sinceAckMs: 56, bytesAcked: 120, bytesReceived: 128, end: 136 } as const;
-/** The first field of that structure when the peer has ended its side. */
-const closeWait = 8;
+/** Values of its first field. */
+const states = { closed: 7, closeWait: 8 } as const;
 /** SIOCOUTQ: the bytes that were accepted, and are not acknowledged yet. */
 const outputQueue = 0x5411;
 /** MSG_PEEK and MSG_DONTWAIT; SOCK_NONBLOCK and SOCK_CLOEXEC; F_DUPFD_CLOEXEC. */
@@ -105,11 +105,11 @@ export function linkState(socket: Socket): LinkState | undefined {
 }
 
 /** What the peer has sent since the connection began, whether or not that has been read. */
-export function inputOf(socket: Socket): { readonly bytes: number; readonly hasEnded: boolean } | undefined {
+export function inputOf(socket: Socket): { bytes: number; hasEnded: boolean; isClosed: boolean } | undefined {
   if (!read(descriptorOf(socket), options.info, infoAt.end)) return undefined;
-  const hasEnded = value[0] === closeWait;
+  const [hasEnded, isClosed] = [value[0] === states.closeWait, value[0] === states.closed];
   // The FIN counts as a byte.
-  return { bytes: Number(value.readBigUInt64LE(infoAt.bytesReceived)) - Number(hasEnded), hasEnded };
+  return { bytes: Number(value.readBigUInt64LE(infoAt.bytesReceived)) - Number(hasEnded), hasEnded, isClosed };
 }
 
 /** How far the kernel has got in sending: the bytes that it has taken, and one each for our first SYN and our FIN. */

@@ -286,3 +286,14 @@ test('a lack of descriptors is no evidence against an instance, and the client l
   t.deepEqual(registry.log.of('warn', 'cannot reach an instance: using the others'), []);
   t.deepEqual(registry.ids(1), ['a']);
 });
+
+test('a hedge that gives up its place while it connects is no evidence against its instance', async (t) => {
+  const registry = registryOf(ranked);
+  registry.setRules({ web: { maxConnections: 2 } });
+  const hedged = start(registry, 'safe', { hedgeMs: 100 }, false);
+  hedged.legs[0]!.connected();
+  await registry.clock.runFor(200);
+  t.is(idsOf(start(registry, 'unprocessed').legs), 'a');
+  t.is(idsOf(hedged.cancelled), 'b');
+  t.is(hedged.legs[1]!.attempt!.load.failed, 0);
+});
