@@ -4,7 +4,7 @@ import { SocketWriter } from '../../../proxy/sockets/socket-writer.ts';
 import { openClient, startServer } from '../routes/routed.ts';
 
 async function connected(t) {
-  let accept;
+  let accept = (_socket) => {};
   const reader = new Promise((resolve) => {
     accept = resolve;
   });
