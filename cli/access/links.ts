@@ -9,8 +9,9 @@ import { isDenied } from '../../common/client/is-denied.ts';
 import { serverFacts } from '../../common/client/server-facts.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
-import { MemberListRequest, PermissionType } from '../../common/wire/api/generated/messages.ts';
+import { PermissionType } from '../../common/wire/api/generated/messages.ts';
 import { authorityKey, looksPrefix, passwordsKey } from '../../registry/model/key-kinds.ts';
+import { askCluster } from '../cluster-call.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
 import type { Session } from '../session.ts';
@@ -93,7 +94,7 @@ async function ownPage(session: Session): Promise<string> {
     const advice = 'run "rollcall auth passwords on", or give --url with an address of --listen-dashboard-urls';
     throw new ExitError(exitCodes.error, `the client port demands a certificate from browsers: ${advice}`);
   }
-  const { header, members } = await orExit(session.client.memberList(MemberListRequest.create(), session.call()));
+  const { header, members } = await askCluster(session, 'memberList');
   const url = members.find(({ id }) => id === header?.memberId)?.clientUrls.find((each) => each.startsWith('http'));
   if (url === undefined) throw badArgs('this core node advertises no URL for browsers: give --url');
   const { etcdVersion } = await serverFacts(url, readClientTls(session.global));

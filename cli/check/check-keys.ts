@@ -8,8 +8,8 @@ import {
   DefragmentRequest,
   DeleteRangeRequest,
   PutRequest,
-  RangeRequest,
 } from '../../common/wire/api/generated/messages.ts';
+import { askCluster } from '../cluster-call.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import type { Session } from '../session.ts';
@@ -33,8 +33,7 @@ export interface CleanupOptions {
 }
 
 export async function refuseUsedPrefix(session: Session, prefix: string): Promise<void> {
-  const request = RangeRequest.create({ ...prefixRange(bytesOf(prefix)), limit: 1 });
-  const { kvs } = await orExit(session.client.range(request, session.call()));
+  const { kvs } = await askCluster(session, 'range', { ...prefixRange(bytesOf(prefix)), limit: 1 });
   if (kvs.length === 0) return;
   throw new ExitError(
     exitCodes.invalidInput,

@@ -6,7 +6,7 @@ import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isOlder, put } from '../../common/wire/api/txn.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { copiedQueries } from '../../registry/queries/consul-queries.ts';
-import { orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
 import { readRouting } from '../sites/routing-read.ts';
 import type { Bridge } from './mode.ts';
 import { refusal } from './refusal.ts';
@@ -33,7 +33,7 @@ export async function copyQueries({ session }: Bridge, answer: ConsulAnswer, ove
   for (let start = 0; start < puts.length; start += queriesPerCall) {
     const compare = [isOlder(prefixRange(table.prefix), revision + 1)];
     const request = TxnRequest.create({ compare, success: puts.slice(start, start + queriesPerCall) });
-    const { header, succeeded } = await orExit(session.client.txn(request, session.call()));
+    const { header, succeeded } = await askCluster(session, 'txn', request);
     if (!succeeded) throw refusal(session, 'a prepared query has changed during the copy; run this again');
     revision = header!.revision;
   }

@@ -5,8 +5,9 @@ import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
-import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
+import { LeaseGrantRequest } from '../../common/wire/api/generated/messages.ts';
 import { handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
+import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
 import { readAclState } from '../reads/acl-read.ts';
 import { usageError } from '../service-arguments.ts';
@@ -54,13 +55,10 @@ export const handOver = defineMode({
       grantDiscoveryLease(session.client, LeaseGrantRequest.create({ ttl: handOverMs / 1000 }), session.call()),
     );
     const key = Buffer.from(handOverPrefix(node) + host.toLowerCase());
-    const { prevKv } = await orExit(
-      session.client.put(PutRequest.create({ key, lease: id, prevKv: true }), session.call()),
-    );
+    const { prevKv } = await askCluster(session, 'put', { key, lease: id, prevKv: true });
     const count = await awaitCopies(bridge, host, timeout).catch(async (error: unknown) => {
       // Somebody may rely on an earlier hand-over. If the revocation fails, the lease still expires.
-      if (prevKv === undefined)
-        await orExit(session.client.leaseRevoke(LeaseRevokeRequest.create({ id }), session.call())).catch(() => {});
+      if (prevKv === undefined) await askCluster(session, 'leaseRevoke', { id }).catch(() => {});
       throw error;
     });
     if (doubt !== undefined)

@@ -11,6 +11,7 @@ import { forgetNode } from '../../registry/forget-node.ts';
 import { exportMeta, identityKey, isBridgeSource, isExportOf, unmarked } from '../../registry/model/consul-bridge.ts';
 import { syncLeaderKey, syncPrefix } from '../../registry/model/sync-records.ts';
 import { changeWithNote } from '../change-author.ts';
+import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
 import { readRegistry } from '../reads/registry-read.ts';
 import { readIdentity, retireIdentity } from '../service/bridge-identity.ts';
@@ -81,7 +82,7 @@ async function cleanRollcall(bridge: Bridge, isForced: boolean): Promise<readonl
       remove({ key: Buffer.from(`${identityKey(node)}\0`), rangeEnd: all.rangeEnd }),
     ],
   });
-  if (!(await orExit(session.client.txn(request, session.call()))).succeeded) throw refusal(session, running);
+  if (!(await askCluster(session, 'txn', request)).succeeded) throw refusal(session, running);
   await retireIdentity(session, node);
   await orExit(forgetNode(session.client, node, () => session.call()));
   session.out.write(`removed ${counted(own.length, 'instance')} of ${node} from Rollcall\n`);

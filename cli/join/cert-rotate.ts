@@ -7,9 +7,9 @@ import type { KnownRecords } from '../../access/identity/known-records.ts';
 import { rotationReport } from '../../access/identity/rotation-report.ts';
 import { firstNames } from '../../common/printable-text.ts';
 import { sleep } from '../../common/runtime/wait.ts';
-import { PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { handMadeKey, rotationKey } from '../../registry/model/key-kinds.ts';
-import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
+import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { goQuote } from '../format/go-quote.ts';
 import { recordedLeases } from '../reads/node-read.ts';
 import { readRows } from '../reads/registry-read.ts';
@@ -47,7 +47,7 @@ export const certRotate = defineVerb({
       out.write(`Hand-made certificates in use: ${named}. Nothing was changed.\n`);
       return 0;
     }
-    await orExit(session.client.put(PutRequest.create({ key: Buffer.from(rotationKey) }), session.call()));
+    await askCluster(session, 'put', { key: Buffer.from(rotationKey) });
     const endMs = clock.monotonicMs() + patienceMs;
     for (let shown = '', lastLooks = 0, spreadMs = 0; clock.monotonicMs() < endMs + 2 * spreadMs; ) {
       await sleep(clock, Math.max(lookEveryMs, before.hosts.size * lookPerHostMs));

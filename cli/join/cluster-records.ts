@@ -4,9 +4,9 @@ import type { Authority } from '../../access/credentials/authority.ts';
 import { KnownRecords } from '../../access/identity/known-records.ts';
 import { JoinStore } from '../../access/join/join-store.ts';
 import type { Member } from '../../common/wire/api/generated/messages.ts';
-import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
 import { joinPrefix } from '../../registry/model/key-kinds.ts';
-import { ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
+import { ExitError, exitCodes } from '../exit-error.ts';
 import { readRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 
@@ -25,5 +25,5 @@ export async function readJoinRecords(session: Session): Promise<KnownRecords & 
 }
 
 export async function readMembers(session: Session): Promise<readonly Member[]> {
-  return (await orExit(session.client.memberList(MemberListRequest.create(), session.call()))).members;
+  return (await askCluster(session, 'memberList')).members;
 }

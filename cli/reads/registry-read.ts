@@ -18,7 +18,7 @@ import {
 import { instanceKey, parseKey, rollcallLayout, servicePrefix } from '../../registry/model/key-layout.ts';
 import { isUnchecked } from '../../registry/overview/instance-state.ts';
 import { asAnswered } from '../../registry/resolve/selector.ts';
-import { orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
 import type { Session } from '../session.ts';
 
 const namePageKeys = 10_000;
@@ -114,5 +114,5 @@ export async function readServiceNames(session: Session): Promise<string[]> {
 }
 
 export function pagesOf(session: Session): ReadPage {
-  return (request) => orExit(session.client.range(request, session.call()));
+  return (request) => askCluster(session, 'range', request);
 }

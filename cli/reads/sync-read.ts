@@ -1,11 +1,10 @@
 // Reads the syncs that have instances in the registry, and what they report.
 
-import { LeaseTimeToLiveRequest } from '../../common/wire/api/generated/messages.ts';
 import { identityKey, parseIdentity } from '../../registry/model/consul-bridge.ts';
 import { syncsPrefix } from '../../registry/model/key-kinds.ts';
 import type { LeaseRecord } from '../../registry/model/lease-record.ts';
 import * as records from '../../registry/model/sync-records.ts';
-import { orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
 import type { Session } from '../session.ts';
 import { readRowsIfAllowed } from './registry-read.ts';
 
@@ -27,8 +26,7 @@ export async function readSyncs(session: Session, leases: readonly LeaseRecord[]
     if (key.toString() === identityKey(node) && !parseIdentity(value)?.isRetired) nodes.add(node);
   }
   const rows = new Map(stored.map((row) => [row.key.toString(), row]));
-  const secondsOf = async (id: bigint): Promise<number> =>
-    (await orExit(session.client.leaseTimeToLive(LeaseTimeToLiveRequest.create({ id }), session.call()))).ttl;
+  const secondsOf = async (id: bigint): Promise<number> => (await askCluster(session, 'leaseTimeToLive', { id })).ttl;
   const syncs: ListedSync[] = [];
   for (const node of nodes) {
     const [leader, status] = [rows.get(records.syncLeaderKey(node)), rows.get(records.syncStatusKey(node))];

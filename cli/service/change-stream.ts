@@ -5,7 +5,7 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher, type Watcher, type WatcherOptions } from '../../common/client/watcher.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { unless } from '../../common/wire/api/errors.ts';
-import { type Event, RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { type Event, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import { ChangeReader, withoutLists } from '../../registry/journal/change-reader.ts';
 import { parseBatch } from '../../registry/journal/journal-batch.ts';
@@ -20,6 +20,7 @@ import {
 } from '../../registry/model/key-kinds.ts';
 import { registryRange } from '../../registry/model/key-layout.ts';
 import { routingPrefix } from '../../registry/model/routing-keys.ts';
+import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 
@@ -51,7 +52,7 @@ export async function followChanges(
   /** After this revision; 0: from now on. */
   const follow = async (revision: number): Promise<void> => {
     const success = withoutLists(prefixRange(registryPrefix())).map((range) => get({ ...range, revision }));
-    const { header, responses } = await orExit(client.txn(TxnRequest.create({ success }), session.call()));
+    const { header, responses } = await askCluster(session, 'txn', { success });
     const kvs = responses.flatMap(({ responseRange }) => responseRange?.kvs ?? []);
     const reader = new ChangeReader(undefined, kvs);
     const deliver = (events: readonly Event[]): void => {

@@ -1,13 +1,12 @@
 // `service deregister`: removes one instance from the registry. Several hosts may use the same id;
 // then the last part of the key (`host-a~web-1~3s06d1go`) identifies the instance.
 
-import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { remove } from '../../common/wire/api/txn.ts';
 import { holderText } from '../../registry/model/holder-text.ts';
 import { type LeaseRecord, leaseRecordKey, parseLeaseRecord } from '../../registry/model/lease-record.ts';
 import { syncHolder } from '../../registry/model/sync-records.ts';
 import { changeWithNote } from '../change-author.ts';
-import { orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
 import type { ListedInstance } from '../reads/registry-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
@@ -40,7 +39,7 @@ export const serviceDeregister = defineVerb({
 async function holderOf(session: Session, listed: ListedInstance | undefined): Promise<LeaseRecord | undefined> {
   if (listed === undefined || listed.lease === 0n) return undefined;
   const key = Buffer.from(leaseRecordKey(listed.instance.node, listed.lease));
-  const { kvs } = await orExit(session.client.range(RangeRequest.create({ key }), session.call()));
+  const { kvs } = await askCluster(session, 'range', { key });
   return kvs[0] === undefined ? undefined : parseLeaseRecord(kvs[0].value);
 }
 

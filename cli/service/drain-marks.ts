@@ -16,6 +16,7 @@ import type { Instance } from '../../registry/model/instance.ts';
 import { drainedNodesPrefix } from '../../registry/model/key-kinds.ts';
 import { confirmationSpreadMs } from '../../registry/presence/drain-progress.ts';
 import { changeWithNote } from '../change-author.ts';
+import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
 import { readRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
@@ -54,7 +55,7 @@ export async function markDrained(
   const last = instances.at(-1);
   if (last === undefined) return 0;
   const request = RangeRequest.create({ key: Buffer.from(drainedKey(last.service, last.slot)), keysOnly: true });
-  return (await orExit(client.range(request, session.call()))).kvs[0]?.modRevision ?? 0;
+  return (await askCluster(session, 'range', request)).kvs[0]?.modRevision ?? 0;
 }
 
 function withRoleAdvice(error: Error): never {

@@ -10,7 +10,7 @@ import { batchesSince, batchTime, parseBatch } from '../../registry/journal/jour
 import { clusterActor } from '../../registry/model/change-note.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { forgottenNodesPrefix, journalPrefix } from '../../registry/model/key-kinds.ts';
-import { orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
 import { pagesOf, readRowsIfAllowed } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 
@@ -59,6 +59,6 @@ export async function journalEnd(session: Session): Promise<number | undefined> 
 
 async function batchAt(session: Session, sortOrder: RangeRequestSortOrder): Promise<KeyValue | undefined> {
   const request = RangeRequest.create({ ...prefixRange(journalPrefix()), sortOrder, limit: 1, keysOnly: true });
-  const [first] = (await orExit(session.client.range(request, session.call()))).kvs;
-  return first && (await orExit(session.client.range(RangeRequest.create({ key: first.key }), session.call()))).kvs[0];
+  const [first] = (await askCluster(session, 'range', request)).kvs;
+  return first && (await askCluster(session, 'range', { key: first.key })).kvs[0];
 }

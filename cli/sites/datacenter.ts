@@ -7,11 +7,9 @@ import { JoinStore } from '../../access/join/join-store.ts';
 import { silentLogger } from '../../common/log.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import {
-  DeleteRangeRequest,
   LeaseGrantRequest,
   LeaseRevokeRequest,
   LeaseTimeToLiveRequest,
-  PutRequest,
 } from '../../common/wire/api/generated/messages.ts';
 import {
   type DatacenterRecord,
@@ -22,6 +20,7 @@ import {
   parseRemoteUrls,
 } from '../../registry/model/datacenter-record.ts';
 import { authorityKey, datacentersPrefix } from '../../registry/model/key-kinds.ts';
+import { askCluster } from '../cluster-call.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
@@ -82,7 +81,7 @@ export const datacenterAdd = defineVerb({
       throw refusal(`${name} is linked: give --join again, or remove the datacenter first`);
     const clusterId = (await identify(session, unknown)) ?? before?.clusterId ?? '';
     const value = Buffer.from(formatDatacenter({ ...unknown, clusterId }));
-    await orExit(session.client.put(PutRequest.create({ key: keyOf(name), value }), session.call()));
+    await askCluster(session, 'put', { key: keyOf(name), value });
     const taken = [...datacenters.values()].flatMap((other) => (other.name === name ? [] : other.clusterId));
     if (clusterId !== '' && [defaultClusterId, session.client.clusterId?.toString(16), ...taken].includes(clusterId)) {
       session.out.complain(
@@ -139,8 +138,7 @@ export const datacenterRemove = defineVerb({
     const { table, unreadable } = await readRouting(session);
     const { policies } = table;
     const name = unreadable.some(({ key }) => key === datacentersPrefix() + args[0]) ? args[0]! : lower;
-    const request = DeleteRangeRequest.create({ key: keyOf(name) });
-    const { deleted } = await orExit(session.client.deleteRange(request, session.call()));
+    const { deleted } = await askCluster(session, 'deleteRange', { key: keyOf(name) });
     if (deleted === 0) throw refusal(`there is no datacenter "${name}"; see "rollcall datacenter list"`);
     session.out.write(`removed ${name}\n`);
     if (table.datacenters.get(name)?.link !== undefined) session.out.complain(`Warning: ${linkStays(name)}`);

@@ -2,7 +2,6 @@
 
 import type { OptionValues } from '../../common/config/option.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import { DeleteRangeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { policiesPrefix } from '../../registry/model/key-kinds.ts';
 import { everyService, policyName } from '../../registry/model/routing-keys.ts';
 import {
@@ -13,7 +12,8 @@ import {
   type ServicePolicy,
   warningRules,
 } from '../../registry/model/service-policy.ts';
-import { ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
+import { ExitError, exitCodes } from '../exit-error.ts';
 import { serviceOrAllOf, usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
@@ -101,14 +101,12 @@ async function set(session: Session, name: string, policy: ServicePolicy): Promi
         : `unknown datacenter "${unknown}"; ${known}; "rollcall datacenter add" adds one`;
     throw new ExitError(exitCodes.error, `--failover: ${why}`);
   }
-  const request = PutRequest.create({ key: keyOf(name), value: Buffer.from(formatPolicy(policy)) });
-  await orExit(session.client.put(request, session.call()));
+  await askCluster(session, 'put', { key: keyOf(name), value: Buffer.from(formatPolicy(policy)) });
   session.out.write(`policy of ${name}: ${policyText(policy)}\n`);
 }
 
 async function remove(session: Session, name: string): Promise<void> {
-  const request = DeleteRangeRequest.create({ key: keyOf(name) });
-  const { deleted } = await orExit(session.client.deleteRange(request, session.call()));
+  const { deleted } = await askCluster(session, 'deleteRange', { key: keyOf(name) });
   if (deleted === 0) throw new ExitError(exitCodes.error, `"${name}" has no policy of its own`);
   session.out.write(`removed the policy of ${name}\n`);
 }

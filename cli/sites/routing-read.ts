@@ -2,7 +2,7 @@
 
 import { isDenied } from '../../common/client/is-denied.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { RoutingTable } from '../../registry/catalog/routing-table.ts';
 import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
 import {
@@ -14,7 +14,7 @@ import {
 } from '../../registry/model/key-kinds.ts';
 import { type Node, parseNodeValue } from '../../registry/model/node.ts';
 import { routingPrefix } from '../../registry/model/routing-keys.ts';
-import { orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
 import { readRows, readRowsIfAllowed, type UnreadableInstance } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 
@@ -70,8 +70,7 @@ export function routingOf(rows: readonly KeyValue[]): Routing {
 /** A node of the cluster that has an agent, which says what the datacenter is called. */
 export async function anyAgent(session: Session): Promise<Node | undefined> {
   const prefix = nodesPrefix();
-  const request = RangeRequest.create({ ...prefixRange(prefix), limit: nodesMax });
-  const { kvs } = await orExit(session.client.range(request, session.call()));
+  const { kvs } = await askCluster(session, 'range', { ...prefixRange(prefix), limit: nodesMax });
   return kvs
     .map(({ key, value }) => parseNodeValue(value, key.toString().slice(prefix.length)))
     .flatMap((parsed) => ('node' in parsed ? [parsed.node] : []))

@@ -1,11 +1,8 @@
 // `alarm list|disarm`.
 
-import {
-  AlarmRequestAlarmAction as Action,
-  AlarmRequest,
-  AlarmResponse,
-} from '../../common/wire/api/generated/messages.ts';
-import { badArgs, orExit } from '../exit-error.ts';
+import { AlarmRequestAlarmAction as Action, AlarmResponse } from '../../common/wire/api/generated/messages.ts';
+import { askCluster } from '../cluster-call.ts';
+import { badArgs } from '../exit-error.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 
 export const alarmList = defineVerb({
@@ -15,8 +12,7 @@ export const alarmList = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     if (args.length !== 0) throw badArgs('alarm list command accepts no arguments');
-    const request = AlarmRequest.create({ action: Action.GET });
-    session.printer.alarms(await orExit(session.client.alarm(request, session.call())));
+    session.printer.alarms(await askCluster(session, 'alarm', { action: Action.GET }));
     return 0;
   },
 });
@@ -28,13 +24,11 @@ export const alarmDisarm = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     if (args.length !== 0) throw badArgs('alarm disarm command accepts no arguments');
-    const list = AlarmRequest.create({ action: Action.GET });
-    const armed = await orExit(session.client.alarm(list, session.call()));
+    const armed = await askCluster(session, 'alarm', { action: Action.GET });
     const disarmed = [];
     // One by one, because the call accepts one member and one alarm type (clientv3.AlarmDisarm).
     for (const { memberId, alarm } of armed.alarms) {
-      const request = AlarmRequest.create({ action: Action.DEACTIVATE, memberId, alarm });
-      disarmed.push(...(await orExit(session.client.alarm(request, session.call()))).alarms);
+      disarmed.push(...(await askCluster(session, 'alarm', { action: Action.DEACTIVATE, memberId, alarm })).alarms);
     }
     session.printer.alarms(AlarmResponse.create({ alarms: disarmed }));
     return 0;

@@ -23,13 +23,14 @@ import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { newSecret } from '../../common/runtime/random.ts';
-import * as m from '../../common/wire/api/generated/messages.ts';
+import type * as m from '../../common/wire/api/generated/messages.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { defaultPrefix } from '../../registry/model/key-kinds.ts';
 import { parseKey } from '../../registry/model/key-layout.ts';
 import { nodeNameProblem } from '../../registry/model/node-name.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
+import { askCluster } from '../cluster-call.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
 import { exposedUsers, reusablePassword, warnIfPublished } from '../password-files.ts';
@@ -177,16 +178,15 @@ function describe(step: AccessStep, directory: string): string {
 }
 
 async function existingAccess(session: Session, wanted: WantedAccess): Promise<ExistingAccess> {
-  const { client } = session;
-  const known = await orExit(client.roleList(m.AuthRoleListRequest.create(), session.call()));
+  const known = await askCluster(session, 'roleList');
   const roles = new Map<string, readonly m.Permission[]>();
   for (const role of known.roles.filter((name) => wanted.roles.has(name))) {
-    roles.set(role, (await orExit(client.roleGet(m.AuthRoleGetRequest.create({ role }), session.call()))).perm);
+    roles.set(role, (await askCluster(session, 'roleGet', { role })).perm);
   }
-  const { users: names } = await orExit(client.userList(m.AuthUserListRequest.create(), session.call()));
+  const { users: names } = await askCluster(session, 'userList');
   const users = new Map<string, readonly string[]>();
   for (const { name } of wanted.users.filter((user) => names.includes(user.name))) {
-    users.set(name, (await orExit(client.userGet(m.AuthUserGetRequest.create({ name }), session.call()))).roles);
+    users.set(name, (await askCluster(session, 'userGet', { name })).roles);
   }
   return { roles, users };
 }

@@ -2,13 +2,12 @@
 
 import { isApiError } from '../../common/wire/api/errors.ts';
 import {
-  AuthDisableRequest,
   AuthEnableRequest,
   AuthRoleAddRequest,
-  AuthStatusRequest,
   AuthStatusResponse,
   AuthUserGrantRoleRequest,
 } from '../../common/wire/api/generated/messages.ts';
+import { askCluster } from '../cluster-call.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';
@@ -48,7 +47,7 @@ export const authDisable = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     if (args.length !== 0) throw badArgs('auth disable command does not accept any arguments');
-    await orExit(session.client.authDisable(AuthDisableRequest.create(), session.call()));
+    await askCluster(session, 'authDisable');
     session.out.write('Authentication Disabled\n');
     return 0;
   },
@@ -61,7 +60,7 @@ export const authStatus = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     if (args.length !== 0) throw badArgs('auth status command does not accept any arguments');
-    const response = await orExit(session.client.authStatus(AuthStatusRequest.create(), session.call()));
+    const response = await askCluster(session, 'authStatus');
     const text = `Authentication Status: ${response.enabled}\nAuthRevision: ${response.authRevision}`;
     session.printer.plain({ type: AuthStatusResponse, response, text });
     return 0;

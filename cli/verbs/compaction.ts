@@ -1,7 +1,7 @@
 // `compaction`: deletes history before a revision.
 
-import { CompactionRequest } from '../../common/wire/api/generated/messages.ts';
-import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
+import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { parseInt64 } from '../format/go-number.ts';
 import { defineVerb, flag } from '../verb.ts';
 
@@ -18,8 +18,7 @@ export const compaction = defineVerb({
     } catch (error) {
       throw new ExitError(exitCodes.error, (error as Error).message);
     }
-    const request = CompactionRequest.create({ revision: Number(revision), physical: values.physical });
-    await orExit(session.client.compact(request, session.call()));
+    await askCluster(session, 'compact', { revision: Number(revision), physical: values.physical });
     session.out.write(`compacted revision ${revision}\n`);
     return 0;
   },

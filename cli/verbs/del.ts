@@ -2,7 +2,8 @@
 
 import type { OptionValues } from '../../common/config/option.ts';
 import { DeleteRangeRequest } from '../../common/wire/api/generated/messages.ts';
-import { badArgs, orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
+import { badArgs } from '../exit-error.ts';
 import { keyRange } from '../key-range.ts';
 import { defineVerb, flag } from '../verb.ts';
 
@@ -30,7 +31,7 @@ export const del = defineVerb({
   options: delOptions,
   async run({ args, values, session }) {
     const request = delRequest(args, values);
-    session.printer.del(await orExit(session.client.deleteRange(request, session.call())));
+    session.printer.del(await askCluster(session, 'deleteRange', request));
     return 0;
   },
 });

@@ -2,10 +2,10 @@
 
 import {
   DowngradeRequestDowngradeAction as Action,
-  DowngradeRequest,
   DowngradeResponse,
 } from '../../common/wire/api/generated/messages.ts';
-import { badArgs, orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
+import { badArgs } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 
@@ -21,8 +21,7 @@ async function ask(
   session: Session,
   { word, action, version }: { readonly word: string; readonly action: Action; readonly version: string },
 ): Promise<number> {
-  const request = DowngradeRequest.create({ action, version });
-  const response = await orExit(session.client.downgrade(request, session.call()));
+  const response = await askCluster(session, 'downgrade', { action, version });
   const text = `Downgrade ${word} success, cluster version ${response.version}`;
   session.printer.plain({ type: DowngradeResponse, response, text });
   return 0;

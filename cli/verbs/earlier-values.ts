@@ -2,7 +2,7 @@
 
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import { keptPrefixesBytesMax, parseKeptPrefixes } from '../../registry/kv/kept-prefixes.ts';
 import { folderOf, keyOfFolder, treeOf } from '../../registry/kv/kept-records.ts';
@@ -10,6 +10,7 @@ import { historiesBelow, purgeKeys, type StoreAccess } from '../../registry/kv/k
 import { dataPrefix, keptPrefixesKey } from '../../registry/model/key-kinds.ts';
 import { entryName, scopeOf } from '../../registry/model/key-scope.ts';
 import { keyBytes } from '../../registry/model/kv-layout.ts';
+import { askCluster } from '../cluster-call.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import { goQuote } from '../format/go-quote.ts';
@@ -31,8 +32,7 @@ export const earlierValuesKeep = defineVerb({
   async run({ args, session, values: { stop } }) {
     if (stop && args.length === 0) throw badArgs('--stop needs a prefix');
     const named = args.map(consulName);
-    const request = RangeRequest.create({ key: Buffer.from(keptPrefixesKey) });
-    const [stored] = (await orExit(session.client.range(request, session.call()))).kvs;
+    const [stored] = (await askCluster(session, 'range', { key: Buffer.from(keptPrefixesKey) })).kvs;
     const before = parseKeptPrefixes(stored?.value);
     const unknown = stop ? named.find((prefix) => !before.includes(prefix)) : undefined;
     if (unknown !== undefined) throw new ExitError(exitCodes.error, `the prefix ${quoted(unknown)} is not on the list`);
@@ -95,6 +95,6 @@ async function writePrefixes(session: Session, prefixes: readonly string[], revi
     throw badArgs(`the list has at most ${keptPrefixesBytesMax} bytes; choose fewer or shorter prefixes`);
   const success = [prefixes.length === 0 ? remove(keptPrefixesKey) : put(keptPrefixesKey, value)];
   const request = TxnRequest.create({ compare: [isUnchanged(keptPrefixesKey, revision)], success });
-  const { succeeded } = await orExit(session.client.txn(request, session.call()));
+  const { succeeded } = await askCluster(session, 'txn', request);
   if (!succeeded) throw new ExitError(exitCodes.error, 'somebody else has just changed the list; try again');
 }

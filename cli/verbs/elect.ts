@@ -1,7 +1,7 @@
 // `elect NAME PROPOSAL`: takes part in an election and leads until it receives a signal; `elect -l
 // NAME` shows the leaders.
 
-import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { askCluster } from '../cluster-call.ts';
 import { showHolder } from '../concurrency/contender.ts';
 import { campaign, observeLeaders } from '../concurrency/election.ts';
 import { openLeaseSession, sessionTtlSeconds } from '../concurrency/lease-session.ts';
@@ -50,8 +50,7 @@ async function lead(
   try {
     const { lease, signal } = stay;
     const leadership = await orExit(campaign(session, { name, proposal, lease, signal }));
-    const request = RangeRequest.create({ key: leadership.key });
-    const response = await orExit(session.client.range(request, session.call()));
+    const response = await askCluster(session, 'range', { key: leadership.key });
     showHolder(session, response);
     stay.dependOn(leadership.key, response.header?.revision ?? 0);
     if ((await stay.over) === 'lost') throw stay.lostError;

@@ -3,8 +3,8 @@
 
 import { signalMarked } from '../../common/host/marked-processes.ts';
 import { polled, waitUntil } from '../../common/runtime/wait.ts';
-import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { type RunningCommand, startCommand } from '../child-command.ts';
+import { askCluster } from '../cluster-call.ts';
 import { showHolder } from '../concurrency/contender.ts';
 import { type LeaseSession, openLeaseSession } from '../concurrency/lease-session.ts';
 import { acquireLock, type HeldLock } from '../concurrency/mutex.ts';
@@ -133,7 +133,7 @@ async function stopCommand(command: RunningCommand, { session, key, graceMs }: S
 }
 
 async function holdUntilOver({ session, held, stay }: Hold): Promise<number> {
-  const response = await orExit(session.client.range(RangeRequest.create({ key: held.key }), session.call()));
+  const response = await askCluster(session, 'range', { key: held.key });
   if (response.kvs.length === 0) throw new ExitError(exitCodes.error, 'lock lost on init');
   showHolder(session, response);
   if ((await stay.over) === 'lost') throw stay.lostError;

@@ -1,14 +1,9 @@
 // `member list|add|remove|update|promote`.
 
 import { parseHostPort } from '../../common/config/host-port.ts';
-import {
-  MemberAddRequest,
-  MemberListRequest,
-  MemberPromoteRequest,
-  MemberRemoveRequest,
-  MemberUpdateRequest,
-} from '../../common/wire/api/generated/messages.ts';
-import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { MemberAddRequest } from '../../common/wire/api/generated/messages.ts';
+import { askCluster } from '../cluster-call.ts';
+import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { parseUint64 } from '../format/go-number.ts';
 import { goQuote } from '../format/go-quote.ts';
 import { listedReleases } from '../releases.ts';
@@ -59,8 +54,7 @@ export const memberList = defineVerb({
     if (values.releases && !['simple', 'table', 'json'].includes(session.printer.format)) {
       throw badArgs('--releases needs -w simple, table or json');
     }
-    const request = MemberListRequest.create({ linearizable: values.consistency !== 's' });
-    const response = await orExit(session.client.memberList(request, session.call()));
+    const response = await askCluster(session, 'memberList', { linearizable: values.consistency !== 's' });
     const urls = response.members.map(({ clientUrls }) => clientUrls[0]);
     session.printer.memberList(response, values.releases ? await listedReleases(session.global, urls) : []);
     return 0;
@@ -80,7 +74,7 @@ export const memberAdd = defineVerb({
       throw badArgs(['too many arguments', ...hints.map((url) => `did you mean --peer-urls=${url}`)].join(', '));
     }
     const request = MemberAddRequest.create({ peerUrls: urlsOf(values.peerUrls), isLearner: values.learner });
-    const response = await orExit(session.client.memberAdd(request, session.call()));
+    const response = await askCluster(session, 'memberAdd', request);
     const id = response.member?.id ?? 0n;
     session.printer.memberChange('added', id, response);
     if (session.printer.format !== 'simple') return 0;
@@ -108,7 +102,7 @@ export const memberRemove = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     const id = memberIdOf(args);
-    const response = await orExit(session.client.memberRemove(MemberRemoveRequest.create({ id }), session.call()));
+    const response = await askCluster(session, 'memberRemove', { id });
     session.printer.memberChange('removed', id, response);
     return 0;
   },
@@ -121,8 +115,7 @@ export const memberUpdate = defineVerb({
   options: { 'peer-urls': peerUrls },
   async run({ args, values, session }) {
     const id = memberIdOf(args);
-    const request = MemberUpdateRequest.create({ id, peerUrls: urlsOf(values.peerUrls) });
-    const response = await orExit(session.client.memberUpdate(request, session.call()));
+    const response = await askCluster(session, 'memberUpdate', { id, peerUrls: urlsOf(values.peerUrls) });
     session.printer.memberChange('updated', id, response);
     return 0;
   },
@@ -135,7 +128,7 @@ export const memberPromote = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     const id = memberIdOf(args);
-    const response = await orExit(session.client.memberPromote(MemberPromoteRequest.create({ id }), session.call()));
+    const response = await askCluster(session, 'memberPromote', { id });
     session.printer.memberChange('promoted', id, response);
     return 0;
   },

@@ -3,7 +3,8 @@
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { OptionValues } from '../../common/config/option.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { badArgs, orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
+import { badArgs } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import type { KeyRange } from '../key-range.ts';
 import { isOpenEnded } from '../printers/permissions.ts';
@@ -48,7 +49,7 @@ export const roleAdd = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     const name = roleNameOf(args, 'add');
-    const response = await orExit(session.client.roleAdd(m.AuthRoleAddRequest.create({ name }), session.call()));
+    const response = await askCluster(session, 'roleAdd', { name });
     session.printer.plain({ type: m.AuthRoleAddResponse, response, text: `Role ${name} created`, fields: 'header' });
     return 0;
   },
@@ -61,7 +62,7 @@ export const roleDelete = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     const role = roleNameOf(args, 'delete');
-    const response = await orExit(session.client.roleDelete(m.AuthRoleDeleteRequest.create({ role }), session.call()));
+    const response = await askCluster(session, 'roleDelete', { role });
     session.printer.plain({ type: m.AuthRoleDeleteResponse, response, text: `Role ${role} deleted`, fields: 'header' });
     return 0;
   },
@@ -74,8 +75,7 @@ export const roleGet = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     const role = roleNameOf(args, 'get');
-    const call = session.client.roleGet(m.AuthRoleGetRequest.create({ role }), session.call());
-    session.printer.roleGet(role, await orExit(call));
+    session.printer.roleGet(role, await askCluster(session, 'roleGet', { role }));
     return 0;
   },
 });
@@ -87,7 +87,7 @@ export const roleList = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     if (args.length !== 0) throw badArgs('role list command requires no arguments');
-    session.printer.roleList(await orExit(session.client.roleList(m.AuthRoleListRequest.create(), session.call())));
+    session.printer.roleList(await askCluster(session, 'roleList'));
     return 0;
   },
 });
@@ -107,8 +107,7 @@ export const roleGrantPermission = defineVerb({
     const permType = permissionTypes.get(kind.toUpperCase());
     if (permType === undefined) throw badArgs(`invalid permission type: ${kind}`);
     const perm = m.Permission.create({ permType, ...permissionRange(keys, values) });
-    const request = m.AuthRoleGrantPermissionRequest.create({ name, perm });
-    const response = await orExit(session.client.roleGrantPermission(request, session.call()));
+    const response = await askCluster(session, 'roleGrantPermission', { name, perm });
     const type = m.AuthRoleGrantPermissionResponse;
     session.printer.plain({ type, response, text: `Role ${name} updated`, fields: 'header' });
     return 0;
@@ -126,8 +125,7 @@ export const roleRevokePermission = defineVerb({
       throw badArgs('role revoke-permission command requires role name and key [endkey] as its argument');
     }
     const range = permissionRange(keys, values);
-    const request = m.AuthRoleRevokePermissionRequest.create({ role, ...range });
-    const response = await orExit(session.client.roleRevokePermission(request, session.call()));
+    const response = await askCluster(session, 'roleRevokePermission', { role, ...range });
     const text = `Permission of ${rangeText(keys[0]!, range.rangeEnd)} is revoked from role ${role}`;
     session.printer.plain({ type: m.AuthRoleRevokePermissionResponse, response, text, fields: 'header' });
     return 0;

@@ -2,7 +2,8 @@
 
 import { printableLine } from '../../common/printable-text.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { badArgs, orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
+import { badArgs } from '../exit-error.ts';
 import { askNewPassword, readPassword } from '../secret-prompt.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, noOptions, textFlag } from '../verb.ts';
@@ -64,8 +65,7 @@ export const userAdd = defineVerb({
     const word = onlyWord(args, 'user add command requires user name as its argument');
     const { name, password } = await newUserOf(word, values, session);
     const options = m.UserAddOptions.create({ noPassword: values.noPassword });
-    const request = m.AuthUserAddRequest.create({ name, password, options });
-    const response = await orExit(session.client.userAdd(request, session.call()));
+    const response = await askCluster(session, 'userAdd', { name, password, options });
     session.printer.plain({ type: m.AuthUserAddResponse, response, text: `User ${name} created`, fields: 'header' });
     return 0;
   },
@@ -78,8 +78,7 @@ export const userDelete = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     const name = onlyWord(args, 'user delete command requires user name as its argument');
-    const request = m.AuthUserDeleteRequest.create({ name });
-    const response = await orExit(session.client.userDelete(request, session.call()));
+    const response = await askCluster(session, 'userDelete', { name });
     session.printer.plain({ type: m.AuthUserDeleteResponse, response, text: `User ${name} deleted`, fields: 'header' });
     return 0;
   },
@@ -92,7 +91,7 @@ export const userGet = defineVerb({
   options: { detail: flag('also show the permissions of each role') },
   async run({ args, values, session }) {
     const name = onlyWord(args, 'user get command requires user name as its argument');
-    const response = await orExit(session.client.userGet(m.AuthUserGetRequest.create({ name }), session.call()));
+    const response = await askCluster(session, 'userGet', { name });
     if (!values.detail) {
       const text = `User: ${name}\n${['Roles:', ...response.roles.map(printableLine)].join(' ')}`;
       session.printer.plain({ type: m.AuthUserGetResponse, response, text });
@@ -101,8 +100,7 @@ export const userGet = defineVerb({
     session.out.write(`User: ${name}\n`);
     for (const role of response.roles) {
       session.out.write('\n');
-      const request = m.AuthRoleGetRequest.create({ role });
-      session.printer.roleGet(role, await orExit(session.client.roleGet(request, session.call())));
+      session.printer.roleGet(role, await askCluster(session, 'roleGet', { role }));
     }
     return 0;
   },
@@ -115,7 +113,7 @@ export const userList = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     if (args.length !== 0) throw badArgs('user list command requires no arguments');
-    const response = await orExit(session.client.userList(m.AuthUserListRequest.create(), session.call()));
+    const response = await askCluster(session, 'userList');
     session.printer.plain({
       type: m.AuthUserListResponse,
       response,
@@ -133,8 +131,7 @@ export const userPasswd = defineVerb({
   async run({ args, values, session }) {
     const name = onlyWord(args, 'user passwd command requires user name as its argument');
     const password = await passwordFor(name, values, session);
-    const request = m.AuthUserChangePasswordRequest.create({ name, password });
-    const response = await orExit(session.client.userChangePassword(request, session.call()));
+    const response = await askCluster(session, 'userChangePassword', { name, password });
     const type = m.AuthUserChangePasswordResponse;
     session.printer.plain({ type, response, text: 'Password updated', fields: 'header' });
     return 0;
@@ -148,8 +145,7 @@ export const userGrantRole = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     const [user, role] = twoWords(args, 'user grant command requires user name and role name as its argument');
-    const request = m.AuthUserGrantRoleRequest.create({ user, role });
-    const response = await orExit(session.client.userGrantRole(request, session.call()));
+    const response = await askCluster(session, 'userGrantRole', { user, role });
     const text = `Role ${role} is granted to user ${user}`;
     session.printer.plain({ type: m.AuthUserGrantRoleResponse, response, text, fields: 'header' });
     return 0;
@@ -163,8 +159,7 @@ export const userRevokeRole = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     const [name, role] = twoWords(args, 'user revoke-role requires user name and role name as its argument');
-    const request = m.AuthUserRevokeRoleRequest.create({ name, role });
-    const response = await orExit(session.client.userRevokeRole(request, session.call()));
+    const response = await askCluster(session, 'userRevokeRole', { name, role });
     const text = `Role ${role} is revoked from user ${name}`;
     session.printer.plain({ type: m.AuthUserRevokeRoleResponse, response, text, fields: 'header' });
     return 0;

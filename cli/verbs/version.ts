@@ -2,8 +2,8 @@
 
 import { readClientTls } from '../../common/tls/client-tls.ts';
 import { versionText } from '../../common/version-text.ts';
-import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
-import { badArgs, orExit } from '../exit-error.ts';
+import { askCluster } from '../cluster-call.ts';
+import { badArgs } from '../exit-error.ts';
 import { recordedLeases } from '../reads/node-read.ts';
 import { hostReleases, memberReleases } from '../releases.ts';
 import { printService } from '../service-output.ts';
@@ -24,8 +24,7 @@ export const version = defineVerb({
 });
 
 async function printReleases(session: Session): Promise<void> {
-  const request = MemberListRequest.create({ linearizable: false });
-  const { members } = await orExit(session.client.memberList(request, session.call()));
+  const { members } = await askCluster(session, 'memberList', { linearizable: false });
   const all = [
     ...(await memberReleases(members, readClientTls(session.global))),
     ...hostReleases(await recordedLeases(session)),
