@@ -10,25 +10,19 @@ import { dropExpired, followOptions, leaseTtl } from '../registry/catalog/regist
 import { siteOptions } from '../registry/sites/site-options.ts';
 import { dockerOptions } from './docker/docker-options.ts';
 import { forwardOptions } from './forward/forward-options.ts';
+import { rowsIn } from './option-rows.ts';
 import { webhookOptions } from './webhooks/webhooks.ts';
 
 const section = 'Agent';
+const { flag, list, text } = rowsIn(section);
 
 export const options = defineOptions({
   ...clientOptions,
-  'config-dir': {
-    kind: 'string',
-    default: '',
-    placeholder: 'DIR',
-    section,
-    help: 'directory of service definitions (*.yaml, *.yml, *.json, *.hcl), reloaded on change and on SIGHUP',
-  },
-  'enable-local-script-checks': {
-    kind: 'boolean',
-    default: false,
-    section,
-    help: 'run the script checks of the files in --config-dir',
-  },
+  'config-dir': text(
+    'DIR',
+    'directory of service definitions (*.yaml, *.yml, *.json, *.hcl), reloaded on change and on SIGHUP',
+  ),
+  'enable-local-script-checks': flag('run the script checks of the files in --config-dir'),
   'http-addr': {
     kind: 'address-list',
     default: '127.0.0.1:8500',
@@ -41,33 +35,18 @@ export const options = defineOptions({
     section,
     help: 'listen addresses for HTTPS, with --cert-file; --http-addr then serves plain HTTP',
   },
-  'http-token-file': {
-    kind: 'string',
-    default: '',
-    placeholder: 'FILE',
-    section,
-    help: 'tokens that the HTTP API accepts, reloaded on change; rollcall token create adds one',
-  },
-  'http-token': {
-    kind: 'string',
-    default: '',
-    placeholder: 'TOKEN',
-    section,
-    help: 'one token with which programs may use the HTTP API; a file or a variable is safer',
-  },
-  'data-dir': {
-    kind: 'string',
-    default: '',
-    placeholder: 'DIR',
-    section,
-    help: 'directory that keeps registrations made over the HTTP API and check states across restarts; without it, they are lost',
-  },
-  'leave-on-terminate': {
-    kind: 'boolean',
-    default: false,
-    section,
-    help: 'deregister on SIGTERM as well as SIGINT; by default, an agent with --data-dir leaves its services registered for --lease-ttl, so that it can restart',
-  },
+  'http-token-file': text(
+    'FILE',
+    'tokens that the HTTP API accepts, reloaded on change; rollcall token create adds one',
+  ),
+  'http-token': text('TOKEN', 'one token with which programs may use the HTTP API; a file or a variable is safer'),
+  'data-dir': text(
+    'DIR',
+    'directory that keeps registrations made over the HTTP API and check states across restarts; without it, they are lost',
+  ),
+  'leave-on-terminate': flag(
+    'deregister on SIGTERM as well as SIGINT; by default, an agent with --data-dir leaves its services registered for --lease-ttl, so that it can restart',
+  ),
   'leave-exit-code': {
     kind: 'integer',
     default: 0,
@@ -84,58 +63,27 @@ export const options = defineOptions({
     section,
     help: 'size limit of all services of this host, and separately of its registrations in the catalog; records above 2KiB may take a quarter',
   },
-  'sessions-end-with-node': {
-    kind: 'boolean',
-    default: false,
-    section,
-    help: "as in Consul, the sessions of this host's programs end when the host fails, also those with a TTL; their locks then pass on after about 20 s",
-  },
+  'sessions-end-with-node': flag(
+    "as in Consul, the sessions of this host's programs end when the host fails, also those with a TTL; their locks then pass on after about 20 s",
+  ),
   'drop-expired': dropExpired(
     'drop the instances of this agent as soon as its lease expires; by default, if a service loses most or all of its instances at once, they stay available while they accept connections',
   ),
-  node: {
-    kind: 'string',
-    default: '',
-    placeholder: 'NAME',
-    section,
-    help: 'name of this node; may have dots (default: the host name up to its first dot)',
-  },
-  'node-id': {
-    kind: 'string',
-    default: '',
-    placeholder: 'UUID',
-    section,
-    help: "id of this node in Consul's API (default: the one that it had in a Consul with a bridge, or a hash of its name)",
-  },
-  region: {
-    kind: 'string',
-    default: '',
-    placeholder: 'NAME',
-    section,
-    help: "region of this host and its instances, for the Locality in Consul's API",
-  },
-  'node-meta': {
-    kind: 'list',
-    default: '',
-    repeatable: true,
-    placeholder: 'NAME=VALUE',
-    section,
-    help: "free-form information about this node, for Consul's ?node-meta=; may be repeated",
-  },
-  advertise: {
-    kind: 'string',
-    default: '',
-    placeholder: 'ADDR',
-    section,
-    help: 'address for services that have none of their own (default: the local address of the route to the cluster)',
-  },
-  'advertise-wan': {
-    kind: 'string',
-    default: '',
-    placeholder: 'ADDR',
-    section,
-    help: 'address that clients in other datacenters get for services without their own (default: --advertise)',
-  },
+  node: text('NAME', 'name of this node; may have dots (default: the host name up to its first dot)'),
+  'node-id': text(
+    'UUID',
+    "id of this node in Consul's API (default: the one that it had in a Consul with a bridge, or a hash of its name)",
+  ),
+  region: text('NAME', "region of this host and its instances, for the Locality in Consul's API"),
+  'node-meta': list('NAME=VALUE', "free-form information about this node, for Consul's ?node-meta=; may be repeated"),
+  advertise: text(
+    'ADDR',
+    'address for services that have none of their own (default: the local address of the route to the cluster)',
+  ),
+  'advertise-wan': text(
+    'ADDR',
+    'address that clients in other datacenters get for services without their own (default: --advertise)',
+  ),
   ...siteOptions,
   ...foreignOptions,
   ...followOptions,

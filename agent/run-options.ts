@@ -5,19 +5,15 @@ import { defineOptions } from '../common/config/option.ts';
 import { defaultAgent } from '../common/consul/own-agent.ts';
 import { dropExpired, leaseTtl } from '../registry/catalog/registry-options.ts';
 import { siteOptions } from '../registry/sites/site-options.ts';
+import { rowsIn } from './option-rows.ts';
 
 const section = 'Service';
 const checks = 'Check';
 const agent = 'Agent';
+const { list, text } = rowsIn(section);
 
 export const options = defineOptions({
-  service: {
-    kind: 'string',
-    default: '',
-    placeholder: 'NAME',
-    section,
-    help: 'name of the service (default: that in package.json, or of the directory)',
-  },
+  service: text('NAME', 'name of the service (default: that in package.json, or of the directory)'),
   port: {
     kind: 'integer',
     default: undefined,
@@ -32,29 +28,12 @@ export const options = defineOptions({
     section,
     help: 'id of this instance (default: <node>-<service>-<port>, or random without --port)',
   },
-  protocol: {
-    kind: 'string',
-    default: '',
-    placeholder: 'NAME',
-    section,
-    help: "tcp, udp, or an application protocol such as http (default: the service's rule, or else tcp)",
-  },
-  tag: {
-    kind: 'list',
-    default: '',
-    repeatable: true,
-    placeholder: 'TAG',
-    section,
-    help: 'tag of the instance; may be repeated',
-  },
-  meta: {
-    kind: 'list',
-    default: '',
-    repeatable: true,
-    placeholder: 'NAME=VALUE',
-    section,
-    help: 'free-form information; may be repeated',
-  },
+  protocol: text(
+    'NAME',
+    "tcp, udp, or an application protocol such as http (default: the service's rule, or else tcp)",
+  ),
+  tag: list('TAG', 'tag of the instance; may be repeated'),
+  meta: list('NAME=VALUE', 'free-form information; may be repeated'),
   weight: {
     kind: 'integer',
     default: 1,
@@ -71,20 +50,11 @@ export const options = defineOptions({
     section,
     help: 'instances with the lowest number are used first',
   },
-  address: {
-    kind: 'string',
-    default: '',
-    placeholder: 'ADDR',
-    section,
-    help: 'address at which clients reach the process (default: the local address of the route to the cluster)',
-  },
-  node: {
-    kind: 'string',
-    default: '',
-    placeholder: 'NAME',
-    section,
-    help: 'name of this node; may have dots (default: the host name up to its first dot)',
-  },
+  address: text(
+    'ADDR',
+    'address at which clients reach the process (default: the local address of the route to the cluster)',
+  ),
+  node: text('NAME', 'name of this node; may have dots (default: the host name up to its first dot)'),
   zone: { ...siteOptions.zone, section, help: 'zone of the instance' },
   check: {
     kind: 'string',

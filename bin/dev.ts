@@ -1,6 +1,7 @@
 // `rollcall dev`, which `npm start` runs: a server and a host in one process, to get started
 // quickly. Each works as it does on its own, with the flags that a user would type.
 
+import { rowsIn } from '../agent/option-rows.ts';
 import { commonOptions } from '../common/config/common-options.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import { defineOptions, type OptionTable, type OptionValues } from '../common/config/option.ts';
@@ -22,38 +23,24 @@ import { allocateYoung } from './young-objects.ts';
 
 const host = '127.0.0.1';
 const section = 'Dev';
+const { text } = rowsIn(section);
 const port = (byDefault: number, help: string) =>
   ({ kind: 'integer', default: byDefault, min: 0, max: 65535, placeholder: 'PORT', section, help }) as const;
 const { 'config-file': _, ...logging } = commonOptions;
 
 export const devOptions = defineOptions({
   'data-dir': {
-    kind: 'string',
+    ...text('DIR', 'directory for everything that is stored; it survives restarts'),
     default: './rollcall-data',
-    placeholder: 'DIR',
-    section,
-    help: 'directory for everything that is stored; it survives restarts',
   },
-  'config-dir': {
-    kind: 'string',
-    default: '',
-    placeholder: 'DIR',
-    section,
-    help: 'directory of service definitions for the agent',
-  },
+  'config-dir': text('DIR', 'directory of service definitions for the agent'),
   'client-port': port(2379, 'port of the server for clients; 0 takes a free one, here and below'),
   'peer-port': port(2380, 'port of the server for other members'),
   'http-port': port(8500, "port of the agent's HTTP API"),
   'dns-port': port(8600, 'port of the DNS responder, UDP and TCP'),
   'proxy-port': port(23790, 'port of the proxy'),
   'services-port': port(0, "the proxy's HTTP port for all services, also usable as http_proxy"),
-  domain: {
-    kind: 'string',
-    default: defaultDomain,
-    placeholder: 'DOMAIN',
-    section,
-    help: 'domain of the DNS names',
-  },
+  domain: { ...text('DOMAIN', 'domain of the DNS names'), default: defaultDomain },
   ...logging,
   // Log lines about every step would hide the ready lines and the guide.
   'log-level': { ...logging['log-level'], default: 'warn' },

@@ -63,5 +63,10 @@ export const flag = (help: string) => ({ kind: 'boolean', default: false, sectio
 export const integerFlag = (help: string) => ({ kind: 'integer', default: 0, section, help }) as const;
 export const textFlag = (byDefault: string, placeholder: string, help: string) =>
   ({ kind: 'string', default: byDefault, placeholder, section, help }) as const;
+/** It may be repeated. */
+export const listFlag = (placeholder: string, help: string) =>
+  ({ kind: 'list', default: '', repeatable: true, placeholder, section, help }) as const;
+export const durationFlag = (byDefault: string, help: string, limits: { minMs?: number; maxMs?: number } = {}) =>
+  ({ kind: 'duration', default: byDefault, ...limits, section, help }) as const;
 
 export const noOptions = defineOptions({});

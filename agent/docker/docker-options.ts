@@ -9,33 +9,22 @@ import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { GuardedContainer } from '../../network/intentions/callers.ts';
 import type { ProblemList } from '../../registry/model/problem-list.ts';
 import type { HostUsage } from '../../registry/usage/host-usage.ts';
+import { rowsIn } from '../option-rows.ts';
 import type { DataFiles } from '../store/data-files.ts';
 import { openContainerMemory } from './container-memory.ts';
 import { type ContainerService, Containers } from './containers.ts';
 import { engineAt } from './engine-socket.ts';
 
 const section = 'Containers';
+const { flag, text } = rowsIn(section);
 
 export const dockerOptions = defineOptions({
-  docker: {
-    kind: 'string',
-    default: '',
-    placeholder: 'URL',
-    section,
-    help: 'register the containers of a Docker or Podman engine, for example unix:///var/run/docker.sock; access to this socket is equivalent to root',
-  },
-  'docker-internal': {
-    kind: 'boolean',
-    default: false,
-    section,
-    help: 'register the addresses and ports in the container network instead of the published ports',
-  },
-  'docker-explicit': {
-    kind: 'boolean',
-    default: false,
-    section,
-    help: 'register only containers that have a SERVICE_NAME',
-  },
+  docker: text(
+    'URL',
+    'register the containers of a Docker or Podman engine, for example unix:///var/run/docker.sock; access to this socket is equivalent to root',
+  ),
+  'docker-internal': flag('register the addresses and ports in the container network instead of the published ports'),
+  'docker-explicit': flag('register only containers that have a SERVICE_NAME'),
 });
 
 type Values = OptionValues<typeof dockerOptions>;

@@ -15,20 +15,13 @@ import { askCluster } from '../cluster-call.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
 import type { Session } from '../session.ts';
-import { textFlag } from '../verb.ts';
+import { durationFlag, textFlag } from '../verb.ts';
 
 const nameCharsMax = 64;
 
 export const linkOptions = {
   url: textFlag('', 'URL', 'where browsers reach the core nodes; default: the client URL of one of them'),
-  ttl: {
-    kind: 'duration',
-    default: '15m',
-    minMs: 1_000,
-    maxMs: 7 * 86_400_000,
-    section: 'Flags',
-    help: 'how long the link is valid',
-  },
+  ttl: durationFlag('15m', 'how long the link is valid', { minMs: 1_000, maxMs: 7 * 86_400_000 }),
 } as const;
 
 /** `argument` is how the command has got the name. */

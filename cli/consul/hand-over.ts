@@ -11,7 +11,7 @@ import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
 import { readAclState } from '../reads/acl-read.ts';
 import { usageError } from '../service-arguments.ts';
-import { textFlag } from '../verb.ts';
+import { durationFlag, textFlag } from '../verb.ts';
 import { readBridgeState } from './bridge-state.ts';
 import { missedRules, missedRulesAdvice } from './exported-rights.ts';
 import { readHost } from './host-read.ts';
@@ -34,14 +34,7 @@ export const handOver = defineMode({
     "host's instances twice. It exits with 1 if the two agents differ in their services, addresses, ports or health.",
   options: {
     'hand-over': textFlag('', 'NODE', 'the name of the host in both registries'),
-    timeout: {
-      kind: 'duration',
-      default: '30s',
-      minMs: 0,
-      maxMs: 300_000,
-      section: 'Flags',
-      help: 'how long to wait for the copies',
-    },
+    timeout: durationFlag('30s', 'how long to wait for the copies', { minMs: 0, maxMs: 300_000 }),
   },
   async run(bridge, { handOver: host, timeout }) {
     if (host === '') throw usageError('--hand-over needs the name of a node');

@@ -5,7 +5,7 @@ import { intentionModes } from '../../registry/model/intention.ts';
 import { entriesOf } from '../../registry/model/intention-change.ts';
 import { listed } from '../format/columns.ts';
 import { usageError } from '../service-arguments.ts';
-import { defineVerb, flag } from '../verb.ts';
+import { defineVerb, durationFlag, flag } from '../verb.ts';
 import { confirmChange } from './confirmation.ts';
 import { enforce } from './enforce.ts';
 import { stillPassingNotes, unfilteredNotes } from './entry-notes.ts';
@@ -26,12 +26,7 @@ import {
   withRightsAdvice,
 } from './intention-record.ts';
 
-const timeout = {
-  kind: 'duration',
-  default: '10s',
-  section: 'Flags',
-  help: 'how long to wait for the hosts to confirm',
-} as const;
+const timeout = durationFlag('10s', 'how long to wait for the hosts to confirm');
 const waiting = 'Exits with 1 if a host does not confirm the change in time; the change is stored nevertheless.';
 
 export const intentionAllow = defineVerb({

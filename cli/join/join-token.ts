@@ -15,7 +15,7 @@ import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, flag, integerFlag, noOptions, textFlag } from '../verb.ts';
+import { defineVerb, durationFlag, flag, integerFlag, noOptions, textFlag } from '../verb.ts';
 import { joinStore, readJoinRecords, readMembers } from './cluster-records.ts';
 
 /** For so long, a machine with a dead token is told that it has expired or was revoked. */
@@ -35,13 +35,7 @@ export const joinTokenCreate = defineVerb({
     sync: textFlag('', 'NAME', 'the token is only for the sync with this --cluster-name'),
     reader: flag('the token lets another datacenter read the registry, with "rollcall datacenter add --join"'),
     ephemeral: flag('remove its hosts when they leave, or have been away for --forget-after'),
-    'forget-after': {
-      kind: 'duration',
-      default: '2m',
-      minMs: 10_000,
-      section: 'Flags',
-      help: 'with --ephemeral: how long a host may be away',
-    },
+    'forget-after': durationFlag('2m', 'with --ephemeral: how long a host may be away', { minMs: 10_000 }),
     services: {
       kind: 'list',
       default: undefined,

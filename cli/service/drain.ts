@@ -22,7 +22,7 @@ import { readRegistry, readRows } from '../reads/registry-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
-import { defineVerb, flag } from '../verb.ts';
+import { defineVerb, durationFlag, flag } from '../verb.ts';
 import { type MarkChange, type Marked, markDrained, markNode, readMarks } from './drain-marks.ts';
 import type { OpenKind } from './drain-wait.ts';
 import { awaitDrain, openText } from './drain-wait.ts';
@@ -34,14 +34,10 @@ const options = {
   undo: flag('return the instance again'),
   connections: flag('also wait for idle connections of routes, virtual addresses, tunnels and WebSockets'),
   'requests-only': flag('wait for no connection, even if its client seems to wait for an answer'),
-  timeout: {
-    kind: 'duration',
-    default: '30s',
+  timeout: durationFlag('30s', 'how long to wait for DNS responders, proxies and their requests', {
     minMs: 0,
     maxMs: 3_600_000,
-    section: 'Flags',
-    help: 'how long to wait for DNS responders, proxies and their requests',
-  },
+  }),
 } as const;
 
 const details =

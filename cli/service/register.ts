@@ -31,11 +31,10 @@ import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { hex16, parseInt64 } from '../format/go-number.ts';
 import { serviceNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, flag, textFlag } from '../verb.ts';
+import { defineVerb, flag, listFlag, textFlag } from '../verb.ts';
 import { placeOf } from './place.ts';
 
 const section = 'Flags';
-const list = { kind: 'list', default: '', repeatable: true, section } as const;
 
 const registerOptions = {
   port: {
@@ -50,8 +49,8 @@ const registerOptions = {
   address: textFlag('', 'ADDR', 'address of the instance (default: the one that this host uses to reach the cluster)'),
   node: textFlag('', 'NAME', 'node that it runs on (default: the host name up to its first dot)'),
   protocol: textFlag('', 'NAME', "tcp, udp, or an application protocol (default: the service's rule, or else tcp)"),
-  tag: { ...list, placeholder: 'TAG', help: 'tag of the instance; may be repeated' },
-  meta: { ...list, placeholder: 'NAME=VALUE', help: 'free-form information; may be repeated' },
+  tag: listFlag('TAG', 'tag of the instance; may be repeated'),
+  meta: listFlag('NAME=VALUE', 'free-form information; may be repeated'),
   weight: { kind: 'integer', default: 1, min: 0, max: 65535, section, help: 'weight in SRV records' },
   priority: { kind: 'integer', default: 1, min: 0, max: 65535, section, help: 'priority in SRV records' },
   ttl: { ...leaseTtl, section, help: 'how long the registration stays if this process is killed' },

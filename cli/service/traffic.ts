@@ -17,7 +17,7 @@ import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { placeInstances } from '../sites/placed-instances.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
-import { defineVerb } from '../verb.ts';
+import { defineVerb, durationFlag } from '../verb.ts';
 import { readAnySpelling } from './all-layouts.ts';
 import { similarServices } from './known-names.ts';
 import { sharesTable, trafficShares } from './traffic-shares.ts';
@@ -33,14 +33,10 @@ export const serviceTraffic = defineVerb({
   summary: 'shows requests a second, errors and latency for each instance of a service, as all proxies see them',
   details: 'Prints the last ten seconds again and again, until it is interrupted. Only proxied traffic is seen.',
   options: {
-    duration: {
-      kind: 'duration',
-      default: '0s',
+    duration: durationFlag('0s', 'print one table for about this time, and end; proxies report every 2 s', {
       minMs: 0,
       maxMs: 86_400_000,
-      section: 'Flags',
-      help: 'print one table for about this time, and end; proxies report every 2 s',
-    },
+    }),
   },
   async run({ args, values, session }) {
     const service = serviceNameOf(args, 'service traffic');

@@ -10,7 +10,7 @@ import { ExitError, exitCodes } from '../exit-error.ts';
 import { readShutOutHosts, type ShutOutHosts, shutOutText } from '../reads/admission-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, textFlag } from '../verb.ts';
+import { defineVerb, durationFlag, textFlag } from '../verb.ts';
 import { readAllLayouts } from './all-layouts.ts';
 import { serviceHint } from './known-names.ts';
 import { placeOf } from './place.ts';
@@ -28,7 +28,7 @@ export const serviceWait = defineVerb({
   options: {
     count: { kind: 'integer', default: 1, min: 1, max: 1_000_000, section, help: 'how many must be available' },
     tag: textFlag('', 'TAG', 'only instances with this tag'),
-    timeout: { kind: 'duration', default: '1m', minMs: 0, maxMs: 86_400_000, section, help: 'how long to wait' },
+    timeout: durationFlag('1m', 'how long to wait', { minMs: 0, maxMs: 86_400_000 }),
   },
   async run({ args, values: { count, tag, timeout }, session }) {
     const [service, id, ...more] = args;

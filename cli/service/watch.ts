@@ -11,14 +11,13 @@ import { type CommandEnvironment, startCommand } from '../child-command.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, textFlag } from '../verb.ts';
+import { defineVerb, durationFlag, textFlag } from '../verb.ts';
 import { followChanges, followErrors } from './change-stream.ts';
 import { DecidedEntries } from './decided-entries.ts';
 import { entryRow } from './entry-text.ts';
 
 /** Between SIGTERM and SIGKILL for a command that takes too long. */
 const killAfterMs = 5_000;
-const section = 'Flags';
 
 export const serviceWatch = defineVerb({
   name: 'service watch',
@@ -30,14 +29,7 @@ export const serviceWatch = defineVerb({
   ].join('\n'),
   options: {
     on: textFlag('', 'WORD,…', `only these events or statuses: ${entryWords.join(', ')}`),
-    timeout: {
-      kind: 'duration',
-      default: '1m',
-      minMs: 100,
-      maxMs: 86_400_000,
-      section,
-      help: 'how long a command may take before it is ended',
-    },
+    timeout: durationFlag('1m', 'how long a command may take before it is ended', { minMs: 100, maxMs: 86_400_000 }),
   },
   async run({ args, afterDashes, values, session }) {
     const command = afterDashes ?? [];

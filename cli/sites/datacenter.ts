@@ -25,7 +25,7 @@ import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, flag, noOptions, textFlag } from '../verb.ts';
+import { defineVerb, flag, listFlag, noOptions, textFlag } from '../verb.ts';
 import { inRemote, linkProblem, readClusterId } from './remote-session.ts';
 import { anyAgent, ownDatacenter, readRouting } from './routing-read.ts';
 
@@ -43,14 +43,7 @@ export const datacenterAdd = defineVerb({
   options: {
     join: textFlag('', 'TOKEN', 'a token of "rollcall join-token create --reader" in that datacenter'),
     'join-file': textFlag('', 'FILE', 'file that begins with the token of --join'),
-    urls: {
-      kind: 'list',
-      default: '',
-      repeatable: true,
-      placeholder: 'URL,…',
-      section: 'Flags',
-      help: 'client URLs of its core nodes, or of proxies in front of them',
-    },
+    urls: listFlag('URL,…', 'client URLs of its core nodes, or of proxies in front of them'),
     'lan-addresses': flag('use the own addresses of its instances, although they have WAN addresses'),
   },
   async run({ args, values, session }) {

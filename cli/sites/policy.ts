@@ -17,7 +17,7 @@ import { ExitError, exitCodes } from '../exit-error.ts';
 import { serviceOrAllOf, usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, flag } from '../verb.ts';
+import { defineVerb, flag, listFlag } from '../verb.ts';
 import { ownDatacenter, readRouting, readServiceRouting } from './routing-read.ts';
 
 const section = 'Flags';
@@ -32,14 +32,7 @@ const options = {
     section,
     help: 'how many passing instances are enough for a zone or a datacenter',
   },
-  failover: {
-    kind: 'list',
-    default: '',
-    repeatable: true,
-    placeholder: 'DATACENTER,…',
-    section,
-    help: 'where clients go if this datacenter has not enough, the nearest first',
-  },
+  failover: listFlag('DATACENTER,…', 'where clients go if this datacenter has not enough, the nearest first'),
   'failback-after': {
     kind: 'duration',
     default: formatDuration(policyDefaults.failbackMs),

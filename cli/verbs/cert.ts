@@ -12,7 +12,7 @@ import {
   requestOf,
 } from '../certificates/certificate-directory.ts';
 import { badArgs } from '../exit-error.ts';
-import { defineVerb, flag, integerFlag, textFlag } from '../verb.ts';
+import { defineVerb, flag, integerFlag, listFlag, textFlag } from '../verb.ts';
 
 const dayMs = 86_400_000;
 const directoryFlag = textFlag('certs', 'DIR', 'directory of the certificates');
@@ -34,14 +34,7 @@ export const certCreate = defineVerb({
     'directory with ca.pem, cert.pem and key.pem. Called again, the command adds to the same CA.',
   options: {
     dir: directoryFlag,
-    client: {
-      kind: 'list',
-      default: '',
-      repeatable: true,
-      placeholder: 'NAME,…',
-      section: 'Flags',
-      help: 'clients that get a certificate with this common name',
-    },
+    client: listFlag('NAME,…', 'clients that get a certificate with this common name'),
     replace: flag('give names that exist a new certificate and key, for example for other addresses'),
     days: { ...integerFlag('how long the certificates are valid'), default: 365, min: 1, max: 3650 },
     'ca-days': { ...integerFlag('how long the CA is valid'), default: 3650, min: 1, max: 36_500 },

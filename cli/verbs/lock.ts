@@ -11,7 +11,7 @@ import { acquireLock, type HeldLock } from '../concurrency/mutex.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import type { Session } from '../session.ts';
-import { defineVerb } from '../verb.ts';
+import { defineVerb, durationFlag } from '../verb.ts';
 
 const ttl = {
   kind: 'integer',
@@ -20,12 +20,7 @@ const ttl = {
   help: 'seconds until the lock of a dead holder is released',
 } as const;
 
-const grace = {
-  kind: 'duration',
-  default: '5s',
-  section: 'Flags',
-  help: 'time between SIGTERM and SIGKILL for a command that has lost its lock',
-} as const;
+const grace = durationFlag('5s', 'time between SIGTERM and SIGKILL for a command that has lost its lock');
 
 export const lock = defineVerb({
   name: 'lock',

@@ -22,7 +22,7 @@ import { quoted } from '../../registry/model/dns-label.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, flag, textFlag, type Verb } from '../verb.ts';
+import { defineVerb, flag, listFlag, textFlag, type Verb } from '../verb.ts';
 
 /** The user of the package's unit. */
 const packageUser = 'rollcall';
@@ -51,14 +51,7 @@ export const virtualSetup: Verb = {
       'The variables ROLLCALL_VIRTUAL_RANGE and ROLLCALL_VIRTUAL_INTERFACES count where a flag is missing.',
     options: {
       range: textFlag('', 'RANGE', 'IPv4 addresses that nothing else on your network uses, such as 198.18.0.0/16'),
-      interface: {
-        kind: 'list',
-        default: '',
-        repeatable: true,
-        placeholder: 'NAME,…',
-        section: 'Flags',
-        help: 'also serve the containers behind these interfaces: docker0, br-*',
-      },
+      interface: listFlag('NAME,…', 'also serve the containers behind these interfaces: docker0, br-*'),
       'host-user': textFlag(
         '',
         'USER',
