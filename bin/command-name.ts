@@ -2,6 +2,7 @@
 
 import { realpathSync } from 'node:fs';
 import { basename, delimiter, dirname, join, relative } from 'node:path';
+import { attempt } from '../access/attempt.ts';
 
 export interface Call {
   /** The script that Node.js runs: `process.argv[1]`. */
@@ -28,9 +29,5 @@ export function commandName({ script, directory, env }: Call): string {
 }
 
 function realPath(path: string): string | undefined {
-  try {
-    return realpathSync(path);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => realpathSync(path));
 }

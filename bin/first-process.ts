@@ -6,6 +6,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
+import { attempt } from '../access/attempt.ts';
 
 /** Delay between SIGCHLD and reading the process table, and between two readings. */
 const lookAfterMs = 200;
@@ -74,9 +75,5 @@ function zombieChildren(): string[] {
 
 /** Empty if the process no longer exists. */
 function statusLine(pid: string): string {
-  try {
-    return readFileSync(`/proc/${pid}/stat`, 'latin1');
-  } catch {
-    return '';
-  }
+  return attempt(() => readFileSync(`/proc/${pid}/stat`, 'latin1')) ?? '';
 }

@@ -2,6 +2,7 @@
 // signals and the exit code. Without endpoints, it uses the cluster of the host, like the client
 // commands, or on a secured host its agent. The host's settings never keep the command from running.
 
+import { attempt } from '../access/attempt.ts';
 import type { HostSecurity, WayEvidence } from '../agent/exec/choose-way.ts';
 import { type ClusterValues, hostSettingsPath, withHostSettings } from '../cli/host-settings.ts';
 import type { Origin } from '../common/config/assignment.ts';
@@ -91,23 +92,12 @@ function hostSecurity(
   env: Readonly<NodeJS.Dict<string>>,
   readFile: (path: string) => string,
 ): HostSecurity {
-  const variablesOf = (path: string): NodeJS.Dict<string> => {
-    try {
-      return readEnvironmentFile(readFile(path)).variables;
-    } catch {
-      return {};
-    }
-  };
+  const variablesOf = (path: string): NodeJS.Dict<string> =>
+    attempt(() => readEnvironmentFile(readFile(path)).variables) ?? {};
   const sources = [env, ...unitFiles.map(variablesOf)];
   const joins = (variables: NodeJS.Dict<string>): boolean =>
     Object.entries(variables).some(([name, value]) => value && /^ROLLCALL_(HOST_)?JOIN(_FILE)?$/.test(name));
-  const hasJoined = (): boolean => {
-    try {
-      return readFile(joinedMark) === '';
-    } catch {
-      return false;
-    }
-  };
+  const hasJoined = (): boolean => attempt(() => readFile(joinedMark)) === '';
   if (denied === 'certificates' || sources.some(joins) || hasJoined() || hasGuardPlan()) return 'secured';
   return denied === 'settings' || sources.some((variables) => variables.ROLLCALL_USER) ? 'unsure' : 'open';
 }

@@ -4,6 +4,7 @@
 
 import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { attempt } from '../access/attempt.ts';
 import { readEnvironmentFile } from '../common/files/environment-file.ts';
 
 const packageData = '/var/lib/rollcall';
@@ -68,9 +69,5 @@ function runningServers(): string[] {
 
 /** The file may be missing or closed to this user, and a process may end at any time. */
 function orNothing<T>(find: () => T[]): T[] {
-  try {
-    return find();
-  } catch {
-    return [];
-  }
+  return attempt(find) ?? [];
 }

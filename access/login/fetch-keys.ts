@@ -6,7 +6,8 @@ import { sendRequest } from '../../common/http/send-request.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import { type ClientTls, pemTls, publicTls } from '../../common/tls/client-tls.ts';
-import { attempt, type IssuerPlace, keyProblem } from './jwt-settings.ts';
+import { attempt } from '../attempt.ts';
+import { type IssuerPlace, keyProblem } from './jwt-settings.ts';
 import { shownClaim } from './login-refusal.ts';
 
 /** For all requests of one fetch together. */

@@ -4,6 +4,7 @@
 import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { JsonFields } from '../../common/consul/json-fields.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
+import { attempt } from '../attempt.ts';
 
 /** All are asymmetric, so a public key can never serve as a secret. */
 export const signingAlgorithms: readonly string[] = [
@@ -135,13 +136,4 @@ function leewayIn(fields: JsonFields, name: string, defaultSeconds: number): num
 export function durationOf(value: unknown = 0): number | undefined {
   if (typeof value === 'string') return parseDuration(value || '0', 'ns');
   return typeof value === 'number' && Number.isFinite(value) ? value / 1e6 : undefined;
-}
-
-/** Undefined if the text that `parse` reads is not valid. */
-export function attempt<T>(parse: () => T): T | undefined {
-  try {
-    return parse();
-  } catch {
-    return undefined;
-  }
 }

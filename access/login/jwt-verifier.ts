@@ -6,10 +6,11 @@ import { decodeProtectedHeader } from 'jose/decode/protected_header';
 import { compactVerify } from 'jose/jws/compact/verify';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
+import { attempt } from '../attempt.ts';
 import { type Claims, checkClaims } from './check-claims.ts';
 import type { FetchKeys } from './fetch-keys.ts';
 import { firstResult, IssuerKeys } from './issuer-keys.ts';
-import { attempt, type JwtSettings } from './jwt-settings.ts';
+import type { JwtSettings } from './jwt-settings.ts';
 import { LoginRefusal, shownClaim } from './login-refusal.ts';
 
 export const jwtCharsMax = 32 * 1024;

@@ -1,6 +1,7 @@
 // Decides which parts of an HTTP check may be secret, and keeps them out of the texts that others
 // read. Servers like to repeat in their errors what they were sent. Pure.
 
+import { attempt } from '../../access/attempt.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
 import { plainHeaders } from '../../registry/model/hold-terms.ts';
 
@@ -66,9 +67,5 @@ function isToken(segment: string): boolean {
 }
 
 function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+  return attempt(() => decodeURIComponent(text)) ?? text;
 }

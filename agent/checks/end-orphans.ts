@@ -4,6 +4,7 @@
 // the normal end of a check.
 
 import { readFileSync, readlinkSync } from 'node:fs';
+import { attempt } from '../../access/attempt.ts';
 import { markedProcesses } from '../../common/host/marked-processes.ts';
 
 /** Has the result of `ownProcess`. */
@@ -56,12 +57,8 @@ function startOf(pid: number): string {
 
 /** Empty if the process does not exist. */
 function statOf(pid: number): readonly string[] {
-  try {
-    const text = readFileSync(`/proc/${pid}/stat`, 'latin1');
-    return text.slice(text.lastIndexOf(')') + 2).split(' ');
-  } catch {
-    return [];
-  }
+  const text = attempt(() => readFileSync(`/proc/${pid}/stat`, 'latin1'));
+  return text === undefined ? [] : text.slice(text.lastIndexOf(')') + 2).split(' ');
 }
 
 function namespace(): string {
@@ -74,9 +71,5 @@ function writesToAgent(pid: number): boolean {
 }
 
 function linkOf(path: string): string {
-  try {
-    return readlinkSync(path);
-  } catch {
-    return '';
-  }
+  return attempt(() => readlinkSync(path)) ?? '';
 }

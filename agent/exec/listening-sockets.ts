@@ -3,6 +3,7 @@
 // socket.
 
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { attempt } from '../../access/attempt.ts';
 import { socketTableAddress } from '../../common/host/address-octets.ts';
 import { type Mark, markedProcesses } from '../../common/host/marked-processes.ts';
 
@@ -58,13 +59,7 @@ function socketsSeenBy(pid: number | undefined): Map<string, Place> {
 }
 
 function readTable(pid: number, name: 'tcp' | 'tcp6'): readonly (readonly [inode: string, place: Place])[] {
-  let text: string;
-  try {
-    text = readFileSync(`/proc/${pid}/net/${name}`, 'utf8');
-  } catch {
-    return [];
-  }
-  return parseSocketTable(text);
+  return parseSocketTable(attempt(() => readFileSync(`/proc/${pid}/net/${name}`, 'utf8')) ?? '');
 }
 
 /** Returns the listening sockets in the format of /proc/net/tcp and tcp6. */
@@ -83,25 +78,14 @@ export function parseSocketTable(text: string): readonly (readonly [inode: strin
 
 function socketInodes(pid: number): readonly string[] {
   const directory = `/proc/${pid}/fd`;
-  try {
-    return readdirSync(directory).flatMap((fd) => {
-      try {
-        return /^socket:\[(\d+)\]$/.exec(readlinkSync(`${directory}/${fd}`))?.[1] ?? [];
-      } catch {
-        return [];
-      }
-    });
-  } catch {
-    return [];
-  }
+  const links = (attempt(() => readdirSync(directory)) ?? []).map((fd) =>
+    attempt(() => readlinkSync(`${directory}/${fd}`)),
+  );
+  return links.flatMap((link = '') => /^socket:\[(\d+)\]$/.exec(link)?.[1] ?? []);
 }
 
 function commandLine(pid: number): string {
-  try {
-    return readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ');
-  } catch {
-    return '';
-  }
+  return attempt(() => readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ')) ?? '';
 }
 
 /** The pattern counts only after the first occurrence of the word. */

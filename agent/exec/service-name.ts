@@ -3,6 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { attempt } from '../../access/attempt.ts';
 import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 
 export interface FoundName {
@@ -20,13 +21,9 @@ export function findServiceName(directory: string): FoundName | undefined {
 }
 
 function packageName(path: string): string {
-  try {
-    const { name } = JSON.parse(readFileSync(path, 'utf8')) as { readonly name?: unknown };
-    // `@shop/web` -> `web`
-    return typeof name === 'string' ? (name.split('/').at(-1) ?? '') : '';
-  } catch {
-    return '';
-  }
+  const name: unknown = attempt(() => JSON.parse(readFileSync(path, 'utf8')).name);
+  // `@shop/web` -> `web`
+  return typeof name === 'string' ? (name.split('/').at(-1) ?? '') : '';
 }
 
 function asLabel(text: string): string {
