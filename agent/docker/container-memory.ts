@@ -2,7 +2,7 @@
 // restart at the same time, as in an upgrade of both.
 
 import type { Logger } from '../../common/log.ts';
-import type { DataFiles } from '../store/data-files.ts';
+import { type DataFiles, parseSaved } from '../store/data-files.ts';
 import type { InspectedContainer } from './inspected-container.ts';
 
 export interface ContainerMemory {
@@ -16,7 +16,7 @@ const fileName = 'containers.json';
 export async function openContainerMemory(files: DataFiles, log: Logger): Promise<ContainerMemory> {
   let saved = (await files.read(fileName)) ?? '[]';
   return {
-    last: readContainers(saved, log),
+    last: parseSaved(saved, log, 'cannot read the saved containers; waiting for the engine', readContainers) ?? [],
     save(containers) {
       const text = JSON.stringify(containers.map(withoutOutput));
       if (text !== saved) void files.write(fileName, text);
@@ -30,12 +30,6 @@ function withoutOutput({ health, variables, ...container }: InspectedContainer) 
   return { ...container, variables: [...variables], health: health && { ...health, output: '' } };
 }
 
-function readContainers(text: string, log: Logger): readonly InspectedContainer[] {
-  try {
-    const containers = JSON.parse(text) as readonly ReturnType<typeof withoutOutput>[];
-    return containers.map(({ variables, ...rest }) => ({ ...rest, variables: new Map(variables) }));
-  } catch (error) {
-    log.warn('cannot read the saved containers; waiting for the engine', { error: String(error) });
-    return [];
-  }
+function readContainers(containers: readonly ReturnType<typeof withoutOutput>[]): readonly InspectedContainer[] {
+  return containers.map(({ variables, ...rest }) => ({ ...rest, variables: new Map(variables) }));
 }

@@ -7,7 +7,6 @@
 // A change is saved at once, and the next one after a pause that grows with the file: a thousand
 // checks that report every second cause about one save per second.
 
-import type { Logger } from '../../common/log.ts';
 import { type DataHome, msSince, type SavedTime, timeToSave } from '../../common/runtime/data-home.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
@@ -22,10 +21,11 @@ import {
   type RememberedService,
   type RememberedStates,
 } from '../checks/check-memory.ts';
-import type { DataFiles } from './data-files.ts';
+import { type DataFiles, parseSaved } from './data-files.ts';
 import { entryKey } from './registration-store.ts';
 
 const fileName = 'checks.json';
+const damaged = 'cannot read the saved check states; checks start from scratch';
 const savePauseMinMs = 200;
 /** Limit for the average write rate. */
 const savedBytesPerSecond = 200_000;
@@ -77,7 +77,7 @@ export interface CheckStatesOptions extends TaskEnvironment {
 }
 
 export async function openCheckStates(options: CheckStatesOptions): Promise<CheckStates> {
-  return new StatesFile(options, readStates(await options.files.read(fileName), options.log));
+  return new StatesFile(options, parseSaved(await options.files.read(fileName), options.log, damaged, readStates));
 }
 
 class StatesFile implements CheckStates {
@@ -162,17 +162,10 @@ function absenceSince(last: SavedStates | undefined, { clock, home }: CheckState
   return { ms: msSince(last, home, clock), rebooted: last.home !== home.id, hasLeft: last.hasLeft === true };
 }
 
-function readStates(text: string | undefined, log: Logger): SavedStates | undefined {
-  if (text === undefined) return undefined;
-  try {
-    const states = JSON.parse(text) as SavedStates;
-    if (![states.wallMs, states.uptimeMs].every(Number.isFinite)) throw new Error('it does not say when it was saved');
-    const services = (states.services ?? []).filter(({ since }) => Number.isSafeInteger(since));
-    return { ...states, checks: states.checks.filter(({ memory }) => isUsable(memory)), services };
-  } catch (error) {
-    log.warn('cannot read the saved check states; checks start from scratch', { error: String(error) });
-    return undefined;
-  }
+function readStates(states: SavedStates): SavedStates {
+  if (![states.wallMs, states.uptimeMs].every(Number.isFinite)) throw new Error('it does not say when it was saved');
+  const services = (states.services ?? []).filter(({ since }) => Number.isSafeInteger(since));
+  return { ...states, checks: states.checks.filter(({ memory }) => isUsable(memory)), services };
 }
 
 /** A damaged name of a field leaves the file valid JSON. */

@@ -5,16 +5,17 @@
 import type { ClusterMemory, RememberedCluster } from '../../common/client/cluster-tracker.ts';
 import { parseEndpoints } from '../../common/client/endpoint-address.ts';
 import type { Logger } from '../../common/log.ts';
-import type { DataFiles } from './data-files.ts';
+import { type DataFiles, parseSaved } from './data-files.ts';
 
 /** Explains the file to operators who open it. */
 const about = 'written by the agent; remove this file to make it forget the cluster';
 
 const fileName = 'cluster.json';
+const damaged = 'cannot read the saved endpoints of the cluster; ignoring them';
 
 export async function openClusterMemory(files: DataFiles, log: Logger): Promise<ClusterMemory> {
   return {
-    last: readMemory(await files.read(fileName), log),
+    last: parseSaved(await files.read(fileName), log, damaged, readMemory),
     save({ configured, clusterId, endpoints }) {
       const memory = { about, clusterId: clusterId.toString(16), endpoints, configured };
       void files.write(fileName, `${JSON.stringify(memory, null, 2)}\n`);
@@ -22,19 +23,12 @@ export async function openClusterMemory(files: DataFiles, log: Logger): Promise<
   };
 }
 
-function readMemory(text: string | undefined, log: Logger): RememberedCluster | undefined {
-  if (text === undefined) return undefined;
-  try {
-    const { clusterId, endpoints, configured } = JSON.parse(text) as Record<string, unknown>;
-    if (typeof clusterId !== 'string' || !areStrings(endpoints) || !areStrings(configured)) {
-      throw new Error('it lacks clusterId, endpoints or configured');
-    }
-    if (endpoints.length > 0) parseEndpoints(endpoints);
-    return { clusterId: BigInt(`0x${clusterId}`), endpoints, configured };
-  } catch (error) {
-    log.warn('cannot read the saved endpoints of the cluster; ignoring them', { error: String(error) });
-    return undefined;
+function readMemory({ clusterId, endpoints, configured }: Record<string, unknown>): RememberedCluster {
+  if (typeof clusterId !== 'string' || !areStrings(endpoints) || !areStrings(configured)) {
+    throw new Error('it lacks clusterId, endpoints or configured');
   }
+  if (endpoints.length > 0) parseEndpoints(endpoints);
+  return { clusterId: BigInt(`0x${clusterId}`), endpoints, configured };
 }
 
 function areStrings(value: unknown): value is readonly string[] {

@@ -3,6 +3,7 @@
 // owner or a read-only file system removes no service.
 
 import { join } from 'node:path';
+import type { Logger } from '../../common/log.ts';
 import type { Disk } from '../../common/runtime/disk.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
@@ -147,6 +148,24 @@ export class DataFiles {
     if (!this.#troubles.delete(name)) return;
     this.#options.log.info('a file of --data-dir works again', { path: this.pathOf(name) });
     this.onProblems();
+  }
+}
+
+/**
+ * Converts the JSON in a file that the agent can do without. Undefined if there is no text, and with the
+ * warning if it is not JSON or `convert` throws.
+ */
+export function parseSaved<Stored, T>(
+  text: string | undefined,
+  log: Logger,
+  warning: string,
+  convert: (stored: Stored) => T,
+): T | undefined {
+  try {
+    return text === undefined ? undefined : convert(JSON.parse(text) as Stored);
+  } catch (error) {
+    log.warn(warning, { error: String(error) });
+    return undefined;
   }
 }
 

@@ -7,7 +7,7 @@
 
 import type { Logger } from '../../common/log.ts';
 import type { FileVersions } from '../definitions/definition-files.ts';
-import type { DataFiles } from './data-files.ts';
+import { type DataFiles, parseSaved } from './data-files.ts';
 
 /** Limit for all texts together; further files are not kept. */
 const keptLengthMax = 16 * 1024 * 1024;
@@ -26,7 +26,7 @@ const fileName = 'definitions.json';
 export async function openFileVersions(files: DataFiles, log: Logger): Promise<FileVersionStore> {
   let saved = (await files.read(fileName)) ?? '{}';
   return {
-    last: readVersions(saved, log),
+    last: parseSaved(saved, log, 'cannot read the saved versions of the definition files', readVersions) ?? new Map(),
     save(versions) {
       const text = JSON.stringify(textsOf(versions));
       if (text !== saved) void files.write(fileName, text);
@@ -47,17 +47,13 @@ function textsOf(versions: ReadonlyMap<string, FileVersions>): Readonly<Record<s
   return texts;
 }
 
-function readVersions(text: string, log: Logger): ReadonlyMap<string, FileVersions> {
+function readVersions(texts: Record<string, unknown>): ReadonlyMap<string, FileVersions> {
   const versions = new Map<string, FileVersions>();
-  try {
-    for (const [key, content] of Object.entries(JSON.parse(text) as Record<string, unknown>)) {
-      if (typeof content !== 'string') continue;
-      const [name = '', number] = key.split('/');
-      const { later = [], ...known } = versions.get(name) ?? {};
-      versions.set(name, number === undefined ? { good: content, later } : { ...known, later: [...later, content] });
-    }
-  } catch (error) {
-    log.warn('cannot read the saved versions of the definition files', { error: String(error) });
+  for (const [key, content] of Object.entries(texts)) {
+    if (typeof content !== 'string') continue;
+    const [name = '', number] = key.split('/');
+    const { later = [], ...known } = versions.get(name) ?? {};
+    versions.set(name, number === undefined ? { good: content, later } : { ...known, later: [...later, content] });
   }
   return versions;
 }

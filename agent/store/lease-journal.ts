@@ -8,9 +8,10 @@
 import type { Logger } from '../../common/log.ts';
 import type { DataHome } from '../../common/runtime/data-home.ts';
 import type { LeaseEntry, LeaseJournal } from '../../registry/publish/retired-leases.ts';
-import type { DataFiles } from './data-files.ts';
+import { type DataFiles, parseSaved } from './data-files.ts';
 
 const fileName = 'leases.json';
+const damaged = 'cannot read the lease journal; ignoring it';
 
 interface Owner {
   readonly home: DataHome;
@@ -19,7 +20,7 @@ interface Owner {
 
 export async function openLeaseJournal(files: DataFiles, owner: Owner, log: Logger): Promise<LeaseJournal> {
   return {
-    last: readEntry(await files.read(fileName), owner, log),
+    last: parseSaved(await files.read(fileName), log, damaged, (stored: StoredEntry) => readEntry(stored, owner)),
     save: ({ clusterId, formerIds = [], leaseIds }) =>
       files.write(
         fileName,
@@ -33,24 +34,19 @@ export async function openLeaseJournal(files: DataFiles, owner: Owner, log: Logg
   };
 }
 
-function readEntry(text: string | undefined, { home, node }: Owner, log: Logger): LeaseEntry | undefined {
-  if (text === undefined) return undefined;
-  try {
-    const parsed = JSON.parse(text) as {
-      readonly clusterId: string;
-      readonly home?: string;
-      readonly node?: string;
-      readonly leaseIds: readonly string[];
-      readonly formerIds?: readonly string[];
-    };
-    if (parsed.home === undefined ? parsed.node !== node : parsed.home !== home.id) return undefined;
-    return {
-      clusterId: BigInt(`0x${parsed.clusterId}`),
-      leaseIds: parsed.leaseIds.map((id) => BigInt(`0x${id}`)),
-      formerIds: (parsed.formerIds ?? []).map((id) => BigInt(`0x${id}`)),
-    };
-  } catch (error) {
-    log.warn('cannot read the lease journal; ignoring it', { error: String(error) });
-    return undefined;
-  }
+interface StoredEntry {
+  readonly clusterId: string;
+  readonly home?: string;
+  readonly node?: string;
+  readonly leaseIds: readonly string[];
+  readonly formerIds?: readonly string[];
+}
+
+function readEntry(parsed: StoredEntry, { home, node }: Owner): LeaseEntry | undefined {
+  if (parsed.home === undefined ? parsed.node !== node : parsed.home !== home.id) return undefined;
+  return {
+    clusterId: BigInt(`0x${parsed.clusterId}`),
+    leaseIds: parsed.leaseIds.map((id) => BigInt(`0x${id}`)),
+    formerIds: (parsed.formerIds ?? []).map((id) => BigInt(`0x${id}`)),
+  };
 }

@@ -2,7 +2,7 @@
 // not essential: without it, the agent starts with new events.
 
 import type { Logger } from '../../common/log.ts';
-import type { DataFiles } from '../store/data-files.ts';
+import { type DataFiles, parseSaved } from '../store/data-files.ts';
 
 export interface DeliveryStore {
   /** The time up to which the URL has been served, in wall-clock ms; undefined if it is new. */
@@ -13,9 +13,10 @@ export interface DeliveryStore {
 export const noDeliveryStore: DeliveryStore = { doneMs: () => undefined, save: () => {} };
 
 const fileName = 'webhooks.json';
+const damaged = 'cannot read how far webhooks were served; starting with new events';
 
 export async function openDeliveryStore(files: DataFiles, log: Logger): Promise<DeliveryStore> {
-  const done = readTimes(await files.read(fileName), log);
+  const done = parseSaved(await files.read(fileName), log, damaged, readTimes) ?? new Map<string, number>();
   return {
     doneMs: (url) => done.get(url),
     save(url, doneMs) {
@@ -25,12 +26,6 @@ export async function openDeliveryStore(files: DataFiles, log: Logger): Promise<
   };
 }
 
-function readTimes(text: string | undefined, log: Logger): Map<string, number> {
-  try {
-    const times = Object.entries(JSON.parse(text ?? '{}') as Record<string, unknown>);
-    return new Map(times.filter((pair): pair is [string, number] => Number.isSafeInteger(pair[1])));
-  } catch (error) {
-    log.warn('cannot read how far webhooks were served; starting with new events', { error: String(error) });
-    return new Map();
-  }
+function readTimes(times: Record<string, unknown>): Map<string, number> {
+  return new Map(Object.entries(times).filter((pair): pair is [string, number] => Number.isSafeInteger(pair[1])));
 }
