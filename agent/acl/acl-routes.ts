@@ -19,12 +19,12 @@ import { refuseOtherPlaces } from '../requests/api-guards.ts';
 import { callerOf, unknownSecret } from '../requests/caller.ts';
 import { clientText } from '../requests/client-text.ts';
 import { readJsonBody } from '../requests/json-body.ts';
-import { asked, clientSignal, setIndex } from '../requests/kv-answers.ts';
+import { asked, setIndex } from '../requests/kv-answers.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { noAcls } from '../requests/not-offered.ts';
 import type { KnownDatacenters } from '../requests/other-datacenters.ts';
 import { type ReadQuery, readQuery } from '../requests/read-query.ts';
-import { clientOf, waiterOf } from '../requests/request-holder.ts';
+import { clientOf, holdRequest } from '../requests/request-holder.ts';
 import { answerDone } from '../requests/text-answers.ts';
 import { singular } from './acl-bodies.ts';
 import { AclChanges, type AclRequest, absent, pathNames } from './acl-changes.ts';
@@ -69,13 +69,7 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
   const indexNow = (): number => acls.rules.table.revision || 1;
   const whileKnown = (context: RouterContext): Promise<void> => {
     const { index, waitMs } = readQuery(context.query);
-    return polls.wait({
-      key: ':acl',
-      ...waiterOf(context),
-      waitMs,
-      isKnown: () => indexNow() === index,
-      signal: clientSignal(context),
-    });
+    return holdRequest(polls, context, { key: ':acl', waitMs, isKnown: () => indexNow() === index });
   };
   /** The host's own table, unless that may be too old for the client. */
   const tableFor = async (context: RouterContext, { ageMsMax }: Pick<ReadQuery, 'ageMsMax'>): Promise<AclTable> => {

@@ -13,7 +13,6 @@ import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { answerTo, catalogReads, serviceNamesIn, unchangedTest } from '../requests/catalog-reads.ts';
 import { agentMember } from '../requests/consul-shapes.ts';
-import { clientSignal } from '../requests/kv-answers.ts';
 import { type CatalogPolls, unsureWaitMs } from '../requests/long-polls.ts';
 import { datacenterIn, otherDatacenter } from '../requests/other-datacenters.ts';
 import { ageHeaders, cacheHeaders, ReadAge } from '../requests/read-age.ts';
@@ -26,7 +25,7 @@ import {
   sourceOf,
 } from '../requests/read-sources.ts';
 import type { ReadUse, ReadUses } from '../requests/read-uses.ts';
-import { waiterOf } from '../requests/request-holder.ts';
+import { holdRequest } from '../requests/request-holder.ts';
 import { AnswerCache, type CachedAnswer, compressedOctetsMin } from './answer-cache.ts';
 import { AnswerRests } from './answer-rests.ts';
 import type { HotAnswers } from './hot-answers.ts';
@@ -247,13 +246,7 @@ class WaitingReads {
     const key = `:catalog:${this.#count++}`;
     const unsubscribe = source.subscribe(() => this.#polls.changed(key));
     try {
-      await this.#polls.wait({
-        key,
-        ...waiterOf(context),
-        waitMs: query.waitMs,
-        isKnown,
-        signal: clientSignal(context),
-      });
+      await holdRequest(this.#polls, context, { key, waitMs: query.waitMs, isKnown });
     } finally {
       unsubscribe();
     }

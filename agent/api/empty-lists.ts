@@ -4,10 +4,10 @@
 
 import { reads } from '../../access/acl/route-needs.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { answerJson, clientSignal, setIndex } from '../requests/kv-answers.ts';
+import { answerJson, setIndex } from '../requests/kv-answers.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { readQuery } from '../requests/read-query.ts';
-import { waiterOf } from '../requests/request-holder.ts';
+import { holdRequest } from '../requests/request-holder.ts';
 
 /** Below `/v1/`. */
 export const emptyLists: readonly string[] = [
@@ -23,14 +23,7 @@ export function addEmptyLists(router: Routes, polls: CatalogPolls): void {
     router.get(`/v1/${path}`, reads('per row'), async (context) => {
       const { index, waitMs } = readQuery(context.query);
       // An answer at once would make a client that waits for a change ask again at once.
-      if (index > 0)
-        await polls.wait({
-          key: ':empty',
-          ...waiterOf(context),
-          waitMs,
-          isKnown: () => true,
-          signal: clientSignal(context),
-        });
+      if (index > 0) await holdRequest(polls, context, { key: ':empty', waitMs, isKnown: () => true });
       setIndex(context, 1);
       answerJson(context, []);
     });

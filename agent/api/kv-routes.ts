@@ -17,7 +17,7 @@ import { readBody } from '../requests/json-body.ts';
 import { answerJson, askedKv, clientSignal, type KvRoutesOptions, setIndex } from '../requests/kv-answers.ts';
 import { consulEntry, formatExactJson, keyText } from '../requests/kv-shapes.ts';
 import { KvWaits, ofEntries } from '../requests/kv-waits.ts';
-import { readQuery } from '../requests/read-query.ts';
+import { first, readQuery } from '../requests/read-query.ts';
 
 const root = '/v1/kv/';
 
@@ -80,7 +80,7 @@ async function change(
   readQuery(context.query);
   const index = wholeNumber(context, 'cas');
   const flags = context.method === 'DELETE' ? 0n : wholeNumber(context, 'flags');
-  const session = (one(context, 'acquire') ?? one(context, 'release') ?? '').toLowerCase();
+  const session = (first(context.query.acquire) ?? first(context.query.release) ?? '').toLowerCase();
   const operations = [{ verb, key, value, flags, index, session }];
   const signal = clientSignal(context);
   await callerOf(context).whenKnown();
@@ -91,14 +91,14 @@ async function change(
 }
 
 function answerEntries(context: Context, { entries }: KvEntries, isSingle: boolean): void {
-  const [first] = entries;
-  if (first === undefined) {
+  const [entry] = entries;
+  if (entry === undefined) {
     answerNothing(context);
   } else if (isSingle && context.query.raw !== undefined) {
     // A browser must never run what somebody has stored.
     context.set({ 'Content-Security-Policy': 'sandbox', 'X-Content-Type-Options': 'nosniff' });
     context.type = 'text/plain';
-    context.body = first.value;
+    context.body = entry.value;
   } else if (context.query.pretty === undefined) {
     context.type = 'application/json';
     context.body = sharedText(entries);
@@ -135,7 +135,8 @@ function answerNames(context: Context, prefix: string, { entries }: KvEntries): 
     return;
   }
   // Consul also accepts the spelling of its first releases.
-  const separator = Buffer.from(one(context, 'separator') ?? one(context, 'seperator') ?? '').toString('latin1');
+  const given = first(context.query.separator) ?? first(context.query.seperator) ?? '';
+  const separator = Buffer.from(given).toString('latin1');
   const names = entries.map(({ key }) => {
     const at = separator === '' ? -1 : key.indexOf(separator, prefix.length);
     return at === -1 ? key : key.slice(0, at + separator.length);
@@ -170,13 +171,8 @@ function oneOf(context: Context, names: readonly string[]): string {
   return given[0] ?? '';
 }
 
-function one(context: Context, name: string): string | undefined {
-  const value = context.query[name];
-  return Array.isArray(value) ? value[0] : value;
-}
-
 function wholeNumber(context: Context, name: string): bigint {
-  const text = one(context, name) ?? '0';
+  const text = first(context.query[name]) ?? '0';
   const value = /^\d{1,20}$/.test(text) ? BigInt(text) : -1n;
   if (value >= 0n && value < 2n ** 64n) return value;
   throw new Refusal(

@@ -20,9 +20,8 @@ import {
   serviceHealth,
 } from '../requests/consul-shapes.ts';
 import { readJsonBody } from '../requests/json-body.ts';
-import { clientSignal } from '../requests/kv-answers.ts';
 import { chosen, first, idIn, readQuery, readSwitch } from '../requests/read-query.ts';
-import { waiterOf } from '../requests/request-holder.ts';
+import { holdRequest } from '../requests/request-holder.ts';
 import { answerDone } from '../requests/text-answers.ts';
 import { subjectNeeds } from '../sources/local-needs.ts';
 import type { LocalService } from '../state/local-service.ts';
@@ -133,7 +132,7 @@ async function serviceChange({ control, context, id, hash, waitMs }: ServiceQuer
     const service = control.service(id);
     return service !== undefined && contentHash(service) === hash;
   };
-  await control.polls.wait({ key: id, ...waiterOf(context), waitMs, isKnown, signal: clientSignal(context) });
+  await holdRequest(control.polls, context, { key: id, waitMs, isKnown });
 }
 
 function healthOf(control: AgentControl, service: LocalService): Record<string, unknown> {

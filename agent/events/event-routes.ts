@@ -13,10 +13,10 @@ import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { ChangeQueue } from '../requests/change-queue.ts';
 import { readBody } from '../requests/json-body.ts';
-import { answerJson, clientSignal, setIndex } from '../requests/kv-answers.ts';
+import { answerJson, setIndex } from '../requests/kv-answers.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { first, readQuery } from '../requests/read-query.ts';
-import { clientOf, waiterOf } from '../requests/request-holder.ts';
+import { clientOf, holdRequest } from '../requests/request-holder.ts';
 import { eventShape, type FiredEvent, filterOf, type UserEvent } from './event-record.ts';
 import { fireEvent } from './fire-event.ts';
 import { FollowedEvents, type FollowedEventsOptions } from './followed-events.ts';
@@ -63,7 +63,7 @@ export function addEventRoutes(router: Routes, options: EventRoutesOptions): { c
     await events.follow();
     if (isDenied(events.problem))
       throw new Refusal(403, `Permission denied: the agent's user may not read ${eventsPrefix}`);
-    await polls.wait({ key: pollKey, ...waiterOf(context), waitMs, isKnown, signal: clientSignal(context) });
+    await holdRequest(polls, context, { key: pollKey, waitMs, isKnown });
     const visible = caller.visible(context, named(), (event) => toRead('event', event.name));
     setIndex(context, indexOf(visible));
     context.set('X-Consul-KnownLeader', String(events.problem === undefined));

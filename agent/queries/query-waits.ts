@@ -5,10 +5,9 @@ import { hash } from 'node:crypto';
 import type { Context } from 'koa';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { RegistryReader } from '../registry-reader.ts';
-import { clientSignal } from '../requests/kv-answers.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { readQuery } from '../requests/read-query.ts';
-import { waiterOf } from '../requests/request-holder.ts';
+import { holdRequest } from '../requests/request-holder.ts';
 
 /** Beyond this, the oldest gets a new index, which costs its clients one answer. */
 const rememberedMax = 20_000;
@@ -70,7 +69,7 @@ export class QueryWaits {
     const ends = watched.subscribe?.(() => polls.changed(key)) ?? [];
     this.#waiting.add(key);
     try {
-      await polls.wait({ key, ...waiterOf(context), waitMs, isKnown, signal: clientSignal(context) });
+      await holdRequest(polls, context, { key, waitMs, isKnown });
     } finally {
       this.#waiting.delete(key);
       for (const end of ends) end();

@@ -11,7 +11,8 @@ import type { Holder } from '../../common/runtime/fair-share.ts';
 import { hiddenName, shownName } from '../../common/runtime/holder-names.ts';
 import { tokenIn } from './api-access.ts';
 import type { Caller } from './caller.ts';
-import type { LongPoll } from './long-polls.ts';
+import { clientSignal } from './kv-answers.ts';
+import type { CatalogPolls, LongPoll } from './long-polls.ts';
 
 /** Routes below /v1/ that are followed by the name of a service. */
 const serviceRoutes = /^(?:(?:health|catalog)\/(?:service|connect|checks|ingress)|agent\/service)$/;
@@ -35,6 +36,11 @@ export function askerOf(context: Pick<Context, 'path' | 'req' | 'state'>): Holde
 /** The client of a long poll. */
 export function waiterOf(context: Context): Pick<LongPoll, 'holder' | 'onClientEnd'> {
   return { holder: () => askerOf(context), onClientEnd: (listener) => onClientEnd(context.res, listener) };
+}
+
+/** Holds the request while its client has the current answer, for at most `waitMs`, or until it has left. */
+export function holdRequest(polls: CatalogPolls, context: Context, poll: Pick<LongPoll, 'isKnown' | 'key' | 'waitMs'>) {
+  return polls.wait({ ...poll, ...waiterOf(context), signal: clientSignal(context) });
 }
 
 function subjectOf(path: string): readonly string[] {
