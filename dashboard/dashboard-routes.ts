@@ -56,10 +56,6 @@ const timeoutMs = 3_000;
 
 export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptions): void {
   addPageRoutes(router);
-  addDataRoutes(router, options);
-}
-
-function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
   const { views, callerOf, clock, log, dns } = options;
   const answer = async (context: Context, read: (caller: PageCaller) => Promise<unknown>): Promise<void> => {
     context.set({ 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' });

@@ -97,7 +97,7 @@ export async function permitAction(
 export async function changeInstance(access: ActionAccess, action: InstanceAction): Promise<void> {
   if (action.verb === 'resume') {
     const marks = await marksOf(access, action);
-    for (const mark of marks) await replace(access, action, mark, deletionOf(mark));
+    for (const mark of marks) await replace(access, action, mark, remove(mark.key));
     if (marks.length > 0) return;
   }
   const stored = await read(access, instanceKey(action.service, action.slot));
@@ -167,10 +167,6 @@ async function replace(
   if (!succeeded) throw new ApiError(Status.ABORTED, 'the instance has changed in the meantime: look at it again');
 }
 
-function deletionOf({ key }: KeyValue): RequestOp {
-  return remove(key);
-}
-
 /** As `rollcall service drain` sets it. */
 async function markOf({ service, call }: ActionAccess, action: InstanceAction, stored: KeyValue): Promise<RequestOp> {
   const key = Buffer.from(drainedKey(action.service, action.slot));
@@ -181,7 +177,7 @@ async function markOf({ service, call }: ActionAccess, action: InstanceAction, s
 
 /** `resume` is for records that were written as draining. */
 function operationOf(stored: KeyValue, { verb, nowMs }: InstanceAction): RequestOp {
-  if (verb === 'remove') return deletionOf(stored);
+  if (verb === 'remove') return remove(stored.key);
   const { key, value } = stored;
   const parsed = parseInstance(key, value);
   if ('problem' in parsed) throw new ApiError(Status.FAILED_PRECONDITION, `cannot read it: ${parsed.problem}`);

@@ -40,8 +40,6 @@ export interface KeyRights {
   /** False only if it sees no key with this prefix, so a scan can skip them all. */
   maySeeBelow(prefix: Buffer): boolean;
   mayChange(key: Buffer): boolean;
-  /** Throws an ApiError unless it may change the key. */
-  permitChange(key: Buffer): void;
 }
 
 export interface KeyRequest {
@@ -123,10 +121,6 @@ function keyRights(caller: PageCaller, host: HostKeys | undefined): KeyRights {
     },
     mayChange: (key) =>
       isOffered(host, key) && scopeOf(key) !== 'own' && caller.mayWrite && toChangeKey(key).every(may),
-    permitChange(key) {
-      if (!isOffered(host, key)) throw notOffered(key);
-      caller.permit(...toChangeKey(key));
-    },
   };
 }
 

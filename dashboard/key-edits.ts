@@ -5,7 +5,8 @@
 
 import { hash } from 'node:crypto';
 import { prefixRange } from '../common/client/prefix-range.ts';
-import { isApiError } from '../common/wire/api/errors.ts';
+import { jsonIn } from '../common/runtime/json-in.ts';
+import { unless } from '../common/wire/api/errors.ts';
 import {
   type KeyValue,
   RangeRequest,
@@ -17,6 +18,7 @@ import { put, remove } from '../common/wire/api/txn.ts';
 import { actorCharsMax } from '../registry/model/journal-entry.ts';
 import { entryEditsPrefix, plainEditsPrefix } from '../registry/model/key-kinds.ts';
 import { scopeOf } from '../registry/model/key-scope.ts';
+import { fieldsOf } from '../registry/model/stored-json.ts';
 import type { KeyAccess } from './key-access.ts';
 import { editVerbs, type KeyEdit } from './key-messages.ts';
 
@@ -78,24 +80,15 @@ function byRevision(prefix: string, order: 'ASCEND' | 'DESCEND', limit: number):
 
 /** None for a client that may not read them. */
 async function readEdits({ service, call }: KeyAccess, prefix: string, limit: number): Promise<readonly KeyEdit[]> {
-  try {
-    const { kvs } = await service.range(byRevision(prefix, 'DESCEND', limit), call());
-    return kvs.flatMap((kv) => parseEdit(kv) ?? []);
-  } catch (error) {
-    if (isApiError(error, 'permissionDenied')) return [];
-    throw error;
-  }
+  const page = await unless(['permissionDenied'], () => service.range(byRevision(prefix, 'DESCEND', limit), call()));
+  return page?.kvs.flatMap((kv) => parseEdit(kv) ?? []) ?? [];
 }
 
 /** Undefined if the value is not a record. */
 function parseEdit({ value, modRevision }: KeyValue): KeyEdit | undefined {
-  try {
-    const { at, by, key, verb: named } = JSON.parse(value.toString()) as Partial<Record<string, unknown>>;
-    const verb = editVerbs.find((each) => each === named);
-    if (typeof key !== 'string' || typeof at !== 'number' || typeof by !== 'string' || !verb) return undefined;
-    const name = Buffer.from(key, 'base64url').toString('base64url');
-    return { key: name, revision: modRevision, atMs: at, by: by.slice(0, actorCharsMax), verb };
-  } catch {
-    return undefined;
-  }
+  const { at, by, key, verb: named } = fieldsOf(jsonIn(value));
+  const verb = editVerbs.find((each) => each === named);
+  if (typeof key !== 'string' || typeof at !== 'number' || typeof by !== 'string' || !verb) return undefined;
+  const name = Buffer.from(key, 'base64url').toString('base64url');
+  return { key: name, revision: modRevision, atMs: at, by: by.slice(0, actorCharsMax), verb };
 }

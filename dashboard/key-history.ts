@@ -1,7 +1,7 @@
 // Finds the earlier values of a key, also before a deletion: in the revisions of the store, which end with
 // compaction, and among the kept copies (registry/kv/DESIGN.md). A purge hides both.
 
-import { isApiError, unless } from '../common/wire/api/errors.ts';
+import { unless } from '../common/wire/api/errors.ts';
 import { type KeyValue, RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { isKeptRecord, type KeptHistory, type KeptValue, validValues } from '../registry/kv/kept-records.ts';
@@ -53,13 +53,8 @@ export async function storedAt({ service, call }: KeyAccess, key: Buffer, revisi
 }
 
 /** Undefined if the store has forgotten that revision. */
-async function ifKept(access: KeyAccess, key: Buffer, revision: number): Promise<StoredKey | undefined> {
-  try {
-    return await storedAt(access, key, revision);
-  } catch (error) {
-    if (isApiError(error, 'compacted')) return undefined;
-    throw error;
-  }
+function ifKept(access: KeyAccess, key: Buffer, revision: number): Promise<StoredKey | undefined> {
+  return unless(['compacted'], () => storedAt(access, key, revision));
 }
 
 /** None for a client that may not read them. */

@@ -9,8 +9,6 @@ import { editsOfKey } from './key-edits.ts';
 import { earlierValues, storedAt } from './key-history.ts';
 import type { CurrentValue, KeyDetails, KeyValueText, LeaseDetails } from './key-messages.ts';
 
-export { readLevel } from './folder-reader.ts';
-
 const valueBytesMax = 64 * 1024;
 const earlierBytesMax = 16 * 1024;
 const dumpBytesMax = 1024;

@@ -4,7 +4,7 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { mayRetry } from '../../common/client/retry-policy.ts';
 import { consumeStream } from '../../common/client/service-stream.ts';
 import { requireLeader } from '../../common/client/watcher.ts';
-import { isApiError } from '../../common/wire/api/errors.ts';
+import { isApiError, unless } from '../../common/wire/api/errors.ts';
 import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
@@ -29,11 +29,9 @@ export async function grantLease(service: Service, ttlMs: number): Promise<bigin
 
 /** Deletes the keys of the lease. Does nothing if it has ended already. */
 export async function revokeLease(service: Service, id: bigint): Promise<void> {
-  try {
-    await service.leaseRevoke(LeaseRevokeRequest.create({ id }), outgoingCall(repeatableCall));
-  } catch (error) {
-    if (!isApiError(error, 'leaseNotFound')) throw error;
-  }
+  await unless(['leaseNotFound'], () =>
+    service.leaseRevoke(LeaseRevokeRequest.create({ id }), outgoingCall(repeatableCall)),
+  );
 }
 
 /** Resolves with whether the lease still exists. Rejects if the cluster does not answer. */

@@ -2,9 +2,10 @@
 
 import test from 'ava';
 import type { KeyLevel } from '../../dashboard/folder-messages.ts';
+import { readLevel } from '../../dashboard/folder-reader.ts';
 import type { KeyAccess } from '../../dashboard/key-access.ts';
 import type { KeyDetails } from '../../dashboard/key-messages.ts';
-import { readKey, readLevel } from '../../dashboard/key-reader.ts';
+import { readKey } from '../../dashboard/key-reader.ts';
 import { TestNode, testCall } from '../harness/test-node.ts';
 
 async function start() {
