@@ -1,6 +1,7 @@
 // How a verb fails: a message for stderr and etcdctl's exit code (etcdctl/README.md, "Exit codes"),
 // because scripts depend on it.
 
+import { isDenied } from '../common/client/is-denied.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 
 export const exitCodes = {
@@ -43,4 +44,9 @@ export async function orExit<T>(call: Promise<T> | T, exitCode: number = exitCod
     const message = messageOf(error);
     throw new ExitError(exitCode, prefix === '' ? message : `${prefix} (${message})`, { cause: error });
   }
+}
+
+/** Undefined if the cluster does not allow this user the work, which has gone through `orExit`. */
+export function ifAllowed<T>(work: Promise<T>): Promise<T | undefined> {
+  return work.catch((error: Error) => (isDenied(error.cause) ? undefined : Promise.reject(error)));
 }

@@ -1,18 +1,13 @@
 // The keys that `get`, `del` and `watch` refer to: one key, KEY RANGE_END, --prefix or --from-key.
 
-import { prefixRange } from '../common/client/prefix-range.ts';
+import { type KeyRange, prefixRange } from '../common/client/prefix-range.ts';
 import { badArgs } from './exit-error.ts';
 import { bytesOf } from './format/byte-text.ts';
-
-export interface KeyRange {
-  readonly key: Buffer;
-  /** Empty for a single key; a zero byte means "to the end". */
-  readonly rangeEnd: Buffer;
-}
 
 const zero = Buffer.of(0);
 const empty = Buffer.alloc(0);
 
+/** `rangeEnd` is empty for a single key; a zero byte means "to the end". */
 export function keyRange(
   [first = '', end]: readonly string[],
   { prefix, fromKey }: { readonly prefix: boolean; readonly fromKey: boolean },

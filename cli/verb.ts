@@ -17,8 +17,6 @@ export interface Invocation<T extends OptionTable = OptionTable> {
   readonly advice: MachineAdvice;
 }
 
-type ReadingTest = (invocation: Pick<Invocation, 'args' | 'given'>) => boolean;
-
 export interface Verb {
   readonly name: string;
   /** The text after the name: `[flags] KEY [RANGE_END]`. */
@@ -36,22 +34,18 @@ export interface Verb {
   /** It is about this machine alone, so it looks for no cluster and asks for no password. */
   readonly isOffline?: boolean;
   /** Whether it counts as one of `readingVerbs` with these arguments. */
-  readonly onlyReads?: ReadingTest;
+  readonly onlyReads?: (invocation: Pick<Invocation, 'args' | 'given'>) => boolean;
   /** Resolves with the exit code; throws ExitError. */
   run(invocation: Invocation): Promise<number>;
 }
 
 /** Connects the types of a verb's flags and its function. Variables do not set these flags. */
-export function defineVerb<const T extends OptionTable>(verb: {
-  readonly name: string;
-  readonly usage: string;
-  readonly summary: string;
-  readonly details?: string;
-  readonly options: T;
-  readonly words?: readonly string[];
-  readonly onlyReads?: ReadingTest;
-  readonly run: (invocation: Invocation<T>) => Promise<number>;
-}): Verb {
+export function defineVerb<const T extends OptionTable>(
+  verb: Pick<Verb, 'details' | 'name' | 'onlyReads' | 'summary' | 'usage' | 'words'> & {
+    readonly options: T;
+    readonly run: (invocation: Invocation<T>) => Promise<number>;
+  },
+): Verb {
   const options = Object.entries(verb.options).map(([name, option]) => [name, { ...option, flagOnly: true }] as const);
   return { ...verb, options: Object.fromEntries(options), run: (invocation) => verb.run(invocation as Invocation<T>) };
 }

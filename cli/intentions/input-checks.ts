@@ -1,7 +1,6 @@
 // What the commands for intentions refuse before they change anything: words that name nobody, names that
 // the cluster does not know, and a cluster without joining.
 
-import { isDenied } from '../../common/client/is-denied.ts';
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { nearestNames } from '../../common/config/nearest.ts';
@@ -10,6 +9,7 @@ import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
 import { labelOfService, quoted } from '../../registry/model/dns-label.ts';
 import { parseAllowedNetwork, precedesIntentions } from '../../registry/model/intention.ts';
 import { authorityKey, guardCallersPrefix } from '../../registry/model/key-kinds.ts';
+import { ifAllowed } from '../exit-error.ts';
 import { pagesOf, readServiceNames } from '../reads/registry-read.ts';
 import { listedReleases } from '../releases.ts';
 import { readRecord } from '../rules/stored-record.ts';
@@ -56,9 +56,7 @@ function entryOf(word: string): Entry {
 
 /** A user who may not read the CA passes, because root has given that user the right to intentions. */
 export async function requireJoining(session: Session): Promise<void> {
-  const authority = await readRecord(session, authorityKey).catch((error: Error) =>
-    isDenied(error.cause) ? undefined : Promise.reject(error),
-  );
+  const authority = await ifAllowed(readRecord(session, authorityKey));
   if (authority?.modRevision !== 0) return;
   const cause = 'this cluster does not use joining, so any client could claim to be any caller';
   throw failure(`${cause}; intentions need core nodes of Rollcall, one of them started with --init (docs/security.md)`);

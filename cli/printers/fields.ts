@@ -2,7 +2,7 @@
 // JSON parser.
 
 import { printableLine } from '../../common/printable-text.ts';
-import type { KeyValue, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
+import type { KeyValue, LeaseKeepAliveResponse, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
 import { hex16, hexId } from '../format/go-number.ts';
 import { goQuote } from '../format/go-quote.ts';
 import { alarmName, eventName, permissionName } from './names.ts';
@@ -28,6 +28,11 @@ export function createFieldsPrinter({ hex, out }: PrinterOptions): Printer {
     field(`${prefix}Version`, kv.version);
     field(`${prefix}Value`, goQuote(kv.value));
     field(`${prefix}Lease`, leaseId(kv.lease));
+  };
+  const lease = (response: LeaseKeepAliveResponse): void => {
+    header(response.header);
+    field('ID', leaseId(response.id));
+    field('TTL', response.ttl);
   };
 
   const refuse: () => never = unsupported('fields');
@@ -67,21 +72,11 @@ export function createFieldsPrinter({ hex, out }: PrinterOptions): Printer {
         if (kv !== undefined) keyValue('', kv);
       }
     },
-    leaseGrant(response) {
-      header(response.header);
-      field('ID', leaseId(response.id));
-      field('TTL', response.ttl);
-    },
+    leaseGrant: lease,
     leaseRevoke: (_, response) => header(response.header),
-    leaseKeepAlive(response) {
-      header(response.header);
-      field('ID', leaseId(response.id));
-      field('TTL', response.ttl);
-    },
+    leaseKeepAlive: lease,
     leaseTimeToLive(response) {
-      header(response.header);
-      field('ID', leaseId(response.id));
-      field('TTL', response.ttl);
+      lease(response);
       field('GrantedTTL', response.grantedTtl);
       for (const key of response.keys) field('Key', goQuote(key));
     },

@@ -5,22 +5,16 @@ import type { MessageType } from '../../common/wire/protobuf/message-type.ts';
 import { hexId } from '../format/go-number.ts';
 import type { MemberChange, MemberChangeResponse } from './printer.ts';
 
-const eventNames = Object.entries(m.EventEventType);
-const alarmNames = Object.entries(m.AlarmType);
-const permissionNames = Object.entries(m.PermissionType);
-
-/** `PUT`, `DELETE`, or the number of an unknown type. */
-export function eventName(type: number): string {
-  return eventNames.find(([, number]) => number === type)?.[0] ?? String(type);
+/** The name of a value, or the number of an unknown one. */
+function namesIn(values: Readonly<Record<string, number>>): (value: number) => string {
+  const names = Object.entries(values);
+  return (value) => names.find(([, number]) => number === value)?.[0] ?? String(value);
 }
 
-export function alarmName(alarm: number): string {
-  return alarmNames.find(([, number]) => number === alarm)?.[0] ?? String(alarm);
-}
-
-export function permissionName(type: number): string {
-  return permissionNames.find(([, number]) => number === type)?.[0] ?? String(type);
-}
+/** `PUT`, `DELETE`. */
+export const eventName = namesIn(m.EventEventType);
+export const alarmName = namesIn(m.AlarmType);
+export const permissionName = namesIn(m.PermissionType);
 
 const padded = (id: bigint): string => hexId(id).padStart(16);
 

@@ -2,13 +2,13 @@
 
 import { type AclProblem, type AclReporter, aclProblems } from '../../access/acl/acl-problems.ts';
 import { AclTable, aclRowOf } from '../../access/acl/acl-table.ts';
-import { isDenied } from '../../common/client/is-denied.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { AuthStatusRequest } from '../../common/wire/api/generated/messages.ts';
 import { aclPrefix, nodesPrefix, readersPrefix } from '../../registry/model/key-kinds.ts';
 import { parseNodeValue } from '../../registry/model/node.ts';
 import type { ReaderRecord } from '../../registry/model/reader-record.ts';
 import { parseReaderRecord } from '../../registry/model/reader-record.ts';
+import { ifAllowed } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
 import type { Session } from '../session.ts';
 import { readRows, readRowsIfAllowed } from './registry-read.ts';
@@ -43,9 +43,7 @@ export function problemText({ names, text }: AclProblem): string {
 }
 
 async function readOnce(session: Session): Promise<AclState> {
-  const stored = await readRows(session, aclPrefix).catch((error: Error) =>
-    isDenied(error.cause) ? undefined : Promise.reject(error),
-  );
+  const stored = await ifAllowed(readRows(session, aclPrefix));
   const table = new AclTable(stored?.rows.map(aclRowOf));
   const nodes = (await readRowsIfAllowed(session, nodesPrefix()))
     .filter(({ lease }) => lease !== 0n)

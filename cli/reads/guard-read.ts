@@ -1,13 +1,13 @@
 // Reads what hosts have stored for intentions, once or until a condition holds.
 
 import { copyOfKeyValue } from '../../common/client/event-copy.ts';
-import { isDenied } from '../../common/client/is-denied.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher } from '../../common/client/watcher.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import { type GuardRecords, guardRecordsOf } from '../../network/intentions/review.ts';
 import { guardPrefix } from '../../registry/model/guard-records.ts';
+import { ifAllowed } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { readRows } from './registry-read.ts';
 
@@ -20,7 +20,7 @@ export async function readGuardRecords(session: Session): Promise<GuardRecords> 
 
 /** Undefined for a user who may not read them. */
 export function readGuardRecordsIfAllowed(session: Session): Promise<GuardRecords | undefined> {
-  return readGuardRecords(session).catch((error: Error) => (isDenied(error.cause) ? undefined : Promise.reject(error)));
+  return ifAllowed(readGuardRecords(session));
 }
 
 /**

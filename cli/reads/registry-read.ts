@@ -1,7 +1,6 @@
 // Reads the registry: the instances of one service or of all, page by page at one revision, and the
 // entries that cannot be parsed. A catalog applies holds, drains and intentions, as on a host.
 
-import { isDenied } from '../../common/client/is-denied.ts';
 import { eachKey, type ReadPage } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
@@ -19,6 +18,7 @@ import { instanceKey, parseKey, rollcallLayout, servicePrefix } from '../../regi
 import { isUnchecked } from '../../registry/overview/instance-state.ts';
 import { asAnswered } from '../../registry/resolve/selector.ts';
 import { askCluster } from '../cluster-call.ts';
+import { ifAllowed } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 
 const namePageKeys = 10_000;
@@ -89,11 +89,12 @@ export async function readServiceRows(session: Session, service?: string, atRevi
 }
 
 /** Like `readRows`, for keys that a hand-made role may not cover. */
-export function readRowsIfAllowed(session: Session, prefix: string, atRevision = 0): Promise<readonly KeyValue[]> {
-  return readRows(session, prefix, atRevision).then(
-    ({ rows }) => rows,
-    (error: Error) => (isDenied(error.cause) ? [] : Promise.reject(error)),
-  );
+export async function readRowsIfAllowed(
+  session: Session,
+  prefix: string,
+  atRevision = 0,
+): Promise<readonly KeyValue[]> {
+  return (await ifAllowed(readRows(session, prefix, atRevision)))?.rows ?? [];
 }
 
 /** Reads everything below a prefix, at one revision; default: the present one. */

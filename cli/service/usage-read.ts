@@ -1,6 +1,5 @@
 // Reads what hosts report: which services they use, and which instances fail for their proxies.
 
-import { isDenied } from '../../common/client/is-denied.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
@@ -8,6 +7,7 @@ import { readersPrefix } from '../../registry/model/key-kinds.ts';
 import { reportedKey } from '../../registry/model/proxy-reports.ts';
 import { type ClusterUsage, proxyingHosts, readClusterUsage } from '../../registry/usage/cluster-usage.ts';
 import { type HostComplaints, hostComplaints, type Trouble, troublesOf } from '../../registry/usage/troubles.ts';
+import { ifAllowed } from '../exit-error.ts';
 import { pagesOf, readRowsIfAllowed } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 import { inRemote } from '../sites/remote-session.ts';
@@ -27,7 +27,7 @@ export function readUsage(session: Session): Promise<ClusterUsage> {
 
 /** Undefined if this user may not read the reports. */
 export function readUsageIfAllowed(session: Session): Promise<ClusterUsage | undefined> {
-  return readUsage(session).catch((error: Error) => (isDenied(error.cause) ? undefined : Promise.reject(error)));
+  return ifAllowed(readUsage(session));
 }
 
 /** The hosts of other datacenters may use our services, and say so in their own clusters. */

@@ -1,12 +1,11 @@
 // `role add|delete|get|list|grant-permission|revoke-permission`.
 
-import { prefixRange } from '../../common/client/prefix-range.ts';
+import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import type { OptionValues } from '../../common/config/option.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { askCluster } from '../cluster-call.ts';
 import { badArgs } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
-import type { KeyRange } from '../key-range.ts';
 import { isOpenEnded } from '../printers/permissions.ts';
 import { defineVerb, flag, noOptions } from '../verb.ts';
 
