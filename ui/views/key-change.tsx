@@ -10,8 +10,8 @@ import { problemText, sendDraft } from '../browser/key-requests.ts';
 import { Declined, Refused } from '../browser/server.ts';
 import { isSame } from '../model/key-content.ts';
 import { keyName } from '../model/key-ids.ts';
-import { line } from '../model/shown-text.ts';
 import type { Format } from '../model/value-check.ts';
+import { Alert } from './alert.tsx';
 import { KeyConflict } from './key-conflict.tsx';
 import { KeyDiff, valueText } from './key-diff.tsx';
 import { editorScript, KeyText, loadEditor } from './key-text.tsx';
@@ -131,11 +131,7 @@ export function KeyChange({ details, draft, end, id, read }: KeyChangeProps) {
           </button>
         </Review>
       )}
-      {problem === '' || isTyping || isBehind ? null : (
-        <p class="note wrong" role="alert">
-          {line(problem)}
-        </p>
-      )}
+      {isTyping || isBehind ? null : <Alert text={problem} />}
     </>
   );
 }
@@ -194,11 +190,7 @@ function Review({ children, details, draft: { after, before, kind }, warning }: 
       <h3 ref={title} tabIndex={-1}>
         {kind === 'typed' && before === null ? 'Create this key?' : words[kind].title}
       </h3>
-      {warning === undefined ? null : (
-        <p class="note wrong" role="alert">
-          {line(warning)}
-        </p>
-      )}
+      {warning === undefined ? null : <Alert text={warning} />}
       {lock === undefined ? null : (
         <p class="note">A session has locked this key. It {isKept ? 'keeps' : 'loses'} the lock.</p>
       )}

@@ -9,7 +9,7 @@ import { bytesText } from '../model/bytes-text.ts';
 import { exportText, folderLimits, keysText } from '../model/export-file.ts';
 import { entriesFolder, folderItem, isWithin, keyName } from '../model/key-ids.ts';
 import { hashOf } from '../model/place.ts';
-import { line } from '../model/shown-text.ts';
+import { Alert } from './alert.tsx';
 import { FolderSteps } from './folder-steps.tsx';
 import { KeyName } from './key-name.tsx';
 
@@ -18,6 +18,7 @@ const rootNames: ReadonlyMap<string, string> = new Map([
   ['', 'All plain keys'],
 ]);
 
+const mixedText = 'The folder changed while it was read, so the keys may be from different moments.';
 const notes = {
   Export: 'The file has the values unencrypted, and no locks or leases.',
   Import: 'Keys are written one by one. A key that changes after this review is left alone, and none is deleted.',
@@ -123,11 +124,7 @@ function Reviewed({ choose, id, wish }: ReviewedProps): JSX.Element {
   const question = due.length > 0 ? `${action}?` : `There is nothing to ${verb.toLowerCase()}.`;
   return (
     <Stage title={problem !== '' ? 'Nothing was done.' : found === undefined ? 'Reading the keys…' : question}>
-      {problem === '' && !found?.isMixed ? null : (
-        <p class="note wrong" role="alert">
-          {line(problem) || 'The folder changed while it was read, so the keys may be from different moments.'}
-        </p>
-      )}
+      <Alert text={problem || (found?.isMixed ? mixedText : '')} />
       {wish.verb === 'Import' && problem === '' && !rootNames.has(id) ? (
         <label>
           <input

@@ -9,6 +9,7 @@ import { jsonLayout } from '../model/json-layout.ts';
 import type { Content } from '../model/key-content.ts';
 import { line } from '../model/shown-text.ts';
 import { exactText } from '../model/time-text.ts';
+import { Alert } from './alert.tsx';
 import { KeyDiff } from './key-diff.tsx';
 
 const timeoutMs = 30_000;
@@ -89,11 +90,7 @@ export function KeyHistory({ details: latest, id, putBack, read }: KeyHistoryPro
         </p>
       ) : null}
       {putBack === undefined || earlier.length === 0 ? null : <Purge purge={purge} />}
-      {problem === '' ? null : (
-        <p class="note wrong" role="alert">
-          {line(problem)}
-        </p>
-      )}
+      <Alert text={problem} />
     </>
   );
 }

@@ -20,7 +20,7 @@ import {
 } from '../browser/state.ts';
 import { isNarrow } from '../browser/width.ts';
 import { hashOf, ownViews, type View, views, viewTitles } from '../model/place.ts';
-import { line } from '../model/shown-text.ts';
+import { Alert } from './alert.tsx';
 import { Cluster } from './cluster.tsx';
 import { DatacenterSwitch } from './datacenter-switch.tsx';
 import { Empty } from './empty.tsx';
@@ -70,13 +70,7 @@ export function Page() {
       </header>
       <main>
         <Verdict />
-        {isRefused || wantsSignIn.value ? (
-          <SignIn />
-        ) : signInProblem.value === '' ? null : (
-          <p class="note wrong" role="alert">
-            {line(signInProblem.value)}
-          </p>
-        )}
+        {isRefused || wantsSignIn.value ? <SignIn /> : <Alert text={signInProblem.value} />}
         {hasData ? (
           // Hidden, but kept, so that a draft outlives the session.
           <div key={signIns.value} hidden={isRefused}>
