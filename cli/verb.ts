@@ -17,8 +17,6 @@ export interface Invocation<T extends OptionTable = OptionTable> {
   readonly advice: MachineAdvice;
 }
 
-type ReadingTest = (invocation: Pick<Invocation, 'args' | 'given'>) => boolean;
-
 export interface Verb {
   readonly name: string;
   /** The text after the name: `[flags] KEY [RANGE_END]`. */
@@ -36,22 +34,18 @@ export interface Verb {
   /** It is about this machine alone, so it looks for no cluster and asks for no password. */
   readonly isOffline?: boolean;
   /** Whether it counts as one of `readingVerbs` with these arguments. */
-  readonly onlyReads?: ReadingTest;
+  readonly onlyReads?: (invocation: Pick<Invocation, 'args' | 'given'>) => boolean;
   /** Resolves with the exit code; throws ExitError. */
   run(invocation: Invocation): Promise<number>;
 }
 
 /** Connects the types of a verb's flags and its function. Variables do not set these flags. */
-export function defineVerb<const T extends OptionTable>(verb: {
-  readonly name: string;
-  readonly usage: string;
-  readonly summary: string;
-  readonly details?: string;
-  readonly options: T;
-  readonly words?: readonly string[];
-  readonly onlyReads?: ReadingTest;
-  readonly run: (invocation: Invocation<T>) => Promise<number>;
-}): Verb {
+export function defineVerb<const T extends OptionTable>(
+  verb: Pick<Verb, 'details' | 'name' | 'onlyReads' | 'summary' | 'usage' | 'words'> & {
+    readonly options: T;
+    readonly run: (invocation: Invocation<T>) => Promise<number>;
+  },
+): Verb {
   const options = Object.entries(verb.options).map(([name, option]) => [name, { ...option, flagOnly: true }] as const);
   return { ...verb, options: Object.fromEntries(options), run: (invocation) => verb.run(invocation as Invocation<T>) };
 }
@@ -63,5 +57,10 @@ export const flag = (help: string) => ({ kind: 'boolean', default: false, sectio
 export const integerFlag = (help: string) => ({ kind: 'integer', default: 0, section, help }) as const;
 export const textFlag = (byDefault: string, placeholder: string, help: string) =>
   ({ kind: 'string', default: byDefault, placeholder, section, help }) as const;
+/** It may be repeated. */
+export const listFlag = (placeholder: string, help: string) =>
+  ({ kind: 'list', default: '', repeatable: true, placeholder, section, help }) as const;
+export const durationFlag = (byDefault: string, help: string, limits: { minMs?: number; maxMs?: number } = {}) =>
+  ({ kind: 'duration', default: byDefault, ...limits, section, help }) as const;
 
 export const noOptions = defineOptions({});

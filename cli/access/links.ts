@@ -9,25 +9,19 @@ import { isDenied } from '../../common/client/is-denied.ts';
 import { serverFacts } from '../../common/client/server-facts.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
-import { MemberListRequest, PermissionType } from '../../common/wire/api/generated/messages.ts';
+import { PermissionType } from '../../common/wire/api/generated/messages.ts';
 import { authorityKey, looksPrefix, passwordsKey } from '../../registry/model/key-kinds.ts';
+import { askCluster } from '../cluster-call.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
 import type { Session } from '../session.ts';
-import { textFlag } from '../verb.ts';
+import { durationFlag, textFlag } from '../verb.ts';
 
 const nameCharsMax = 64;
 
 export const linkOptions = {
   url: textFlag('', 'URL', 'where browsers reach the core nodes; default: the client URL of one of them'),
-  ttl: {
-    kind: 'duration',
-    default: '15m',
-    minMs: 1_000,
-    maxMs: 7 * 86_400_000,
-    section: 'Flags',
-    help: 'how long the link is valid',
-  },
+  ttl: durationFlag('15m', 'how long the link is valid', { minMs: 1_000, maxMs: 7 * 86_400_000 }),
 } as const;
 
 /** `argument` is how the command has got the name. */
@@ -93,7 +87,7 @@ async function ownPage(session: Session): Promise<string> {
     const advice = 'run "rollcall auth passwords on", or give --url with an address of --listen-dashboard-urls';
     throw new ExitError(exitCodes.error, `the client port demands a certificate from browsers: ${advice}`);
   }
-  const { header, members } = await orExit(session.client.memberList(MemberListRequest.create(), session.call()));
+  const { header, members } = await askCluster(session, 'memberList');
   const url = members.find(({ id }) => id === header?.memberId)?.clientUrls.find((each) => each.startsWith('http'));
   if (url === undefined) throw badArgs('this core node advertises no URL for browsers: give --url');
   const { etcdVersion } = await serverFacts(url, readClientTls(session.global));

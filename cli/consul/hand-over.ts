@@ -5,12 +5,13 @@ import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
-import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
+import { LeaseGrantRequest } from '../../common/wire/api/generated/messages.ts';
 import { handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
+import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
 import { readAclState } from '../reads/acl-read.ts';
 import { usageError } from '../service-arguments.ts';
-import { textFlag } from '../verb.ts';
+import { durationFlag, textFlag } from '../verb.ts';
 import { readBridgeState } from './bridge-state.ts';
 import { missedRules, missedRulesAdvice } from './exported-rights.ts';
 import { readHost } from './host-read.ts';
@@ -33,14 +34,7 @@ export const handOver = defineMode({
     "host's instances twice. It exits with 1 if the two agents differ in their services, addresses, ports or health.",
   options: {
     'hand-over': textFlag('', 'NODE', 'the name of the host in both registries'),
-    timeout: {
-      kind: 'duration',
-      default: '30s',
-      minMs: 0,
-      maxMs: 300_000,
-      section: 'Flags',
-      help: 'how long to wait for the copies',
-    },
+    timeout: durationFlag('30s', 'how long to wait for the copies', { minMs: 0, maxMs: 300_000 }),
   },
   async run(bridge, { handOver: host, timeout }) {
     if (host === '') throw usageError('--hand-over needs the name of a node');
@@ -54,13 +48,10 @@ export const handOver = defineMode({
       grantDiscoveryLease(session.client, LeaseGrantRequest.create({ ttl: handOverMs / 1000 }), session.call()),
     );
     const key = Buffer.from(handOverPrefix(node) + host.toLowerCase());
-    const { prevKv } = await orExit(
-      session.client.put(PutRequest.create({ key, lease: id, prevKv: true }), session.call()),
-    );
+    const { prevKv } = await askCluster(session, 'put', { key, lease: id, prevKv: true });
     const count = await awaitCopies(bridge, host, timeout).catch(async (error: unknown) => {
       // Somebody may rely on an earlier hand-over. If the revocation fails, the lease still expires.
-      if (prevKv === undefined)
-        await orExit(session.client.leaseRevoke(LeaseRevokeRequest.create({ id }), session.call())).catch(() => {});
+      if (prevKv === undefined) await askCluster(session, 'leaseRevoke', { id }).catch(() => {});
       throw error;
     });
     if (doubt !== undefined)

@@ -3,15 +3,15 @@
 
 import { signalMarked } from '../../common/host/marked-processes.ts';
 import { polled, waitUntil } from '../../common/runtime/wait.ts';
-import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { type RunningCommand, startCommand } from '../child-command.ts';
+import { askCluster } from '../cluster-call.ts';
 import { showHolder } from '../concurrency/contender.ts';
 import { type LeaseSession, openLeaseSession } from '../concurrency/lease-session.ts';
 import { acquireLock, type HeldLock } from '../concurrency/mutex.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import type { Session } from '../session.ts';
-import { defineVerb } from '../verb.ts';
+import { defineVerb, durationFlag } from '../verb.ts';
 
 const ttl = {
   kind: 'integer',
@@ -20,12 +20,7 @@ const ttl = {
   help: 'seconds until the lock of a dead holder is released',
 } as const;
 
-const grace = {
-  kind: 'duration',
-  default: '5s',
-  section: 'Flags',
-  help: 'time between SIGTERM and SIGKILL for a command that has lost its lock',
-} as const;
+const grace = durationFlag('5s', 'time between SIGTERM and SIGKILL for a command that has lost its lock');
 
 export const lock = defineVerb({
   name: 'lock',
@@ -133,7 +128,7 @@ async function stopCommand(command: RunningCommand, { session, key, graceMs }: S
 }
 
 async function holdUntilOver({ session, held, stay }: Hold): Promise<number> {
-  const response = await orExit(session.client.range(RangeRequest.create({ key: held.key }), session.call()));
+  const response = await askCluster(session, 'range', { key: held.key });
   if (response.kvs.length === 0) throw new ExitError(exitCodes.error, 'lock lost on init');
   showHolder(session, response);
   if ((await stay.over) === 'lost') throw stay.lostError;
