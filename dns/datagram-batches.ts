@@ -7,8 +7,16 @@ import { closeSync } from 'node:fs';
 import { SocketAddress } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { addressOctets } from '../common/host/address-octets.ts';
-import { freeBindOption, socketName } from '../common/port/listener/free-bind.ts';
-import { loadCLibrary } from '../common/runtime/c-library.ts';
+import { freeBindOption } from '../common/port/listener/free-bind.ts';
+import {
+  datagramCloseOnExec,
+  inet,
+  inet6,
+  socketCalls,
+  socketLevel,
+  socketName,
+} from '../common/port/listener/socket-calls.ts';
+import { type CLibrary, loadCLibrary } from '../common/runtime/c-library.ts';
 
 /**
  * How many datagrams are received at once. Others wait in the socket. The clients get their
@@ -30,11 +38,7 @@ const vectorOctets = 16;
 const nameOctets = 28;
 const inHeader = { name: 0, nameLength: 2, vectors: 4, vectorCount: 6, length: 14, size: 16 } as const;
 const inVector = { start: 0, length: 2, size: 4 } as const;
-const inet = 2;
-const inet6 = 10;
-const datagramCloseOnExec = 0o2000002;
 const dontWait = 0x40;
-const socketLevel = 1;
 const reusePort = 15;
 const discardPort = 9;
 const ipv6Level = 41;
@@ -55,15 +59,9 @@ export type Respond = (packet: Buffer, port: number, address: string) => Buffer 
 /** Called for each response that could not be sent with its batch. */
 export type SendAlone = (response: Buffer, port: number, address: string) => void;
 
-interface SystemCalls {
-  readonly socket: (family: number, type: number, protocol: number) => number;
-  readonly bind: (fd: number, address: Buffer, length: number) => number;
-  readonly connect: (fd: number, address: Buffer, length: number) => number;
-  readonly setOption: (fd: number, level: number, name: number, value: Buffer, length: number) => number;
+interface SystemCalls extends ReturnType<typeof socketCalls>, Pick<CLibrary, 'addressOf' | 'check'> {
   readonly receive: (fd: number, headers: Buffer, count: number, flags: number, timeout: null) => number;
   readonly send: (fd: number, headers: Buffer, count: number, flags: number) => number;
-  readonly addressOf: (buffer: Buffer) => bigint;
-  readonly check: (call: string, result: number) => number;
 }
 
 /** Undefined where these calls are not available. */
@@ -71,10 +69,7 @@ export async function loadDatagramBatches(): Promise<DatagramBatches | undefined
   const library = await loadCLibrary();
   if (library === undefined) return undefined;
   return new DatagramBatches({
-    socket: library.call('int socket(int, int, int)'),
-    bind: library.call('int bind(int, void *, unsigned int)'),
-    connect: library.call('int connect(int, void *, unsigned int)'),
-    setOption: library.call('int setsockopt(int, int, int, void *, unsigned int)'),
+    ...socketCalls(library),
     receive: library.call('int recvmmsg(int, void *, unsigned int, int, void *)'),
     send: library.call('int sendmmsg(int, void *, unsigned int, int)'),
     addressOf: library.addressOf,

@@ -4,8 +4,7 @@
 
 import { constants } from 'node:os';
 import { getSystemErrorName } from 'node:util';
-import { addressOctets } from '../../common/host/address-octets.ts';
-import { assert } from '../../common/runtime/assert.ts';
+import { socketCalls, socketLevel, socketName, streamLikeNode } from '../../common/port/listener/socket-calls.ts';
 import type { CLibrary } from '../../common/runtime/c-library.ts';
 import { probeSegmentBytes } from '../model/guard-records.ts';
 
@@ -22,10 +21,6 @@ export interface QuietSocket {
 /** `address` and `source` are IP addresses without a zone. Throws errors with Node's codes. */
 export type OpenQuietSocket = (address: string, port: number, source?: string) => QuietSocket;
 
-const inet = 2;
-const inet6 = 10;
-const streamNonBlockingCloseOnExec = 0o2004001;
-const socketLevel = 1;
 const socketError = 4;
 const linger = 13;
 const tcpLevel = 6;
@@ -39,17 +34,10 @@ const synSent = 2;
 const ackDelayMs = 180;
 const inProgress = getSystemErrorName(-constants.errno.EINPROGRESS);
 
-export function quietSockets({ call, check }: CLibrary): OpenQuietSocket {
-  const socket = call<(family: number, type: number, protocol: number) => number>('int socket(int, int, int)');
-  const connect = call<(fd: number, name: Buffer, length: number) => number>('int connect(int, void *, unsigned int)');
-  const bind = call<(fd: number, name: Buffer, length: number) => number>('int bind(int, void *, unsigned int)');
+export function quietSockets(library: CLibrary): OpenQuietSocket {
+  const { call, check } = library;
+  const { bind, connect, getOption, setOption, socket } = socketCalls(library);
   const close = call<(fd: number) => number>('int close(int)');
-  const setOption = call<(fd: number, level: number, name: number, value: Buffer, length: number) => number>(
-    'int setsockopt(int, int, int, void *, unsigned int)',
-  );
-  const getOption = call<(fd: number, level: number, name: number, value: Buffer, length: Buffer) => number>(
-    'int getsockopt(int, int, int, void *, void *)',
-  );
   const [value, length] = [Buffer.alloc(infoAt.end), Buffer.alloc(4)];
   const segment = Buffer.from(Int32Array.of(probeSegmentBytes).buffer);
   /** Valid until the next call. Fields that the kernel lacks are 0. */
@@ -61,7 +49,7 @@ export function quietSockets({ call, check }: CLibrary): OpenQuietSocket {
 
   return (address, port, source) => {
     const name = socketName(address, port);
-    const fd = check('socket', socket(name.readUInt16LE(), streamNonBlockingCloseOnExec, 0));
+    const fd = check('socket', socket(name.readUInt16LE(), streamLikeNode, 0));
     // If the kernel ignores these, it sends the ACK, and `close` reports that.
     setOption(fd, tcpLevel, quickAck, Buffer.alloc(4), 4);
     setOption(fd, socketLevel, linger, Buffer.of(1, 0, 0, 0, 0, 0, 0, 0), 8);
@@ -101,16 +89,4 @@ export function quietSockets({ call, check }: CLibrary): OpenQuietSocket {
       },
     };
   };
-}
-
-/** `struct sockaddr_in` or `struct sockaddr_in6`. */
-function socketName(address: string, port: number): Buffer {
-  const octets = addressOctets(address);
-  assert(octets !== undefined, 'the address is an IP address');
-  const isV4 = octets.length === 4;
-  const name = Buffer.alloc(isV4 ? 16 : 28);
-  name.writeUInt16LE(isV4 ? inet : inet6, 0);
-  name.writeUInt16BE(port, 2);
-  octets.copy(name, isV4 ? 4 : 8);
-  return name;
 }

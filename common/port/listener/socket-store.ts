@@ -4,6 +4,7 @@
 
 import { closeSync } from 'node:fs';
 import { type CLibrary, loadCLibrary } from '../../runtime/c-library.ts';
+import { datagramCloseOnExec, socketCalls, socketLevel } from './socket-calls.ts';
 import { unixMessages } from './unix-messages.ts';
 
 export interface SocketStore {
@@ -15,8 +16,6 @@ export interface SocketStore {
 
 /** They are the same on x86-64 and arm64. */
 const unix = 1;
-const datagramCloseOnExec = 0o2000002;
-const socketLevel = 1;
 const sendTimeout = 21;
 
 /** A message waits this long if systemd is busy; the role waits as well. */
@@ -35,12 +34,9 @@ export async function openSocketStore(path: string): Promise<SocketStore | undef
 }
 
 function senderTo(path: string, library: CLibrary): (text: string, fd?: number) => void {
-  const { call, check } = library;
+  const { check } = library;
   const messages = unixMessages(library);
-  const socket = call<(family: number, type: number, protocol: number) => number>('int socket(int, int, int)');
-  const setOption = call<(fd: number, level: number, name: number, value: Buffer, length: number) => number>(
-    'int setsockopt(int, int, int, void *, unsigned int)',
-  );
+  const { setOption, socket } = socketCalls(library);
   // An abstract address starts with a zero, which systemd writes as "@".
   const place = Buffer.from(path.replace(/^@/, '\0'));
   const name = Buffer.alloc(2 + place.length + (place[0] === 0 ? 0 : 1));
