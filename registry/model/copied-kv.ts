@@ -3,6 +3,7 @@
 //     /rollcall/registry/syncs/consul.sync/keys-written   put with each batch of the copy
 //     /rollcall/registry/syncs/consul.sync/keys-copied    put when both sides were found equal
 
+import { parseFields } from './stored-json.ts';
 import { syncPrefix } from './sync-records.ts';
 
 export const keysWrittenKey = (syncNode: string): string => `${syncPrefix(syncNode)}keys-written`;
@@ -24,12 +25,8 @@ export function formatKeysRecord({ at, index, keys, queriesIndex }: KeysRecord):
 
 /** Undefined if the value is not such a record. */
 export function parseKeysRecord(value: Buffer | undefined): KeysRecord | undefined {
-  try {
-    const { at, index, keys, queriesIndex } = JSON.parse(String(value)) as Record<string, unknown>;
-    if (typeof at !== 'number' || typeof keys !== 'number') return undefined;
-    const hasIndexes = typeof index === 'number' && typeof queriesIndex === 'number';
-    return hasIndexes ? { at, keys, index, queriesIndex } : { at, keys };
-  } catch {
-    return undefined;
-  }
+  const { at, index, keys, queriesIndex } = parseFields(value);
+  if (typeof at !== 'number' || typeof keys !== 'number') return undefined;
+  const hasIndexes = typeof index === 'number' && typeof queriesIndex === 'number';
+  return hasIndexes ? { at, keys, index, queriesIndex } : { at, keys };
 }

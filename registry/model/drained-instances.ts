@@ -10,7 +10,7 @@ import { labelOfService } from './dns-label.ts';
 import type { Instance } from './instance.ts';
 import { idOfSlot, nodeOfSlot } from './instance-slot.ts';
 import { allDrainedPrefix, defaultPrefix } from './key-kinds.ts';
-import { instanceKey, parseKey } from './key-layout.ts';
+import { instanceKeyBelow, parseKey } from './key-layout.ts';
 import { isSyncNode } from './node-name.ts';
 import { parseFields } from './stored-json.ts';
 
@@ -27,9 +27,7 @@ export function drainedKey(service: string, slot: string, prefix: string = defau
 
 /** The key of the instance; undefined if `key` is not a mark. */
 export function keyOfDrained(key: string, prefix: string = defaultPrefix): string | undefined {
-  const all = drainedPrefix(undefined, prefix);
-  const [service, slot, ...more] = key.startsWith(all) ? key.slice(all.length).split('/') : [];
-  return service && slot && more.length === 0 ? instanceKey(service, slot, prefix) : undefined;
+  return instanceKeyBelow(drainedPrefix(undefined, prefix), key, prefix);
 }
 
 /** A mark that everybody has forgotten ends after 30 days. */

@@ -3,7 +3,7 @@
 // as failed, so that monitoring sees a dead host. No answer to "where is web?" ever contains them.
 
 import { allFailedPrefix, defaultPrefix } from './key-kinds.ts';
-import { instanceKey } from './key-layout.ts';
+import { instanceKeyBelow } from './key-layout.ts';
 
 /** As long as Consul's `reconnect_timeout`. */
 export const failedTtlSeconds = 72 * 3_600;
@@ -16,7 +16,5 @@ export function failedPrefix(service?: string, prefix: string = defaultPrefix): 
 
 /** The key that the instance had; undefined if `key` is not the record of a failed instance. */
 export function keyOfFailed(key: string, prefix: string = defaultPrefix): string | undefined {
-  const all = failedPrefix(undefined, prefix);
-  const [service, slot, ...more] = key.startsWith(all) ? key.slice(all.length).split('/') : [];
-  return service && slot && more.length === 0 ? instanceKey(service, slot, prefix) : undefined;
+  return instanceKeyBelow(failedPrefix(undefined, prefix), key, prefix);
 }

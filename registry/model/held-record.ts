@@ -4,7 +4,8 @@
 
 import type { Hold } from './instance.ts';
 import { allHeldPrefix, defaultPrefix, servicesPrefix } from './key-kinds.ts';
-import { instanceKey } from './key-layout.ts';
+import { instanceKeyBelow } from './key-layout.ts';
+import { fieldsOf, parseFields } from './stored-json.ts';
 
 /** The agent whose lease has expired, as the record of that lease describes it. */
 export interface SilentAgent {
@@ -47,9 +48,7 @@ export function heldKeyOf(key: string, prefix: string = defaultPrefix): string {
 
 /** The key that the instance had. */
 export function keyOfHeld(key: string, prefix: string = defaultPrefix): string | undefined {
-  const all = heldPrefix(undefined, prefix);
-  const [service, slot, ...more] = key.startsWith(all) ? key.slice(all.length).split('/') : [];
-  return service && slot && more.length === 0 ? instanceKey(service, slot, prefix) : undefined;
+  return instanceKeyBelow(heldPrefix(undefined, prefix), key, prefix);
 }
 
 export function formatHeldRecord(record: HeldRecord): string {
@@ -59,26 +58,21 @@ export function formatHeldRecord(record: HeldRecord): string {
 
 /** Undefined if the value is not a record. */
 export function parseHeldRecord(text: Buffer): HeldRecord | undefined {
-  try {
-    const fields = JSON.parse(text.toString()) as Partial<Record<string, unknown>>;
-    const { agent, expiredRevision, holder, sinceMs, untilMs, reason, value } = fields;
-    if (typeof sinceMs !== 'number' || typeof untilMs !== 'number' || typeof value !== 'string') return undefined;
-    return {
-      sinceMs,
-      untilMs,
-      value,
-      reason: typeof reason === 'string' ? reason : '',
-      ...(typeof holder === 'string' ? { holder } : {}),
-      ...(typeof expiredRevision === 'number' ? { expiredRevision } : {}),
-      ...agentField(agent),
-    };
-  } catch {
-    return undefined;
-  }
+  const { agent, expiredRevision, holder, sinceMs, untilMs, reason, value } = parseFields(text);
+  if (typeof sinceMs !== 'number' || typeof untilMs !== 'number' || typeof value !== 'string') return undefined;
+  return {
+    sinceMs,
+    untilMs,
+    value,
+    reason: typeof reason === 'string' ? reason : '',
+    ...(typeof holder === 'string' ? { holder } : {}),
+    ...(typeof expiredRevision === 'number' ? { expiredRevision } : {}),
+    ...agentField(agent),
+  };
 }
 
 function agentField(value: unknown): Pick<HeldRecord, 'agent'> {
-  const { node, address, hostName, leaseRevision } = Object(value) as Partial<Record<string, unknown>>;
+  const { node, address, hostName, leaseRevision } = fieldsOf(value);
   if (typeof node !== 'string' || typeof address !== 'string' || typeof leaseRevision !== 'number') return {};
   return { agent: { node, address, hostName: typeof hostName === 'string' ? hostName : undefined, leaseRevision } };
 }

@@ -60,6 +60,12 @@ export function instanceKey(service: string, slot: string, prefix: string = defa
   return `${servicePrefix(service, prefix)}${slot}`;
 }
 
+/** The key of the instance that the record `<area><service>/<slot>` is about; undefined for other keys. */
+export function instanceKeyBelow(area: string, key: string, prefix: string): string | undefined {
+  const [service, slot, ...more] = key.startsWith(area) ? key.slice(area.length).split('/') : [];
+  return service && slot && more.length === 0 ? instanceKey(service, slot, prefix) : undefined;
+}
+
 /** `/rollcall/nodes/host-a`. */
 export function nodeKey(name: string, prefix: string = defaultPrefix): string {
   return `${nodesPrefix(prefix)}${name}`;

@@ -5,6 +5,7 @@
 // etcd. Agents of version 0.1 write no record, so their instances count as deregistered.
 
 import { defaultPrefix, leasesPrefix } from './key-kinds.ts';
+import { parseFields } from './stored-json.ts';
 
 /** The `holder` of an agent's lease. */
 export const agentHolder = 'agent';
@@ -70,22 +71,16 @@ function placeIn({ address, hostName, process, release }: Partial<Record<keyof H
 
 /** Undefined if the value is not a record. */
 export function parseLeaseRecord(value: Buffer): LeaseRecord | undefined {
-  try {
-    const { node, holder, ttlSeconds, since, dropExpired, hasLeft, isComplete, ...place } = JSON.parse(
-      value.toString(),
-    ) as Partial<Record<string, unknown>>;
-    if (typeof node !== 'string' || typeof ttlSeconds !== 'number' || !(ttlSeconds > 0)) return undefined;
-    return {
-      node,
-      ttlSeconds,
-      holder: typeof holder === 'string' ? holder : '',
-      since: typeof since === 'number' ? since : 0,
-      ...(dropExpired === true ? { dropExpired } : {}),
-      ...(hasLeft === true ? { hasLeft } : {}),
-      ...placeIn(place),
-      ...(isComplete === true ? { isComplete } : {}),
-    };
-  } catch {
-    return undefined;
-  }
+  const { node, holder, ttlSeconds, since, dropExpired, hasLeft, isComplete, ...place } = parseFields(value);
+  if (typeof node !== 'string' || typeof ttlSeconds !== 'number' || !(ttlSeconds > 0)) return undefined;
+  return {
+    node,
+    ttlSeconds,
+    holder: typeof holder === 'string' ? holder : '',
+    since: typeof since === 'number' ? since : 0,
+    ...(dropExpired === true ? { dropExpired } : {}),
+    ...(hasLeft === true ? { hasLeft } : {}),
+    ...placeIn(place),
+    ...(isComplete === true ? { isComplete } : {}),
+  };
 }

@@ -5,6 +5,7 @@
 //     registry/label-hashes/2b   four characters for each label that falls into this bucket
 
 import { slotMark } from './dns-label.ts';
+import { parseFields } from './stored-json.ts';
 
 export interface LabelRecord {
   /** The services that have this label. */
@@ -26,14 +27,10 @@ export function formatLabelRecord(record: LabelRecord): string {
 
 /** Undefined if the value is not a record. */
 export function parseLabelRecord(value: Buffer): LabelRecord | undefined {
-  try {
-    const { decided, deleted, mustAsk, names } = JSON.parse(value.toString()) as Partial<Record<string, unknown>>;
-    if (!Array.isArray(names) || !names.every((name) => typeof name === 'string')) return undefined;
-    if (typeof decided !== 'number' || typeof deleted !== 'number') return undefined;
-    return { names, decided, deleted, ...(mustAsk === true && { mustAsk }) };
-  } catch {
-    return undefined;
-  }
+  const { decided, deleted, mustAsk, names } = parseFields(value);
+  if (!Array.isArray(names) || !names.every((name) => typeof name === 'string')) return undefined;
+  if (typeof decided !== 'number' || typeof deleted !== 'number') return undefined;
+  return { names, decided, deleted, ...(mustAsk === true && { mustAsk }) };
 }
 
 /** Together they have 30 bits, so one of 100,000 unknown names looks like one of 10,000 services. */
