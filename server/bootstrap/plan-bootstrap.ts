@@ -8,6 +8,7 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { clusterId, memberId } from '../cluster/member-ids.ts';
 import type { BootstrapConfig } from './bootstrap-source.ts';
 import type { BootstrapEnvironment } from './environment.ts';
+import type { OwnRegistration } from './gather-members.ts';
 import type { HttpExchange } from './http-exchange.ts';
 import { hasRunBefore, planJoin } from './join-existing.ts';
 import { type BootstrapPlan, foundingMembers } from './planned-members.ts';
@@ -56,15 +57,11 @@ export async function planBootstrap(
       const map = await discoverBySrv(search, local, environment);
       return planFromMap(config, { local, map, namesAreShared: false }, environment);
     }
-    case 'v2-discovery': {
-      const self = selfMap(local);
-      const registration = { id: idOf(local, config).toString(16), self };
-      const http = environment.httpThrough(source.proxy);
-      const outcome = await discoverByV2({ url: source.url, http }, registration, environment);
-      return planDiscovered(config, local, outcome, environment);
-    }
+    case 'v2-discovery':
     case 'v3-discovery': {
-      const outcome = await discoverThrough(source, local, config, environment);
+      const id = memberId(local.advertisePeerUrls, config.clusterToken).toString(16);
+      const self = new Map([[local.name, [...local.advertisePeerUrls].sort()]]);
+      const outcome = await discoverThrough(source, { id, self }, environment, environment.discoveryRequestTimeoutMs);
       return planDiscovered(config, local, outcome, environment);
     }
     default:
@@ -126,34 +123,21 @@ async function planFounding(
   };
 }
 
-async function discoverThrough(
-  { token, endpoints }: BootstrapConfig['source'] & { readonly kind: 'v3-discovery' },
-  local: LocalMember,
-  config: BootstrapConfig,
+/** `own`: registers this node, if it is to be a member. `requestTimeoutMs` applies to the v3 protocol. */
+export async function discoverThrough(
+  source: BootstrapConfig['source'] & { readonly kind: 'v2-discovery' | 'v3-discovery' },
+  own: OwnRegistration | undefined,
   environment: PlanEnvironment,
+  requestTimeoutMs?: number,
 ): Promise<DiscoveryOutcome> {
-  const { discoveryRequestTimeoutMs: requestTimeoutMs } = environment;
+  if (source.kind === 'v2-discovery') {
+    return discoverByV2({ url: source.url, http: environment.httpThrough(source.proxy) }, own, environment);
+  }
+  const { token, endpoints } = source;
   const { service, close } = environment.connect(endpoints);
   try {
-    return await discoverByV3(
-      {
-        service,
-        endpoints: endpoints.join(','),
-        token,
-        ...(requestTimeoutMs === undefined ? {} : { requestTimeoutMs }),
-      },
-      { id: idOf(local, config).toString(16), self: selfMap(local) },
-      environment,
-    );
+    return await discoverByV3({ service, endpoints: endpoints.join(','), token, requestTimeoutMs }, own, environment);
   } finally {
     await close();
   }
-}
-
-function selfMap({ name, advertisePeerUrls }: LocalMember): UrlsMap {
-  return new Map([[name, [...advertisePeerUrls].sort()]]);
-}
-
-function idOf({ advertisePeerUrls }: LocalMember, { clusterToken }: BootstrapConfig): bigint {
-  return memberId(advertisePeerUrls, clusterToken);
 }

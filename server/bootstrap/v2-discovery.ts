@@ -19,11 +19,8 @@ import {
   discoveryError,
   parseSize,
   type Registration,
-  type Standing,
   sizeMissing,
-  standing,
 } from './registered-members.ts';
-import { formatUrlsMap } from './urls-map.ts';
 
 export interface V2DiscoverySource {
   readonly url: string;
@@ -47,12 +44,7 @@ export function discoverByV2(
   own: OwnRegistration | undefined,
   environment: BootstrapEnvironment,
 ): Promise<DiscoveryOutcome> {
-  const protocol = new V2Discovery(source, own, environment);
-  return gatherMembers(protocol, { service: protocol.url, joins: own !== undefined }, environment);
-}
-
-interface Reading extends Standing {
-  readonly index: number;
+  return gatherMembers(new V2Discovery(source, environment), own, environment);
 }
 
 interface V2Node {
@@ -62,66 +54,55 @@ interface V2Node {
   readonly nodes: readonly V2Node[];
 }
 
-class V2Discovery implements DiscoveryProtocol<Reading> {
+class V2Discovery implements DiscoveryProtocol {
   readonly #source: V2DiscoverySource;
-  /** Empty for a node that does not register. */
-  readonly #id: string;
-  readonly #value: string;
   readonly #environment: BootstrapEnvironment;
-  /** Without a trailing slash. */
-  readonly url: string;
+  /** The URL, without a trailing slash. */
+  readonly service: string;
 
-  constructor(source: V2DiscoverySource, own: OwnRegistration | undefined, environment: BootstrapEnvironment) {
+  constructor(source: V2DiscoverySource, environment: BootstrapEnvironment) {
     this.#source = source;
-    this.#id = own?.id ?? '';
-    this.#value = own === undefined ? '' : formatUrlsMap(own.self);
     this.#environment = environment;
-    this.url = source.url.replace(/(?<!\/)\/+$/, '');
+    this.service = source.url.replace(/(?<!\/)\/+$/, '');
   }
 
   async size(): Promise<number> {
-    const key = `${this.url}/_config/size`;
+    const key = `${this.service}/_config/size`;
     const answer = await this.#request({ method: 'GET', url: key, timeoutMs: requestMs });
     if (errorCodeOf(answer) === keyNotFound) throw discoveryError('sizeNotFound', sizeMissing(key));
     return parseSize(nodeOf(answer).value, key);
   }
 
-  async read(size: number): Promise<Reading> {
-    const answer = await this.#request({ method: 'GET', url: `${this.url}?quorum=true`, timeoutMs: requestMs });
+  async read() {
+    const answer = await this.#request({ method: 'GET', url: `${this.service}?quorum=true`, timeoutMs: requestMs });
     const registrations: Registration[] = nodeOf(answer)
       .nodes.map(({ key, value, createdIndex }) => ({ id: baseName(key), value, created: createdIndex }))
       .filter(({ id }) => id !== '_config');
     const index = Number(answer.headers.get('x-etcd-index'));
-    if (!Number.isSafeInteger(index)) throw discoveryError('badEndpoint', `${this.url} did not send X-Etcd-Index`);
-    return { ...standing(registrations, size, this.#id), index };
+    if (!Number.isSafeInteger(index)) throw discoveryError('badEndpoint', `${this.service} did not send X-Etcd-Index`);
+    return { registrations, position: index };
   }
 
-  async register(): Promise<void> {
-    const url = `${this.url}/${this.#id}`;
+  async register(id: string, value: string) {
+    const url = `${this.service}/${id}`;
     const answer = await this.#request({
       method: 'PUT',
       url: `${url}?prevExist=false`,
       headers: { 'content-type': 'application/x-www-form-urlencoded' },
-      body: new URLSearchParams({ value: this.#value }).toString(),
+      body: new URLSearchParams({ value }).toString(),
       timeoutMs: requestMs,
     });
     if (errorCodeOf(answer) !== nodeExists) {
       nodeOf(answer);
-      this.#environment.log.info('registered this member at the discovery service', { url, value: this.#value });
-      return;
+      return { place: { url } };
     }
-    const present = nodeOf(
-      await this.#request({ method: 'GET', url: `${url}?quorum=true`, timeoutMs: requestMs }),
-    ).value;
-    if (present !== this.#value) {
-      throw discoveryError('duplicateId', `${url} is "${present}", this member is "${this.#value}"`);
-    }
-    this.#environment.log.info('this member is registered at the discovery service', { url });
+    const stored = await this.#request({ method: 'GET', url: `${url}?quorum=true`, timeoutMs: requestMs });
+    return { place: { url }, present: nodeOf(stored).value };
   }
 
   /** Resolves after a change or a timeout; in both cases the caller reads the whole list again. */
-  async change({ index }: Reading): Promise<void> {
-    const url = `${this.url}?wait=true&recursive=true&waitIndex=${index + 1}`;
+  async change(index: number): Promise<void> {
+    const url = `${this.service}?wait=true&recursive=true&waitIndex=${index + 1}`;
     const { clock, log } = this.#environment;
     const startMs = clock.monotonicMs();
     try {

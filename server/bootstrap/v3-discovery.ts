@@ -24,11 +24,8 @@ import {
   discoveryError,
   parseSize,
   type Registration,
-  type Standing,
   sizeMissing,
-  standing,
 } from './registered-members.ts';
-import { formatUrlsMap } from './urls-map.ts';
 
 export interface V3DiscoverySource {
   /** The cluster that provides the discovery service. */
@@ -37,7 +34,7 @@ export interface V3DiscoverySource {
   readonly endpoints: string;
   readonly token: string;
   /** --discovery-request-timeout; defaults to 5 s, as in etcd. */
-  readonly requestTimeoutMs?: number;
+  readonly requestTimeoutMs?: number | undefined;
 }
 
 const registryPrefix = '/_etcd/registry';
@@ -49,28 +46,20 @@ export function discoverByV3(
   own: OwnRegistration | undefined,
   environment: BootstrapEnvironment,
 ): Promise<DiscoveryOutcome> {
-  const protocol = new V3Discovery(source, own, environment);
-  return gatherMembers(protocol, { service: source.endpoints, joins: own !== undefined }, environment);
+  return gatherMembers(new V3Discovery(source, environment), own, environment);
 }
 
-interface Reading extends Standing {
-  readonly revision: number;
-}
-
-class V3Discovery implements DiscoveryProtocol<Reading> {
+class V3Discovery implements DiscoveryProtocol {
   readonly #source: V3DiscoverySource;
-  /** Empty for a node that does not register. */
-  readonly #id: string;
-  readonly #value: string;
   readonly #environment: BootstrapEnvironment;
+  readonly service: string;
   readonly #sizeKey: string;
   readonly #membersPrefix: string;
 
-  constructor(source: V3DiscoverySource, own: OwnRegistration | undefined, environment: BootstrapEnvironment) {
+  constructor(source: V3DiscoverySource, environment: BootstrapEnvironment) {
     this.#source = source;
-    this.#id = own?.id ?? '';
-    this.#value = own === undefined ? '' : formatUrlsMap(own.self);
     this.#environment = environment;
+    this.service = source.endpoints;
     const token = `${registryPrefix}/${source.token}`;
     this.#sizeKey = `${token}/_config/size`;
     this.#membersPrefix = `${token}/members/`;
@@ -84,7 +73,7 @@ class V3Discovery implements DiscoveryProtocol<Reading> {
     return parseSize(kvs[0]!.value.toString('utf8'), this.#sizeKey);
   }
 
-  async read(size: number): Promise<Reading> {
+  async read() {
     const { kvs, header } = await this.#ask((call) =>
       this.#source.service.range(RangeRequest.create(prefixRange(this.#membersPrefix)), call),
     );
@@ -95,34 +84,27 @@ class V3Discovery implements DiscoveryProtocol<Reading> {
       if (text.includes('=')) registrations.push({ id, value: text, created: createRevision });
       else this.#environment.log.warn('invalid peer info returned from discovery service', { id, value: text });
     }
-    return { ...standing(registrations, size, this.#id), revision: header!.revision };
+    return { registrations, position: header!.revision };
   }
 
   /**
    * Creates the key unless it exists: if the response was lost, the retry must not register this
    * member twice.
    */
-  async register(): Promise<void> {
-    const key = Buffer.from(this.#membersPrefix + this.#id);
+  async register(id: string, value: string) {
+    const key = Buffer.from(this.#membersPrefix + id);
     const request = TxnRequest.create({
       compare: [isAbsent(key)],
-      success: [put(key, this.#value)],
+      success: [put(key, value)],
       failure: [get(key)],
     });
     const answer = await this.#ask((call) => this.#source.service.txn(request, call));
     const present = answer.responses[0]?.responseRange?.kvs[0]?.value.toString('utf8');
-    if (answer.succeeded || present === undefined) {
-      this.#environment.log.info('registered this member at the discovery service', {
-        key: key.toString(),
-        value: this.#value,
-      });
-    } else if (present !== this.#value) {
-      throw discoveryError('duplicateId', `${key.toString()} is "${present}", this member is "${this.#value}"`);
-    } else this.#environment.log.info('this member is registered at the discovery service', { key: key.toString() });
+    return { place: { key: key.toString() }, present: answer.succeeded ? undefined : present };
   }
 
   /** Resolves when a key below the members' prefix is, or may be, newer than `revision`. */
-  change({ revision }: Reading): Promise<void> {
+  change(revision: number): Promise<void> {
     const { clock, random, signal } = this.#environment;
     return new Promise((resolve, reject) => {
       // A service in this process may end the watch before the call that creates it returns.

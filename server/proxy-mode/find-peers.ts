@@ -3,11 +3,9 @@
 
 import { unreachable } from '../../common/runtime/assert.ts';
 import type { BootstrapSource } from '../bootstrap/bootstrap-source.ts';
-import type { PlanEnvironment } from '../bootstrap/plan-bootstrap.ts';
+import { discoverThrough, type PlanEnvironment } from '../bootstrap/plan-bootstrap.ts';
 import { discoverBySrv } from '../bootstrap/srv-discovery.ts';
 import type { UrlsMap } from '../bootstrap/urls-map.ts';
-import { discoverByV2 } from '../bootstrap/v2-discovery.ts';
-import { discoverByV3 } from '../bootstrap/v3-discovery.ts';
 
 /** Rejects with a StartError that has etcd's message. */
 export async function findPeers(source: BootstrapSource, environment: PlanEnvironment): Promise<readonly string[]> {
@@ -21,20 +19,9 @@ async function findMembers(source: BootstrapSource, environment: PlanEnvironment
     case 'srv':
       // Without URLs of its own, this node looks for no record of its own.
       return discoverBySrv(source, { name: '', advertisePeerUrls: [] }, environment);
-    case 'v2-discovery': {
-      const http = environment.httpThrough(source.proxy);
-      return (await discoverByV2({ url: source.url, http }, undefined, environment)).members;
-    }
-    case 'v3-discovery': {
-      const { service, close } = environment.connect(source.endpoints);
-      try {
-        const { token } = source;
-        const endpoints = source.endpoints.join(',');
-        return (await discoverByV3({ service, endpoints, token }, undefined, environment)).members;
-      } finally {
-        await close();
-      }
-    }
+    case 'v2-discovery':
+    case 'v3-discovery':
+      return (await discoverThrough(source, undefined, environment)).members;
     default:
       return unreachable(source);
   }
