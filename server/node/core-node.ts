@@ -2,30 +2,20 @@
 // store, clock and source of randomness, and provides a Service. main.ts adds the network; the
 // simulator runs many nodes in one process.
 
-import type { Admission } from '../../common/port/serve/admission.ts';
 import { RoleOver } from '../../common/runtime/role.ts';
-import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
-import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { AcceptToken } from '../apply/auth-apply.ts';
 import type { AuthStore } from '../auth/auth-store.ts';
 import { SignedTokens } from '../auth/signed-tokens.ts';
 import { SimpleTokens } from '../auth/simple-tokens.ts';
-import type { Alarms } from '../cluster/alarms.ts';
-import type { Membership } from '../cluster/membership.ts';
-import type { Quota } from '../cluster/quota.ts';
-import type { StoreSizes } from '../cluster/store-sizes.ts';
 import type { LeaseClock } from '../lease/lease-clock.ts';
-import type { Lessor } from '../lease/lessor.ts';
 import { Compactor } from '../mvcc/compactor.ts';
-import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { PeerMessage } from '../peer/peer-message.ts';
 import type { SnapshotHeader } from '../peer/snapshot-codec.ts';
 import type { SnapshotSink } from '../peer/snapshot-stream.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Replica } from '../replica/replica.ts';
-import { type Clients, memberWatches } from '../service/client-limits.ts';
-import type { ClientShares } from '../service/client-shares.ts';
+import { memberWatches } from '../service/client-limits.ts';
 import type { KeyValueStore } from '../storage/key-value-store.ts';
 import type { Identity } from '../storage/log-identity.ts';
 import { WatchHub } from '../watch/watch-hub.ts';
@@ -33,7 +23,7 @@ import { type CoreNodeOptions, defaultBudgets } from './core-node-options.ts';
 import { openDurableState } from './durable-state.ts';
 import { FirstFailure } from './first-failure.ts';
 import { statusAnswer } from './member-status.ts';
-import { nodeService } from './node-service.ts';
+import { type NodeService, nodeService } from './node-service.ts';
 import { type OpenReplicaOptions, openReplica } from './open-replica.ts';
 import { State } from './state.ts';
 
@@ -46,31 +36,17 @@ const watchersMax = memberWatches.max + memberWatches.reserve;
 const removedMessage =
   'this member has been permanently removed from the cluster: its data directory is no longer needed';
 
-export interface CoreNode {
+export interface CoreNode extends Omit<NodeService, 'stop'>, Pick<State, 'store' | 'lessor' | 'membership' | 'alarms'> {
   readonly identity: Identity;
-  readonly service: Service;
-  readonly store: MvccStore;
   /** Whether clients must authenticate, as far as this member knows. */
   readonly hasUsers: boolean;
   /** Calls `listener` after every change of `hasUsers`, and of users and roles. */
   onUsersChange(listener: () => void): void;
-  /** Rejects unless the call has the credentials of a user, or authentication is off. */
-  requireUser(call: Call): MaybePromise<unknown>;
-  /** Undefined without authentication, and for credentials that this member has not seen. */
-  userOf(call: Call): string | undefined;
   readonly users: Pick<AuthStore, 'find' | 'rangesOf'>;
-  readonly lessor: Lessor;
-  readonly membership: Membership;
-  readonly alarms: Alarms;
   readonly raft: Raft;
   readonly replica: Replica;
   readonly watches: WatchHub;
   readonly compactor: Compactor;
-  readonly quota: Quota;
-  readonly sizes: StoreSizes;
-  readonly clients: Clients;
-  readonly admission: Admission;
-  readonly shares: ClientShares;
   readonly leaseClock: LeaseClock;
   /** Resolves with the reason when the node cannot continue. */
   readonly failed: Promise<Error>;
@@ -213,14 +189,12 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
   // Continue a compaction that was interrupted by a crash.
   compactor.scrub().catch(onFailure);
   return {
+    ...calls,
     identity,
     get hasUsers() {
       return state.auth.enabled;
     },
     onUsersChange: (listener) => state.auth.onChange(listener),
-    service: calls.service,
-    requireUser: calls.requireUser,
-    userOf: calls.userOf,
     users: state.auth,
     store,
     lessor,
@@ -230,11 +204,6 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
     replica,
     watches,
     compactor,
-    quota: calls.quota,
-    sizes: calls.sizes,
-    clients: calls.clients,
-    admission: calls.admission,
-    shares: calls.shares,
     leaseClock: duties.leaseClock,
     failed: failure.first,
     joined: publisher.joined,

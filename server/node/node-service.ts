@@ -50,7 +50,9 @@ export interface NodeServiceParts {
 }
 
 export interface NodeService {
+  /** Rejects unless the call has the credentials of a user, or authentication is off. */
   readonly requireUser: (call: Call) => MaybePromise<unknown>;
+  /** Undefined without authentication, and for credentials that this member has not seen. */
   readonly userOf: (call: Call) => string | undefined;
   readonly service: Service;
   readonly quota: Quota;
@@ -64,7 +66,7 @@ export interface NodeService {
 
 export function nodeService(parts: NodeServiceParts): NodeService {
   const { identity, options, state, raft, replica, compactor, watches, tokens } = parts;
-  const { store, lessor, membership, alarms, rows } = state;
+  const { store, lessor, membership, rows } = state;
   const { clock, random, log, txnOpsMax, electionMs, quotaBytes, openSpool, passwords } = options;
   const { clusterToken } = options.bootstrap;
   const permissions = new Permissions(state.auth, lessor);
@@ -113,47 +115,12 @@ export function nodeService(parts: NodeServiceParts): NodeService {
   const shares = new ClientShares(clock, (call) => clients.nameOf(call));
   const turns = new ReadTurns(clock, { pathOf, charge: (call, cost) => shares.charge(call, cost) });
   const tick = new BackgroundTick(clock, () => lessor.size);
-  const maintenance = new MaintenanceService({
-    raft,
-    store,
-    rows,
-    replica,
-    membership,
-    alarms,
-    sizes,
-    usage,
-    callers,
-    quotaBytes,
-    headers,
-  });
+  const shared = { ...state, raft, replica, callers, clients, headers, quota, turns };
+  const maintenance = new MaintenanceService({ ...shared, sizes, usage, quotaBytes });
   const service = localService({
-    kv: new KvService({
-      callers,
-      clients,
-      store,
-      lessor,
-      replica,
-      compactor,
-      alarms,
-      quota,
-      headers,
-      turns,
-      txnOpsMax,
-    }),
-    lease: new LeaseService({
-      callers,
-      lessor,
-      replica,
-      headers,
-      quota,
-      random,
-      ttlSecondsMin,
-      turns,
-      clients,
-      store,
-      tick,
-    }),
-    cluster: new ClusterService({ raft, replica, membership, clusterToken, clock, guard, headers }),
+    kv: new KvService({ ...shared, compactor, txnOpsMax }),
+    lease: new LeaseService({ ...shared, random, ttlSecondsMin, tick }),
+    cluster: new ClusterService({ ...shared, clusterToken, clock, guard }),
     maintenance,
     auth: authCalls({
       store: state.auth,
