@@ -69,68 +69,35 @@ export class PeerMetrics {
   /** From now on, reads the transport's numbers at each scrape. */
   observe(transport: Pick<PeerTransport, 'status'>, self: bigint): void {
     const local = hexId(self);
-    const each = (
-      name: string,
-      help: string,
-      type: 'counter' | 'gauge',
-      label: 'To' | 'From',
-      read: (status: PeerStatus) => number,
-    ): void =>
-      this.#registry.readsSeries({
-        name,
-        help,
-        type,
-        labels: [label],
-        read: () => transport.status().map((status) => [[hexId(status.member)], read(status)]),
-      });
-    each('etcd_network_peer_sent_bytes_total', 'Bytes sent to other members.', 'counter', 'To', (s) => s.sentBytes);
-    each(
-      'etcd_network_peer_received_bytes_total',
-      'Bytes received from other members.',
-      'counter',
-      'From',
-      (s) => s.receivedBytes,
-    );
-    each(
+    const reader =
+      (type: 'counter' | 'gauge', labels: readonly string[], ...own: readonly string[]) =>
+      (name: string, help: string, read: (status: PeerStatus) => number): void =>
+        this.#registry.readsSeries({
+          name,
+          help,
+          type,
+          labels,
+          read: () => transport.status().map((status) => [[...own, hexId(status.member)], read(status)]),
+        });
+    const sent = reader('counter', ['To']);
+    const received = reader('counter', ['From']);
+    const pairGauge = reader('gauge', ['Local', 'Remote'], local);
+    const pairCounter = reader('counter', ['Local', 'Remote'], local);
+    sent('etcd_network_peer_sent_bytes_total', 'Bytes sent to other members.', (s) => s.sentBytes);
+    received('etcd_network_peer_received_bytes_total', 'Bytes received from other members.', (s) => s.receivedBytes);
+    sent(
       'etcd_network_peer_sent_failures_total',
       'Messages to other members that were dropped: no connection, or a full queue.',
-      'counter',
-      'To',
       (s) => s.droppedMessages,
     );
-    this.#pairs('etcd_network_known_peers', 'Other members.', 'gauge', transport, local, () => 1);
-    this.#pairs(
-      'etcd_network_active_peers',
-      'Whether another member is connected.',
-      'gauge',
-      transport,
-      local,
-      (status) => (status.connectedSinceMs === undefined ? 0 : 1),
+    pairGauge('etcd_network_known_peers', 'Other members.', () => 1);
+    pairGauge('etcd_network_active_peers', 'Whether another member is connected.', (s) =>
+      s.connectedSinceMs === undefined ? 0 : 1,
     );
-    this.#pairs(
+    pairCounter(
       'etcd_network_disconnected_peers_total',
       'Connections to other members that were lost.',
-      'counter',
-      transport,
-      local,
-      (status) => status.lostConnections,
+      (s) => s.lostConnections,
     );
-  }
-
-  #pairs(
-    name: string,
-    help: string,
-    type: 'counter' | 'gauge',
-    transport: Pick<PeerTransport, 'status'>,
-    local: string,
-    read: (status: PeerStatus) => number,
-  ): void {
-    this.#registry.readsSeries({
-      name,
-      help,
-      type,
-      labels: ['Local', 'Remote'],
-      read: () => transport.status().map((status) => [[local, hexId(status.member)], read(status)]),
-    });
   }
 }
