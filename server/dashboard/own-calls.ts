@@ -5,22 +5,12 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { rootName } from '../auth/user-ranges.ts';
-import { decorated } from '../service/decorated-service.ts';
+import { decorated, withCaller } from '../service/decorated-service.ts';
 
 export type Origin = Partial<Pick<Call, 'certificateName' | 'peer' | 'person'>>;
 
 export function ownCall(origin: Origin = {}, call: Call = outgoingCall()): Call {
-  return {
-    metadata: call.metadata,
-    timeoutMs: call.timeoutMs,
-    peer: call.peer,
-    ...origin,
-    localUser: rootName,
-    get cancelled() {
-      return call.cancelled;
-    },
-    onCancel: (listener) => call.onCancel(listener),
-  };
+  return withCaller(call, { ...origin, localUser: rootName });
 }
 
 export function withOwnCalls(service: Service, origin?: Origin): Service {

@@ -14,7 +14,7 @@ import type { Call } from '../../common/wire/api/call.ts';
 import { staleCallersEveryMs, withdrawStaleCallers } from '../../network/intentions/stale-callers.ts';
 import { authorityKey, coresPrefix, expulsionKey } from '../../registry/model/key-kinds.ts';
 import type { CoreNode } from '../node/core-node.ts';
-import { decorated } from '../service/decorated-service.ts';
+import { decorated, withCaller } from '../service/decorated-service.ts';
 import type { CoreParts } from './core-admission.ts';
 import { Entrance } from './entrance.ts';
 import type { HostConnections } from './host-connections.ts';
@@ -140,14 +140,5 @@ function repeat(
 }
 
 function asRoot(call: Call): Call {
-  return {
-    metadata: call.metadata,
-    timeoutMs: call.timeoutMs,
-    peer: call.peer,
-    certificateName: rootName,
-    get cancelled() {
-      return call.cancelled;
-    },
-    onCancel: (listener) => call.onCancel(listener),
-  };
+  return withCaller(call, { certificateName: rootName });
 }

@@ -24,3 +24,20 @@ export function decorated(service: Service, decoration: Decoration): Service {
   });
   return Object.fromEntries(calls) as Service;
 }
+
+/** The same call, from another caller. */
+export function withCaller(
+  call: Call,
+  caller: Partial<Pick<Call, 'certificateName' | 'localUser' | 'peer' | 'person'>>,
+): Call {
+  return {
+    metadata: call.metadata,
+    timeoutMs: call.timeoutMs,
+    peer: call.peer,
+    ...caller,
+    get cancelled() {
+      return call.cancelled;
+    },
+    onCancel: (listener) => call.onCancel(listener),
+  };
+}
