@@ -1,5 +1,5 @@
-// Every error that a client may see: etcd's exact message, its gRPC code, and whether the client
-// may simply retry. Code throws errors by key with `apiError('…')`, never with strings of its own.
+// Every error that a client may see: etcd's exact message and its gRPC code. Code throws errors by
+// key with `apiError('…')`, never with strings of its own.
 // Source: etcd api/v3rpc/rpctypes/error.go, version 3.6.
 
 import { ApiError, Status } from './status.ts';
@@ -7,19 +7,13 @@ import { ApiError, Status } from './status.ts';
 interface ErrorRow {
   readonly status: Status;
   readonly message: string;
-  /** True when the same request may succeed a little later, on this or another member. */
-  readonly retryable: boolean;
 }
 
-const row = (status: Status, message: string, retryable = false): ErrorRow => ({
-  status,
-  message: `etcdserver: ${message}`,
-  retryable,
-});
+const row = (status: Status, message: string): ErrorRow => ({ status, message: `etcdserver: ${message}` });
 
 const invalid = (message: string): ErrorRow => row(Status.INVALID_ARGUMENT, message);
 const precondition = (message: string): ErrorRow => row(Status.FAILED_PRECONDITION, message);
-const unavailable = (message: string): ErrorRow => row(Status.UNAVAILABLE, message, true);
+const unavailable = (message: string): ErrorRow => row(Status.UNAVAILABLE, message);
 
 export const errorTable = {
   emptyKey: invalid('key is not provided'),
@@ -51,16 +45,14 @@ export const errorTable = {
   answerTooLarge: {
     status: Status.RESOURCE_EXHAUSTED,
     message: 'rollcall: the request was carried out, but its answer is too large to be sent',
-    retryable: false,
   },
   /** Our own addition: etcd carries out such a transaction, however long that takes. */
   tooMuchWork: {
     status: Status.INVALID_ARGUMENT,
     message:
       'rollcall: the ranges of the transaction have too many keys together; split it, or read them outside of it',
-    retryable: false,
   },
-  tooManyRequests: row(Status.RESOURCE_EXHAUSTED, 'too many requests', true),
+  tooManyRequests: row(Status.RESOURCE_EXHAUSTED, 'too many requests'),
   leaseNotFound: row(Status.NOT_FOUND, 'requested lease not found'),
   memberNotFound: row(Status.NOT_FOUND, 'member not found'),
   leaseExists: precondition('lease already exists'),
@@ -104,7 +96,6 @@ export const errorTable = {
   readonlyProxy: {
     status: Status.UNIMPLEMENTED,
     message: 'rollcall: this proxy is read-only (--proxy readonly); send writes to a member',
-    retryable: false,
   },
   /** Not an etcd error: proxy/users-gate.ts. */
   portNotChosen: {
@@ -112,7 +103,6 @@ export const errorTable = {
     message:
       'rollcall: the cluster has no users, so this port would give you the rights of the certificate of its host; ' +
       'enable authentication, or start the host with --proxy-listen-addr to allow that',
-    retryable: false,
   },
   /**
    * Not an etcd error: a proxy opened the stream of its client again, and the cluster refused the
@@ -121,7 +111,6 @@ export const errorTable = {
   streamTokenEnded: {
     status: Status.UNAVAILABLE,
     message: 'rollcall proxy: the token of this stream is no longer valid',
-    retryable: true,
   },
   watchCancelled: row(Status.CANCELLED, 'watch canceled'),
   requestCancelled: row(Status.CANCELLED, 'request canceled'),
