@@ -3,7 +3,7 @@
 // message is encoded only once: its ANSWER section is split at a record, and the two parts are
 // swapped. That costs two copies and the adjustment of the pointers into them.
 
-import type { Random } from '../common/runtime/random.ts';
+import { type Random, shuffle } from '../common/runtime/random.ts';
 import { goldenRatio } from '../registry/resolve/shares.ts';
 
 /** The records of ANSWER that may come first: those with the best priority. */
@@ -97,7 +97,8 @@ export class RotatingMessage {
     const count = this.#weights.length;
     this.#usesLeft = Math.max(usesPerShuffle, count);
     const message = Buffer.from(this.#message);
-    const order = shuffledIndexes(count, this.#random);
+    const order = Array.from({ length: count }, (_, index) => index);
+    shuffle(order, this.#random);
     const starts = [this.#starts[0]!];
     /** How far each record has moved, by its old index. */
     const moved = new Map<number, number>();
@@ -117,17 +118,6 @@ export class RotatingMessage {
     this.#starts = starts;
     this.#weights = order.map((index) => this.#weights[index]!);
   }
-}
-
-function shuffledIndexes(count: number, random: Random): number[] {
-  const order = Array.from({ length: count }, (_, index) => index);
-  for (let last = count - 1; last > 0; last--) {
-    const other = random.below(last + 1);
-    const moved = order[last]!;
-    order[last] = order[other]!;
-    order[other] = moved;
-  }
-  return order;
 }
 
 /**

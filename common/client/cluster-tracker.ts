@@ -4,7 +4,7 @@
 
 import { silentLogger } from '../log.ts';
 import { messageOf } from '../runtime/error-text.ts';
-import type { Random } from '../runtime/random.ts';
+import { shuffle } from '../runtime/random.ts';
 import type { TaskEnvironment } from '../runtime/task.ts';
 import { Task } from '../runtime/task.ts';
 import { inBackground } from '../wire/api/background-call.ts';
@@ -258,12 +258,4 @@ function textOf(endpoints: readonly EndpointAddress[]): string {
     .map(({ url }) => url)
     .sort()
     .join(',');
-}
-
-/** The Fisher-Yates shuffle. */
-function shuffle<T>(items: T[], random: Random): void {
-  for (let last = items.length - 1; last > 0; last--) {
-    const other = random.below(last + 1);
-    [items[last], items[other]] = [items[other]!, items[last]!];
-  }
 }

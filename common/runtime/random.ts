@@ -24,6 +24,16 @@ export function newSecret(random: Random): string {
   return [random.bits64(), random.bits64()].map((bits) => bits.toString(16).padStart(16, '0')).join('');
 }
 
+/** The Fisher-Yates shuffle. */
+export function shuffle<T>(items: T[], random: Random): void {
+  for (let last = items.length - 1; last > 0; last--) {
+    const other = random.below(last + 1);
+    const moved = items[last]!;
+    items[last] = items[other]!;
+    items[other] = moved;
+  }
+}
+
 /**
  * Deterministic generator (sfc32, Chris Doty-Humphrey's PractRand): equal seeds give equal
  * sequences.

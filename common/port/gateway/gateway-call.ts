@@ -7,25 +7,24 @@ import type { IncomingMessage } from 'node:http';
 import type { Clock, Timer } from '../../runtime/clock.ts';
 import { certificateName } from '../../tls/client-certificate.ts';
 import type { Call, MaybePromise } from '../../wire/api/call.ts';
-import { callerPath } from '../../wire/api/caller-path.ts';
+import { callerPath, peerName } from '../../wire/api/caller-path.ts';
 import { LargeAnswer, type LargeAnswers } from '../../wire/api/large-answers.ts';
 import { proxyPathName } from '../../wire/api/proxy-path.ts';
 import { ApiError, Status } from '../../wire/api/status.ts';
+import { parseTimeout } from '../../wire/grpc/timeout.ts';
 
 const metadataPrefix = 'grpc-metadata-';
 const bearer = /^Bearer\s+/i;
 
-const unitMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 0.001, n: 0.000001 };
-
 /** The milliseconds of a `Grpc-Timeout` header (`250m`, `10S`); undefined without the header. */
-export function timeoutOf(request: IncomingMessage): number | undefined {
+function timeoutOf(request: IncomingMessage): number | undefined {
   const header = request.headers['grpc-timeout'];
   if (header === undefined) return undefined;
-  const match = /^(\d{1,8})([HMSmun])$/.exec(String(header));
-  if (match === null) {
+  const timeoutMs = parseTimeout(String(header));
+  if (timeoutMs === undefined) {
     throw new ApiError(Status.INVALID_ARGUMENT, `invalid grpc-timeout: ${String(header).slice(0, 40)}`);
   }
-  return Number(match[1]) * unitMs[match[2]!]!;
+  return timeoutMs;
 }
 
 export class GatewayCall implements Call {
@@ -59,9 +58,7 @@ export class GatewayCall implements Call {
   }
 
   get peer(): string {
-    const { remoteAddress, remotePort } = this.#request.socket;
-    if (remoteAddress === undefined) return '';
-    return remoteAddress.includes(':') ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`;
+    return peerName(this.#request.socket);
   }
 
   get authority(): string | undefined {

@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream';
 import type { Clock } from '../../runtime/clock.ts';
 import type { SharedTurns } from '../../runtime/shared-turns.ts';
 import { certificateName } from '../../tls/client-certificate.ts';
+import { peerName } from '../api/caller-path.ts';
 import type { LargeAnswers } from '../api/large-answers.ts';
 import type { Method } from '../api/method.ts';
 import { type ApiError, Status } from '../api/status.ts';
@@ -254,10 +255,4 @@ export function isGrpc(head: RequestHead): boolean {
   const type = contentType(head);
   if (type === 'application/grpc') return true;
   return /^application\/grpc[+;]/i.test(type) || type.toLowerCase() === 'application/grpc';
-}
-
-function peerName(socket: Duplex): string {
-  const { remoteAddress, remotePort } = socket as { remoteAddress?: string; remotePort?: number };
-  if (remoteAddress === undefined) return '';
-  return remoteAddress.includes(':') ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`;
 }
