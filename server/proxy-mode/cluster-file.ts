@@ -10,6 +10,7 @@ import { ensureDirectory, replaceFile } from '../../common/runtime/durable-files
 import { StartError } from '../../common/runtime/role.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
+import { isTextList } from '../../registry/model/routing-value.ts';
 import { isPeerUrl } from '../peer/peer-target.ts';
 
 export interface KnownCluster {
@@ -63,23 +64,13 @@ export class ClusterFile {
 }
 
 async function read(path: string, log: Logger): Promise<KnownCluster | undefined> {
-  let text: string;
   try {
-    text = await readFile(path, 'utf8');
+    return parseCluster(await readFile(path, 'utf8'));
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') complain(path, error, log);
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    log.warn('cannot read the saved URLs of the members; ignoring them', { path, error: String(error) });
     return undefined;
   }
-  try {
-    return parseCluster(text);
-  } catch (error) {
-    complain(path, error, log);
-    return undefined;
-  }
-}
-
-function complain(path: string, error: unknown, log: Logger): void {
-  log.warn('cannot read the saved URLs of the members; ignoring them', { path, error: String(error) });
 }
 
 /** Throws an Error that says what is wrong. */
@@ -98,6 +89,6 @@ export function parseCluster(text: string): KnownCluster {
 
 function stringsOf(fields: Readonly<Record<string, unknown>>, name: string): readonly string[] {
   const value = fields[name];
-  if (Array.isArray(value) && value.length <= urlsMax && value.every((each) => typeof each === 'string')) return value;
+  if (isTextList(value, urlsMax)) return value;
   throw new Error(`${name} is not a list of URLs`);
 }

@@ -170,10 +170,6 @@ export class DataDirectory {
 
   /** Removes stores that are not in use (they must be closed) and spool files left by a crash. */
   async removeOldStores(): Promise<void> {
-    await this.#removeOthers();
-  }
-
-  async #removeOthers(): Promise<void> {
     for (const name of await fs.readdir(this.#statePath)) {
       if (isSpoolFile(name) || (/^\d{8}$/.test(name) && Number(name) !== this.generation)) {
         await fs.rm(path.join(this.#statePath, name), { recursive: true, force: true });

@@ -1,6 +1,7 @@
 // Recognizes an etcd data directory by its files, and refuses it with the commands that migrate it.
 
 import { join } from 'node:path';
+import { shellWord } from '../../common/shell-word.ts';
 
 /** Settings of the refused server; they are filled into the suggested commands. */
 export interface EtcdMove {
@@ -38,5 +39,5 @@ export function etcdRefusal(root: string, move: EtcdMove): string {
 }
 
 function commandLine(words: readonly string[]): string {
-  return words.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(' ');
+  return words.map(shellWord).join(' ');
 }
