@@ -5,9 +5,8 @@
 import { connect } from 'node:net';
 import { Duplex } from 'node:stream';
 import { systemLookup } from '../host/system-lookup.ts';
-import type { Clock } from '../runtime/clock.ts';
 import { type ClientTls, connectTls } from '../tls/client-tls.ts';
-import { createGrpcClient, type GrpcClient } from '../wire/grpc/client.ts';
+import { createGrpcClient, type GrpcClient, type GrpcClientOptions } from '../wire/grpc/client.ts';
 import type { EndpointAddress } from './endpoint-address.ts';
 import type { OpenSockets } from './open-sockets.ts';
 
@@ -21,14 +20,10 @@ const closedEarlyHint = {
 /** Servers punish HTTP/2 pings on a connection without calls, so TCP's keepalive finds out whether a standby is dead. */
 const standbyProbeMs = 30_000;
 
-export interface DialOptions {
-  readonly clock: Clock;
+export interface DialOptions extends Pick<GrpcClientOptions, 'clock' | 'requestBytesMax' | 'responseBytesMax'> {
   readonly connectTimeoutMs: number;
   readonly keepAliveMs: number;
   readonly keepAliveTimeoutMs: number;
-  /** Size limits of a request and a response in bytes; grpc/client.ts has the defaults. */
-  readonly requestBytesMax?: number;
-  readonly responseBytesMax?: number;
   readonly tls: ClientTls;
   readonly keepsStandby?: boolean | undefined;
   /** Tracks every socket. */

@@ -10,7 +10,7 @@ import { UsageError } from '../runtime/role.ts';
 import { type Assignment, describeOrigin, type Origin, usageErrorAt } from './assignment.ts';
 import { type ConfigFile, readConfigFile } from './config-file.ts';
 import { type Environment, environmentName, readEnvironment } from './environment.ts';
-import { type Positionals, parseFlags } from './flags.ts';
+import { type ParsedFlags, type Positionals, parseFlags } from './flags.ts';
 import { type Option, type OptionTable, type OptionValue, type OptionValues, propertyName } from './option.ts';
 import { parseOptionValue } from './option-value.ts';
 
@@ -36,18 +36,14 @@ export interface OptionSources {
   readonly readFile?: (path: string) => string;
 }
 
-export interface LoadedOptions<T extends OptionTable> {
+export interface LoadedOptions<T extends OptionTable> extends Omit<ParsedFlags, 'assignments'> {
   readonly values: OptionValues<T>;
   /** The origin of each setting; those with their default value are absent. */
   readonly origins: ReadonlyMap<keyof T & string, Origin>;
   /** Log lines about settings without effect and unknown variables. */
   readonly warnings: readonly string[];
-  readonly positionals: readonly string[];
-  /** The arguments after `--`; undefined without `--`. */
-  readonly afterDashes: readonly string[] | undefined;
   /** --help was given: the values are the defaults, and nothing else was read. */
   readonly wantsHelp: boolean;
-  readonly wantsVersion: boolean;
 }
 
 export function loadOptions<const T extends OptionTable>(table: T, sources: OptionSources): LoadedOptions<T> {

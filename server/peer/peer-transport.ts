@@ -175,7 +175,6 @@ export class PeerTransport {
       return {
         member,
         connectedSinceMs: this.connectedSinceMs(member),
-        roundTripMs: link.roundTripMs,
         queuedBytes: link.queuedBytes,
         ...link.counts,
         receivedBytes: received?.bytes ?? 0,

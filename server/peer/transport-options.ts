@@ -4,6 +4,7 @@
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { authProtocol, type Greeting, type ProtocolRange } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
+import type { LinkCounts } from './outgoing-link.ts';
 import type { PeerMessage } from './peer-message.ts';
 import type { Dial, PeerSocket } from './peer-socket.ts';
 import type { OpenSnapshotSink } from './snapshot-stream.ts';
@@ -80,14 +81,9 @@ export type Admission =
       readonly body: string;
     };
 
-export interface PeerStatus {
+export interface PeerStatus extends Readonly<LinkCounts> {
   readonly member: bigint;
   readonly connectedSinceMs: number | undefined;
-  readonly roundTripMs: number | undefined;
   readonly queuedBytes: number;
-  readonly sentMessages: number;
-  readonly sentBytes: number;
-  readonly droppedMessages: number;
-  readonly lostConnections: number;
   readonly receivedBytes: number;
 }

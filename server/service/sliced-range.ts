@@ -10,7 +10,7 @@ import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import { keyOverheadBytes } from '../apply/ranges-fit.ts';
 import { type KeyRange, keyRange } from '../mvcc/key-range.ts';
 import type { KeyRecord } from '../mvcc/key-record.ts';
-import { KvSlice, sliceLimits } from '../mvcc/kv-slice.ts';
+import { KvSlice, type KvSliceOptions, sliceLimits } from '../mvcc/kv-slice.ts';
 import {
   checkReadRevision,
   isFiltered,
@@ -130,11 +130,7 @@ async function readSorted(store: MvccStore, work: SlicedWork, request: RangeRequ
   return { ...all, kvs, more: kvs.length < matching.length };
 }
 
-interface Reading {
-  readonly store: MvccStore;
-  readonly revision: number;
-  readonly keysOnly: boolean;
-}
+type Reading = Omit<KvSliceOptions, 'limits'>;
 
 function readRecords(records: readonly KeyRecord[], work: SlicedWork, reading: Reading): MaybePromise<KeyValue[]> {
   let read = 0;
