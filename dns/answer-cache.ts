@@ -113,14 +113,6 @@ export class AnswerCache {
     this.#bounds = bounds;
   }
 
-  get size(): number {
-    return this.#entries.size;
-  }
-
-  get octets(): number {
-    return this.#octets;
-  }
-
   /**
    * The cached answer to the question for this recipient, or undefined if there is no valid
    * one.

@@ -18,7 +18,6 @@ import { readServerTls } from '../common/tls/server-tls.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { PreparedRole, SharedParts } from '../edge/shared-parts.ts';
 import { startRoles } from '../edge/start-roles.ts';
-import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
 import { HostAddresses } from '../registry/resolve/host-addresses.ts';
@@ -59,7 +58,6 @@ const addressesLookMs = 2_000;
 export interface RunningDns extends RunningRole {
   readonly stats: DnsStats;
   readonly freshness: Freshness;
-  readonly catalog: Catalog;
 }
 
 /** `--print-forwarding` */
@@ -226,7 +224,6 @@ export async function serve(
     get stats() {
       return threads?.stats ?? stats;
     },
-    catalog: status.catalog,
     get freshness() {
       return status.freshness;
     },

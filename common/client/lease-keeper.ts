@@ -44,7 +44,6 @@ const answerMaxMs = 5_000;
 
 export interface LeaseKeeperOptions extends TaskEnvironment {
   readonly ttlSeconds: number;
-  readonly metadata?: ReadonlyMap<string, string>;
   /**
    * After the deadline, ask whether the lease still exists before requesting another. It does after
    * an outage of the cluster, because a new leader gives every lease its whole TTL. Default: no.
@@ -88,7 +87,6 @@ export function createLeaseKeeper(service: Service, options: LeaseKeeperOptions)
 class SingleLeaseKeeper implements LeaseKeeper {
   readonly #service: Service;
   readonly #options: LeaseKeeperOptions;
-  readonly #metadata: ReadonlyMap<string, string>;
   readonly #backoff: Backoff;
   readonly #stream: ReopeningStream<LeaseKeepAliveRequest>;
   leaseId: bigint | undefined;
@@ -119,14 +117,13 @@ class SingleLeaseKeeper implements LeaseKeeper {
   constructor(service: Service, options: LeaseKeeperOptions) {
     this.#service = service;
     this.#options = options;
-    this.#metadata = options.metadata ?? requireLeader;
     this.#wantedId = freshLeaseId(options.random);
     this.#backoff = createBackoff({ minMs: grantRetryMinMs, maxMs: grantRetryMaxMs, random: options.random });
     this.#stream = createReopeningStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>({
       open: (call, out) => service.leaseKeepAlive(call, out),
       clock: options.clock,
       random: options.random,
-      metadata: this.#metadata,
+      metadata: requireLeader,
       opened: () => this.#keepAlive(),
       message: (response) => this.#answered(response),
       lost: (error) => this.#streamLost(error),
@@ -148,7 +145,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
   }
 
   async #grantOnce(request: LeaseGrantRequest, sentMs: number): Promise<void> {
-    const call = outgoingCall({ metadata: this.#metadata, timeoutMs: grantTimeoutMs });
+    const call = outgoingCall({ metadata: requireLeader, timeoutMs: grantTimeoutMs });
     try {
       const { ttl } = await grantDiscoveryLease(this.#service, request, call);
       this.#granted(request.id, ttl, sentMs);
@@ -301,7 +298,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
     for (;;) {
       const leftMs = deadlineMs - clock.monotonicMs();
       try {
-        const call = outgoingCall({ metadata: this.#metadata, timeoutMs: Math.max(1, leftMs) });
+        const call = outgoingCall({ metadata: requireLeader, timeoutMs: Math.max(1, leftMs) });
         await this.#service.leaseRevoke(LeaseRevokeRequest.create({ id }), call);
         return;
       } catch (error) {

@@ -14,7 +14,7 @@ import type { DnsStats } from '../stats.ts';
 import { isInNetworks } from './client-networks.ts';
 import { type Asker, foreignAnswer } from './foreign-answer.ts';
 import { RecursorCheck, type RecursorCheckOptions } from './recursor-check.ts';
-import { type KeptReply, ReplyCache, type ReplyCacheBounds } from './reply-cache.ts';
+import { type KeptReply, ReplyCache } from './reply-cache.ts';
 import { Upstream } from './upstream.ts';
 import type { ForeignQuestion, Reply } from './upstream-query.ts';
 import { type Suspect, ZoneLoops } from './zone-loops.ts';
@@ -41,7 +41,6 @@ export interface ForwarderOptions extends RecursorCheckOptions {
   readonly clients: readonly Network[];
   /** How long answers may be used after their TTL while no recursor has new ones. */
   readonly staleForMs: number;
-  readonly cacheBounds?: ReplyCacheBounds;
   readonly limitList?: LimitList | undefined;
   readonly descriptors?: DescriptorAccount;
 }
@@ -77,7 +76,7 @@ export class Forwarder {
     this.#check = new RecursorCheck(options);
     this.#loops = new ZoneLoops(options);
     this.#upstream = new Upstream({ ...options, doubt: (recursor) => this.#check.probe(recursor) });
-    this.#cache = new ReplyCache(options.clock, options.staleForMs, options.cacheBounds);
+    this.#cache = new ReplyCache(options.clock, options.staleForMs);
     for (const limit of [this.#questions, this.#waiting]) options.limitList?.add(limit);
   }
 

@@ -17,10 +17,6 @@ export class CoveredKeys {
   /** Sorted; each ends before the next one starts. */
   readonly #intervals: Interval[] = [];
 
-  get isEmpty(): boolean {
-    return this.#intervals.length === 0;
-  }
-
   has(key: string): boolean {
     const before = this.#intervals[this.#startingAfter(key) - 1];
     const end = before?.end;

@@ -7,7 +7,7 @@ import type { MaybePromise } from '../../common/wire/api/call.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { KeyRange } from './key-range.ts';
 import type { KeyRecord } from './key-record.ts';
-import { KvSlice, type SliceLimits, sliceLimits } from './kv-slice.ts';
+import { KvSlice, sliceLimits } from './kv-slice.ts';
 import { checkReadRevision } from './mvcc-reader.ts';
 import type { MvccStore } from './mvcc-store.ts';
 
@@ -20,7 +20,6 @@ export interface RangeChunksOptions {
   /** The revision to read at; 0 or less for the current one. */
   readonly revision: number;
   readonly keysOnly: boolean;
-  readonly limits?: SliceLimits;
 }
 
 export class RangeChunks {
@@ -28,16 +27,14 @@ export class RangeChunks {
   readonly revision: number;
   readonly #store: MvccStore;
   readonly #keysOnly: boolean;
-  readonly #limits: SliceLimits;
   /** The rest of the range; undefined at the end. */
   #rest: KeyRange | undefined;
 
-  constructor({ store, range, revision, keysOnly, limits = sliceLimits }: RangeChunksOptions) {
+  constructor({ store, range, revision, keysOnly }: RangeChunksOptions) {
     this.#store = store;
     this.#rest = range;
     this.revision = revision > 0 ? revision : store.readRevision;
     this.#keysOnly = keysOnly;
-    this.#limits = limits;
   }
 
   /** True when the whole range has been read. */
@@ -51,7 +48,7 @@ export class RangeChunks {
    */
   next(keysMax = Number.POSITIVE_INFINITY): MaybePromise<KeyValue[]> {
     checkReadRevision(this.#store, this.revision);
-    const limits = { ...this.#limits, keysMax: Math.min(keysMax, this.#limits.keysMax) };
+    const limits = { ...sliceLimits, keysMax: Math.min(keysMax, sliceLimits.keysMax) };
     const slice = new KvSlice({ store: this.#store, revision: this.revision, keysOnly: this.#keysOnly, limits });
     this.#walk((record) => {
       if (slice.isFull) return false;

@@ -21,7 +21,7 @@ import { StartError } from '../../common/runtime/role.ts';
 import type { Declaration } from '../../common/runtime/route-declaration.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import { hexId } from './handshake.ts';
-import { defaultPeerLimits, type PeerLimits } from './limits.ts';
+import { defaultPeerLimits } from './limits.ts';
 import { endpointsPath, messagesPath, snapshotPath } from './peer-socket.ts';
 import type { PeerTransport } from './peer-transport.ts';
 import type { Admission } from './transport-options.ts';
@@ -56,7 +56,6 @@ export interface PeerPortOptions {
   readonly members: () => readonly KnownMember[];
   readonly clock: Clock;
   readonly log: Logger;
-  readonly limits?: Partial<PeerLimits>;
 }
 
 export interface PeerPort {
@@ -137,7 +136,7 @@ class PeerRequests {
     this.#webSockets = new WebSocketServer({
       noServer: true,
       clientTracking: false,
-      ...webSocketOptions({ ...defaultPeerLimits, ...options.limits }),
+      ...webSocketOptions(defaultPeerLimits),
     });
     this.#webSockets.on('headers', (lines, request) => {
       const extra = this.#extraHeaders.get(request) ?? {};

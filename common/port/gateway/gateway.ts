@@ -34,7 +34,6 @@ export const maxRequestBytesDefault = 1.5 * 1024 * 1024;
  * (server/etcdserver/api/v3rpc/grpc.go).
  */
 const messageOverheadBytes = 512 * 1024;
-const pingMsDefault = 30_000;
 
 export interface GatewayOptions {
   readonly service: Service;
@@ -54,8 +53,6 @@ export interface GatewayOptions {
   readonly routes?: (router: Routes) => void;
   /** Routes with guards of their own, which are tried first. */
   readonly openRoutes?: readonly Routes[];
-  /** Milliseconds between pings on a WebSocket. Default 30 s. */
-  readonly pingMs?: number;
 }
 
 /** Takes requests from a node:http server. */
@@ -97,14 +94,12 @@ class ServiceGateway implements Gateway {
   readonly #koa: (request: IncomingMessage, response: ServerResponse) => void;
   /** Created for the first handshake. */
   #webSockets: Pick<WebSocketServer, 'handleUpgrade'> | undefined;
-  readonly #pingMs: number;
 
   constructor(options: GatewayOptions) {
     const { clock, log, service } = options;
     this.#clock = clock;
     this.#log = log;
     this.#routes = routeTable(service, options.stats ?? (() => unpublishedStats(clock)));
-    this.#pingMs = options.pingMs ?? pingMsDefault;
     this.#bytesMax = jsonBytesMax(options.maxRequestBytes ?? maxRequestBytesDefault);
     this.#bodies = new BodyReader(clock, this.#bytesMax);
     this.#browsers = options.browsers;
@@ -157,7 +152,6 @@ class ServiceGateway implements Gateway {
     this.#webSockets.handleUpgrade(request, socket, head, (webSocket) => {
       serveWebSocket(route, request, webSocket, {
         bytesMax: this.#bytesMax,
-        pingMs: this.#pingMs,
         clock: this.#clock,
         log: this.#log,
         streams: this.#streams,

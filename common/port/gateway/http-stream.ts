@@ -12,7 +12,7 @@ import type { StreamRoute } from './route-table.ts';
 import { bodyAnswer, sendError } from './unary-endpoint.ts';
 import type { WebSocketOptions } from './web-socket-stream.ts';
 
-export interface HttpStreamOptions extends Omit<WebSocketOptions, 'pingMs'> {
+export interface HttpStreamOptions extends WebSocketOptions {
   readonly bodies: BodyReader;
 }
 

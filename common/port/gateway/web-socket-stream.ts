@@ -31,11 +31,12 @@ const closeCode = {
 const bufferedBytes = { high: 1024 * 1024, low: 256 * 1024 } as const;
 /** A close reason has at most 123 bytes (RFC 6455 section 5.5). */
 const reasonBytesMax = 123;
+/** Milliseconds between pings. */
+const pingMs = 30_000;
 
 export interface WebSocketOptions {
   /** Largest single request object. */
   readonly bytesMax: number;
-  readonly pingMs: number;
   readonly clock: Clock;
   readonly log: Logger;
   /** Streams in progress, so that the gateway can end them when it closes. */
@@ -141,7 +142,7 @@ function bytesOf(data: RawData): Buffer {
 }
 
 /** Sends pings. A peer that has not answered one by the time of the next is disconnected. */
-function keepAlive(socket: WebSocket, { clock, pingMs }: WebSocketOptions): () => void {
+function keepAlive(socket: WebSocket, { clock }: WebSocketOptions): () => void {
   let answered = true;
   socket.on('pong', () => {
     answered = true;

@@ -30,11 +30,6 @@ export interface GrpcClientOptions {
   readonly keepAliveMs?: number;
   /** How long a PING may remain unanswered; default 5 s. */
   readonly keepAliveTimeoutMs?: number;
-  /**
-   * Whether to send PINGs without running calls; default no, because servers punish it
-   * (too_many_pings).
-   */
-  readonly keepAliveWithoutStreams?: boolean;
   /** Limit for calls that wait for the handshake or a free stream; default 10,000. */
   readonly waitingCallsMax?: number;
   /**
@@ -121,12 +116,7 @@ export interface GrpcClient {
   close(): void;
 }
 
-const defaultTimes: TransportTimes = {
-  handshakeTimeoutMs: 5000,
-  keepAliveMs: 10_000,
-  keepAliveTimeoutMs: 5000,
-  keepAliveWithoutStreams: false,
-};
+const defaultTimes = { handshakeTimeoutMs: 5000, keepAliveMs: 10_000, keepAliveTimeoutMs: 5000 } as const;
 
 export function createGrpcClient(options: GrpcClientOptions): GrpcClient {
   return new Client(options);
@@ -140,7 +130,8 @@ class Client implements GrpcClient {
       handshakeTimeoutMs: options.connectTimeoutMs ?? defaultTimes.handshakeTimeoutMs,
       keepAliveMs: options.keepAliveMs ?? defaultTimes.keepAliveMs,
       keepAliveTimeoutMs: options.keepAliveTimeoutMs ?? defaultTimes.keepAliveTimeoutMs,
-      keepAliveWithoutStreams: options.keepAliveWithoutStreams ?? defaultTimes.keepAliveWithoutStreams,
+      // Servers punish PINGs without running calls (too_many_pings).
+      keepAliveWithoutStreams: false,
     };
     this.#connection = new GrpcClientConnection(options, times);
   }

@@ -12,8 +12,8 @@ export class TransportError extends ApiError {
    */
   readonly notSent: boolean;
 
-  constructor(message: string, notSent: boolean, options?: ErrorOptions) {
-    super(Status.UNAVAILABLE, message, options);
+  constructor(message: string, notSent: boolean) {
+    super(Status.UNAVAILABLE, message);
     this.notSent = notSent;
   }
 }

@@ -29,11 +29,10 @@ export interface V2KeysOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly limitList?: LimitList | undefined;
-  /** Prefix of the v3 keys; default `/rollcall/v2`. */
-  readonly prefix?: string;
 }
 
-const prefixDefault = '/rollcall/v2';
+/** Prefix of the v3 keys. */
+const prefix = '/rollcall/v2';
 const root = '/v2/keys';
 /** Size limit for a form. It has one value, and peer URLs are far shorter. */
 const formBytesMax = 1024 * 1024;
@@ -82,14 +81,10 @@ class V2KeysApi {
 
   #perform(caller: V2Caller, method: string, path: string, parameters: V2Parameters): Promise<V2Answer> {
     const { value, dir, prevExist } = parameters;
-    const store = new V2Store(this.#options.service, this.#prefix, caller);
+    const store = new V2Store(this.#options.service, prefix, caller);
     if (method === 'DELETE') return store.delete(path, parameters);
     if (method !== 'PUT') return store.get(path, parameters);
     return dir ? store.makeDirectory(path, prevExist) : store.put(path, value, prevExist);
-  }
-
-  get #prefix(): string {
-    return this.#options.prefix ?? prefixDefault;
   }
 
   #answer(context: Context, { event, header, isCreated }: V2Answer, { noValueOnSuccess }: V2Parameters): void {
@@ -121,7 +116,7 @@ class V2KeysApi {
     return new Promise((resolve, reject) => {
       const wait = startWait(
         this.#options.service,
-        new V2Keys(this.#prefix),
+        new V2Keys(prefix),
         { path, recursive, waitIndex, caller },
         {
           opened: (header) => {
