@@ -5,12 +5,12 @@ import { browserOptions } from '../common/config/browser-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
+import { rowsIn } from '../common/config/option-rows.ts';
 import { foreignOptions } from '../registry/catalog/foreign-options.ts';
 import { dropExpired, followOptions, leaseTtl } from '../registry/catalog/registry-options.ts';
 import { siteOptions } from '../registry/sites/site-options.ts';
 import { dockerOptions } from './docker/docker-options.ts';
 import { forwardOptions } from './forward/forward-options.ts';
-import { rowsIn } from './option-rows.ts';
 import { webhookOptions } from './webhooks/webhooks.ts';
 
 const section = 'Agent';

@@ -2,10 +2,10 @@
 
 import { clientOptions } from '../common/config/client-options.ts';
 import { defineOptions } from '../common/config/option.ts';
+import { rowsIn } from '../common/config/option-rows.ts';
 import { defaultAgent } from '../common/consul/own-agent.ts';
 import { dropExpired, leaseTtl } from '../registry/catalog/registry-options.ts';
 import { siteOptions } from '../registry/sites/site-options.ts';
-import { rowsIn } from './option-rows.ts';
 
 const section = 'Service';
 const checks = 'Check';

@@ -2,7 +2,7 @@
 
 import { realpathSync } from 'node:fs';
 import { basename, delimiter, dirname, join, relative } from 'node:path';
-import { attempt } from '../access/attempt.ts';
+import { attempt } from '../common/runtime/attempt.ts';
 
 export interface Call {
   /** The script that Node.js runs: `process.argv[1]`. */

@@ -1,10 +1,10 @@
 // `rollcall dev`, which `npm start` runs: a server and a host in one process, to get started
 // quickly. Each works as it does on its own, with the flags that a user would type.
 
-import { rowsIn } from '../agent/option-rows.ts';
 import { commonOptions } from '../common/config/common-options.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import { defineOptions, type OptionTable, type OptionValues } from '../common/config/option.ts';
+import { rowsIn } from '../common/config/option-rows.ts';
 import { LogFeed } from '../common/log-feed.ts';
 import { LimitList } from '../common/runtime/limit-list.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';

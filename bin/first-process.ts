@@ -6,7 +6,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
-import { attempt } from '../access/attempt.ts';
+import { attempt } from '../common/runtime/attempt.ts';
 
 /** Delay between SIGCHLD and reading the process table, and between two readings. */
 const lookAfterMs = 200;

@@ -2,7 +2,6 @@
 // signals and the exit code. Without endpoints, it uses the cluster of the host, like the client
 // commands, or on a secured host its agent. The host's settings never keep the command from running.
 
-import { attempt } from '../access/attempt.ts';
 import type { HostSecurity, WayEvidence } from '../agent/exec/choose-way.ts';
 import { type ClusterValues, hostSettingsPath, withHostSettings } from '../cli/host-settings.ts';
 import type { Origin } from '../common/config/assignment.ts';
@@ -12,6 +11,7 @@ import { defineOptions } from '../common/config/option.ts';
 import { readEnvironmentFile } from '../common/files/environment-file.ts';
 import { FileProblem } from '../common/files/file-problem.ts';
 import { readUserText } from '../common/files/user-file.ts';
+import { attempt } from '../common/runtime/attempt.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { versionText } from '../common/version-text.ts';

@@ -4,8 +4,8 @@
 
 import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt } from '../access/attempt.ts';
 import { readEnvironmentFile } from '../common/files/environment-file.ts';
+import { attempt } from '../common/runtime/attempt.ts';
 
 const packageData = '/var/lib/rollcall';
 /** RocksDB keeps this file open (server/storage/data-directory.ts). */

@@ -2,6 +2,7 @@
 // machine itself. Packets to them do not leave the machine, so they may have the maximum size of a
 // datagram.
 
+import { plainAddress } from '../common/host/address-octets.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 
 /** Interfaces may change, so the list is read again after this time, when it is needed. */
@@ -33,11 +34,4 @@ export class LocalClients {
     }
     return this.#addresses.has(plain);
   }
-}
-
-/** `::ffff:10.0.0.1` -> `10.0.0.1`, `fe80::1%eth0` -> `fe80::1`. */
-export function plainAddress(address: string): string {
-  if (address.startsWith('::ffff:') && address.includes('.')) return address.slice(7);
-  const zone = address.indexOf('%');
-  return zone === -1 ? address : address.slice(0, zone);
 }

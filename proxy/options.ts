@@ -5,11 +5,13 @@ import { browserOptions } from '../common/config/browser-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
+import { rowsIn } from '../common/config/option-rows.ts';
 import { registryOptions } from '../registry/catalog/registry-options.ts';
 import { type SettingField, trafficSettings } from '../registry/model/traffic-settings.ts';
 
 const section = 'Proxy';
 const services = 'Services';
+const { flag, list, text } = rowsIn(services);
 
 /** The value of a traffic setting for the HTTP clients of services that have no such rule. */
 function forHttp(field: SettingField): { readonly section: string; readonly help: string } {
@@ -74,21 +76,11 @@ export const options = defineOptions({
   },
   ...listenerTlsOptions,
   ...browserOptions,
-  route: {
-    kind: 'list',
-    default: '',
-    repeatable: true,
-    placeholder: '[ADDR:]PORT=SERVICE[?tag=TAG],…',
-    section: services,
-    help: 'TCP ports that lead to instances of a service; the default address is 127.0.0.1',
-  },
-  'routes-file': {
-    kind: 'string',
-    default: '',
-    placeholder: 'FILE',
-    section: services,
-    help: 'file with more routes, one per line; it is read again when it changes',
-  },
+  route: list(
+    '[ADDR:]PORT=SERVICE[?tag=TAG],…',
+    'TCP ports that lead to instances of a service; the default address is 127.0.0.1',
+  ),
+  'routes-file': text('FILE', 'file with more routes, one per line; it is read again when it changes'),
   'http-listen': {
     kind: 'address',
     default: undefined,
@@ -103,38 +95,21 @@ export const options = defineOptions({
     section: services,
     help: 'domains of the service names on the HTTP port',
   },
-  'http-allow-host': {
-    kind: 'list',
-    default: '',
-    repeatable: true,
-    placeholder: 'HOST,…',
-    section: services,
-    help: 'other hosts that clients of the HTTP port may reach: example.com, *.example.com, or * for all',
-  },
-  'http-forwarded': {
-    kind: 'boolean',
-    default: false,
-    section: services,
-    help: "tell instances the client's address and host in X-Forwarded-For, -Proto and -Host",
-  },
+  'http-allow-host': list(
+    'HOST,…',
+    'other hosts that clients of the HTTP port may reach: example.com, *.example.com, or * for all',
+  ),
+  'http-forwarded': flag("tell instances the client's address and host in X-Forwarded-For, -Proto and -Host"),
   'http-proxy-protocol': { kind: 'enum', values: ['off', 'v2'], default: 'off', ...forHttp('proxyProtocol') },
-  'http-tls': {
-    kind: 'boolean',
-    default: false,
-    section: services,
-    help: 'accept only TLS on the HTTP port, with the certificate and the client CA of --listen-addr',
-  },
+  'http-tls': flag('accept only TLS on the HTTP port, with the certificate and the client CA of --listen-addr'),
   'http-connect-timeout': { kind: 'duration', default: undefined, minMs: 100, ...forHttp('connectTimeoutMs') },
   'http-hedge-after': { kind: 'duration', default: '0s', ...forHttp('hedgeAfterMs') },
   'http-response-timeout': { kind: 'duration', default: '0s', ...forHttp('responseTimeoutMs') },
   'http-idle-timeout': { kind: 'duration', default: '0s', ...forHttp('idleTimeoutMs') },
-  'access-log': {
-    kind: 'string',
-    default: '',
-    placeholder: 'FILE',
-    section: services,
-    help: 'file for one JSON line per connection or request to a service; "-" means standard output',
-  },
+  'access-log': text(
+    'FILE',
+    'file for one JSON line per connection or request to a service; "-" means standard output',
+  ),
   ...registryOptions,
 });
 

@@ -1,27 +1,21 @@
 // The options with which a core node or a host gets its join token.
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
+import { rowsIn } from '../../common/config/option-rows.ts';
 import { readUserBytes } from '../../common/files/user-file.ts';
 import { decodeText } from '../../common/files/user-text.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { StartError, UsageError } from '../../common/runtime/role.ts';
 import { type JoinToken, parseToken } from './join-token.ts';
 
+const { text } = rowsIn('Joining');
+
 export const joinOptions = defineOptions({
-  join: {
-    kind: 'string',
-    default: '',
-    placeholder: 'TOKEN',
-    section: 'Joining',
-    help: 'join a secure cluster with this token from "rollcall join-token create"; later starts do not need it',
-  },
-  'join-file': {
-    kind: 'string',
-    default: '',
-    placeholder: 'FILE',
-    section: 'Joining',
-    help: 'file that begins with the token of --join',
-  },
+  join: text(
+    'TOKEN',
+    'join a secure cluster with this token from "rollcall join-token create"; later starts do not need it',
+  ),
+  'join-file': text('FILE', 'file that begins with the token of --join'),
 });
 
 const tokenLinesMax = 100;

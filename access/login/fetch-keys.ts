@@ -3,10 +3,10 @@
 
 import { createPublicKey, type JsonWebKey, type KeyObject } from 'node:crypto';
 import { sendRequest } from '../../common/http/send-request.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import { type ClientTls, pemTls, publicTls } from '../../common/tls/client-tls.ts';
-import { attempt } from '../attempt.ts';
 import { type IssuerPlace, keyProblem } from './jwt-settings.ts';
 import { shownClaim } from './login-refusal.ts';
 

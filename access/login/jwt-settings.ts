@@ -3,8 +3,8 @@
 
 import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { JsonFields } from '../../common/consul/json-fields.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
-import { attempt } from '../attempt.ts';
 
 /** All are asymmetric, so a public key can never serve as a secret. */
 export const signingAlgorithms: readonly string[] = [

@@ -4,9 +4,9 @@
 import type { KeyObject } from 'node:crypto';
 import { decodeProtectedHeader } from 'jose/decode/protected_header';
 import { compactVerify } from 'jose/jws/compact/verify';
+import { attempt } from '../../common/runtime/attempt.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
-import { attempt } from '../attempt.ts';
 import { type Claims, checkClaims } from './check-claims.ts';
 import type { FetchKeys } from './fetch-keys.ts';
 import { firstResult, IssuerKeys } from './issuer-keys.ts';

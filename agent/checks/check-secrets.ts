@@ -1,7 +1,7 @@
 // Decides which parts of an HTTP check may be secret, and keeps them out of the texts that others
 // read. Servers like to repeat in their errors what they were sent. Pure.
 
-import { attempt } from '../../access/attempt.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
 import { plainHeaders } from '../../registry/model/hold-terms.ts';
 

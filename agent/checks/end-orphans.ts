@@ -4,8 +4,8 @@
 // the normal end of a check.
 
 import { readFileSync, readlinkSync } from 'node:fs';
-import { attempt } from '../../access/attempt.ts';
 import { markedProcesses } from '../../common/host/marked-processes.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 
 /** Has the result of `ownProcess`. */
 export const ownerVariable = 'ROLLCALL_CHECK_AGENT';

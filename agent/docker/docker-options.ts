@@ -2,6 +2,7 @@
 
 import type { HostAddress } from '../../common/client/host-address.ts';
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
+import { rowsIn } from '../../common/config/option-rows.ts';
 import { parseUnixUrl } from '../../common/config/unix-url.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import { UsageError } from '../../common/runtime/role.ts';
@@ -9,7 +10,6 @@ import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { GuardedContainer } from '../../network/intentions/callers.ts';
 import type { ProblemList } from '../../registry/model/problem-list.ts';
 import type { HostUsage } from '../../registry/usage/host-usage.ts';
-import { rowsIn } from '../option-rows.ts';
 import type { DataFiles } from '../store/data-files.ts';
 import { openContainerMemory } from './container-memory.ts';
 import { type ContainerService, Containers } from './containers.ts';

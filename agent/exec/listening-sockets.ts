@@ -3,9 +3,9 @@
 // socket.
 
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { attempt } from '../../access/attempt.ts';
 import { socketTableAddress } from '../../common/host/address-octets.ts';
 import { type Mark, markedProcesses } from '../../common/host/marked-processes.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 
 export interface ListeningSocket {
   /** `0.0.0.0` and `::` mean all interfaces. */

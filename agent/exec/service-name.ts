@@ -3,7 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { attempt } from '../../access/attempt.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 
 export interface FoundName {

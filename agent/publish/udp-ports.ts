@@ -1,7 +1,7 @@
 // Adapter: the ports on which this host receives datagrams. Linux only; elsewhere, there are none.
 
 import { readFileSync } from 'node:fs';
-import { attempt } from '../../access/attempt.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 
 export function udpPorts(): ReadonlySet<number> {
   return new Set(['udp', 'udp6'].flatMap(portsIn));

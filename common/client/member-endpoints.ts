@@ -2,6 +2,7 @@
 // that their operators configured, and often these do not lead to them from another host. URLs
 // omitted here are never dialed.
 
+import { attempt } from '../runtime/attempt.ts';
 import type { Member } from '../wire/api/generated/messages.ts';
 import { type EndpointAddress, parseEndpoint } from './endpoint-address.ts';
 
@@ -36,11 +37,7 @@ export function memberEndpoints(
 
 function parsed(url: string | undefined): EndpointAddress | undefined {
   if (url === undefined || !/^https?:/.test(url)) return undefined;
-  try {
-    return parseEndpoint(url);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => parseEndpoint(url));
 }
 
 function isUnspecified(host: string): boolean {

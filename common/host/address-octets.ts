@@ -66,3 +66,10 @@ export function socketTableAddress(hex: string): string {
   if (mapped) return octets.slice(12).join('.');
   return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1);
 }
+
+/** `::ffff:10.0.0.1` -> `10.0.0.1`, `fe80::1%eth0` -> `fe80::1`. */
+export function plainAddress(address: string): string {
+  if (address.startsWith('::ffff:') && address.includes('.')) return address.slice(7);
+  const zone = address.indexOf('%');
+  return zone === -1 ? address : address.slice(0, zone);
+}

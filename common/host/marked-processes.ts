@@ -4,6 +4,7 @@
 // on Linux only; on other systems nothing is found.
 
 import { readdirSync, readFileSync } from 'node:fs';
+import { attempt } from '../runtime/attempt.ts';
 
 export interface Mark {
   readonly name: string;
@@ -53,9 +54,5 @@ export function signalMarked(mark: Mark, signal: NodeJS.Signals | 0): number {
 }
 
 function processIds(): number[] {
-  try {
-    return readdirSync('/proc').map(Number).filter(Number.isInteger);
-  } catch {
-    return [];
-  }
+  return attempt(() => readdirSync('/proc').map(Number).filter(Number.isInteger)) ?? [];
 }

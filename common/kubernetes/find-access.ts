@@ -6,6 +6,7 @@ import { delimiter, dirname, resolve } from 'node:path';
 import type { Environment } from '../config/environment.ts';
 import { formatHostPort } from '../config/host-port.ts';
 import { defineOptions, type OptionValues } from '../config/option.ts';
+import { rowsIn } from '../config/option-rows.ts';
 import { FileProblem } from '../files/file-problem.ts';
 import { readUserText } from '../files/user-file.ts';
 import { messageOf } from '../runtime/error-text.ts';
@@ -13,22 +14,14 @@ import { UsageError } from '../runtime/role.ts';
 import { type ApiAccess, accessIn, parseKubeconfig } from './kubeconfig.ts';
 
 const section = 'Kubernetes';
+const { text } = rowsIn(section);
 
 export const kubernetesOptions = defineOptions({
-  kubeconfig: {
-    kind: 'string',
-    default: '',
-    placeholder: 'FILE',
-    section,
-    help: 'file with the address of the API server and the credentials; default: $KUBECONFIG, or else the service account of the pod',
-  },
-  context: {
-    kind: 'string',
-    default: '',
-    placeholder: 'NAME',
-    section,
-    help: 'context in the kubeconfig; default: the one that is current at the start',
-  },
+  kubeconfig: text(
+    'FILE',
+    'file with the address of the API server and the credentials; default: $KUBECONFIG, or else the service account of the pod',
+  ),
+  context: text('NAME', 'context in the kubeconfig; default: the one that is current at the start'),
 });
 
 const accountDirectory = '/var/run/secrets/kubernetes.io/serviceaccount';

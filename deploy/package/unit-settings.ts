@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { loadOptions } from '../../common/config/load-options.ts';
 import type { OptionTable } from '../../common/config/option.ts';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 
 export const localUnits = '/etc/systemd/system';
 /** In order of precedence (systemd.unit(5)). */
@@ -90,29 +91,21 @@ function wordsOf(line: string): string[] {
 
 /** Empty if the file cannot be read. */
 export function textOf(path: string): string {
-  try {
-    return readFileSync(path, 'utf8')
-      .replace(/^\uFEFF/, '')
-      .replaceAll('\r\n', '\n');
-  } catch {
-    return '';
-  }
+  return (
+    attempt(() =>
+      readFileSync(path, 'utf8')
+        .replace(/^\uFEFF/, '')
+        .replaceAll('\r\n', '\n'),
+    ) ?? ''
+  );
 }
 
 /** Does not follow a link. Undefined if there is no such file, or if root may not see it. */
 export function statusOf(path: string): Stats | undefined {
-  try {
-    return lstatSync(path);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => lstatSync(path));
 }
 
 /** Empty if the directory cannot be read. */
 export function namesIn(directory: string): string[] {
-  try {
-    return readdirSync(directory);
-  } catch {
-    return [];
-  }
+  return attempt(() => readdirSync(directory)) ?? [];
 }

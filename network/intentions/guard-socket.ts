@@ -4,6 +4,7 @@
 import { existsSync, readlinkSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
+import { attempt } from '../../common/runtime/attempt.ts';
 import { readBootId } from '../../common/runtime/boot-id.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 import { type GuardStatus, messageBytesMax, openMark, type Plan } from './plan.ts';
@@ -20,11 +21,7 @@ export type GuardAnswer = GuardStatus | { readonly error: string };
 
 /** Names this boot and this network namespace. Empty on other systems than Linux. */
 export function readKernelId(): string {
-  try {
-    return `${readBootId()} ${readlinkSync('/proc/self/ns/net')}`;
-  } catch {
-    return '';
-  }
+  return attempt(() => `${readBootId()} ${readlinkSync('/proc/self/ns/net')}`) ?? '';
 }
 
 /** Each side sends its next message only after it has got one. */

@@ -1,6 +1,8 @@
 // Which table of addresses a set-up belongs to. The first host that uses the set-up claims it, and every
 // other one serves no virtual addresses, because an address may mean another service in its table. Pure.
 
+import { attempt } from '../../common/runtime/attempt.ts';
+
 export interface Claimant {
   /** Random, and kept in the table. It lets a host move its data directory. */
   readonly table?: string | undefined;
@@ -24,9 +26,5 @@ export function otherOwner(claim: string, host: Claimant): string | undefined {
 }
 
 function parseClaim(text: string): Claimant {
-  try {
-    return Object(JSON.parse(text)) as Claimant;
-  } catch {
-    return {};
-  }
+  return attempt(() => Object(JSON.parse(text)) as Claimant) ?? {};
 }

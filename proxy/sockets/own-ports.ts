@@ -5,7 +5,8 @@
 import { createSocket } from 'node:dgram';
 import { isIPv4, type Socket } from 'node:net';
 import { type HostPort, isLoopback } from '../../common/config/host-port.ts';
-import { isMarked, marksVersion, plainAddress } from '../../common/port/listener/port-marks.ts';
+import { plainAddress } from '../../common/host/address-octets.ts';
+import { isMarked, marksVersion } from '../../common/port/listener/port-marks.ts';
 import type { Block } from '../../network/virtual/range.ts';
 
 /** How long a place where something listens, and for which there is no mark, stays unmarked. */

@@ -2,7 +2,7 @@
 // comes through a proxy (haproxy.org/download/3.0/doc/proxy-protocol.txt, section 2.2).
 
 import type { Socket } from 'node:net';
-import { addressOctets } from '../../common/host/address-octets.ts';
+import { addressOctets, plainAddress } from '../../common/host/address-octets.ts';
 import { dialedPlace } from '../../common/port/listener/kernel-tcp.ts';
 
 const signature = Buffer.from('\r\n\r\n\0\r\nQUIT\n', 'latin1');
@@ -39,8 +39,7 @@ export const localHeader: Buffer = Buffer.concat([signature, Buffer.from([versio
 
 /** Sockets that accept both families report IPv4 peers as `::ffff:10.0.0.1`. */
 function octetsOf(address: string): Buffer {
-  const text = address.split('%', 1)[0]!;
-  return addressOctets(text.includes('.') ? text.replace(/^::ffff:/, '') : text) ?? Buffer.alloc(4);
+  return addressOctets(plainAddress(address)) ?? Buffer.alloc(4);
 }
 
 function inIpv6(octets: Buffer): Buffer {

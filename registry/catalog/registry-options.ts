@@ -4,12 +4,14 @@
 
 import { defaultValues } from '../../common/config/load-options.ts';
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
+import { rowsIn } from '../../common/config/option-rows.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { type KeyLayout, rollcallLayout } from '../model/key-layout.ts';
 import { siteOptions } from '../sites/site-options.ts';
 import { type ForeignValues, foreignLayoutsOf, foreignOptions, withSlash } from './foreign-options.ts';
 
 const section = 'Registry';
+const { list, text } = rowsIn(section);
 
 /** 24 days, because timers have 31 bits of milliseconds. */
 const staleForMsMax = 24 * 86_400_000;
@@ -31,14 +33,10 @@ export const followOptions = defineOptions({
     section,
     help: 'which services to keep in memory: all, or those that clients use; auto means all up to about 20,000 instances and 32MiB, and used above that',
   },
-  'follow-services': {
-    kind: 'list',
-    default: '',
-    repeatable: true,
-    placeholder: 'NAME,…',
-    section,
-    help: 'services to keep in memory even before their first use, so that they are known during an outage',
-  },
+  'follow-services': list(
+    'NAME,…',
+    'services to keep in memory even before their first use, so that they are known during an outage',
+  ),
   'report-usage': {
     kind: 'boolean',
     default: true,
@@ -68,13 +66,10 @@ export const registryOptions = defineOptions({
     maxMs: staleForMsMax,
     help: 'how long to answer from the last known state while the cluster is unavailable',
   },
-  'data-dir': {
-    kind: 'string',
-    default: '',
-    placeholder: 'DIR',
-    section,
-    help: 'directory for a copy of the registry, to answer from after a restart while the cluster is unavailable',
-  },
+  'data-dir': text(
+    'DIR',
+    'directory for a copy of the registry, to answer from after a restart while the cluster is unavailable',
+  ),
   ...siteOptions,
 });
 

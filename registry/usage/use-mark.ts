@@ -1,5 +1,6 @@
 // What a cached answer keeps, so that sending it again counts as a use and costs next to nothing.
 
+import { plainAddress } from '../../common/host/address-octets.ts';
 import type { Identity } from '../model/usage-record.ts';
 import type { UseFlag } from './use-table.ts';
 
@@ -7,8 +8,6 @@ export interface MarkSource {
   /** The services of the containers on this host, by their addresses. */
   readonly containers: ReadonlyMap<string, Identity>;
 }
-
-const mappedPrefix = '::ffff:';
 
 export class UseMark {
   readonly #source: MarkSource;
@@ -26,7 +25,8 @@ export class UseMark {
   /** A client with this address has asked. */
   set(address: string | undefined): void {
     const { containers } = this.#source;
-    const container = containers.size === 0 || address === undefined ? undefined : containers.get(plain(address));
+    const container =
+      containers.size === 0 || address === undefined ? undefined : containers.get(plainAddress(address));
     const flag = container === undefined ? this.#flag : this.#ofContainers?.get(container.service);
     if (flag?.isOngoing) {
       flag.isSeen = true;
@@ -37,8 +37,4 @@ export class UseMark {
       this.#ofContainers.set(container.service, this.#note(container));
     }
   }
-}
-
-function plain(address: string): string {
-  return address.startsWith(mappedPrefix) ? address.slice(mappedPrefix.length) : address;
 }

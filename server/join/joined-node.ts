@@ -9,6 +9,7 @@ import type { JoinStore } from '../../access/join/join-store.ts';
 import { dropLeftPlaces, leftPlacesEveryMs, type Silences } from '../../access/join/left-places.ts';
 import { serverFacts } from '../../common/client/server-facts.ts';
 import { formatHostPort } from '../../common/config/host-port.ts';
+import { plainAddress } from '../../common/host/address-octets.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import type { BodyProblem } from '../../common/port/gateway/request-body.ts';
@@ -146,7 +147,7 @@ function joinRoutes(entrance: Entrance, bodies: BodyReader): Routes {
       const socket = context.req.socket as Partial<TLSSocket>;
       const caller = {
         publicKey: socket.getPeerX509Certificate?.()?.publicKey,
-        from: socket.remoteAddress?.replace(/^::ffff:/, '') ?? '',
+        from: plainAddress(socket.remoteAddress ?? ''),
       };
       const text = await new Promise<Buffer | BodyProblem>((resolve) => bodies.read(context.req, resolve));
       const { status, body } = await entrance.reply(

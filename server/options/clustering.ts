@@ -2,8 +2,10 @@
 // server/bootstrap interprets them.
 
 import { defineOptions } from '../../common/config/option.ts';
+import { rowsIn } from '../../common/config/option-rows.ts';
 
 const section = 'Clustering';
+const { flag, text } = rowsIn(section);
 
 const discovery = { kind: 'string', default: '', section } as const;
 const discoveryFile = { ...discovery, placeholder: 'FILE' } as const;
@@ -66,12 +68,7 @@ export const clusteringOptions = defineOptions({
     section,
     help: 'refuse membership changes that would lose the quorum',
   },
-  'force-new-cluster': {
-    kind: 'boolean',
-    default: false,
-    section,
-    help: 'remove all other members; only if the majority of the cluster is lost for good',
-  },
+  'force-new-cluster': flag('remove all other members; only if the majority of the cluster is lost for good'),
   'corrupt-check-time': {
     kind: 'duration',
     fileBare: 'ns',
@@ -128,13 +125,7 @@ export const clusteringOptions = defineOptions({
   },
   'discovery-srv': { ...discovery, placeholder: 'DOMAIN', help: 'DNS domain whose SRV records name the members' },
   'discovery-srv-name': { ...discovery, placeholder: 'WORD', help: 'suffix of the service name in the SRV records' },
-  'discovery-srv-resolver': {
-    kind: 'string',
-    default: '',
-    placeholder: 'HOST:PORT',
-    section,
-    help: "name server for --discovery-srv (default: the system's)",
-  },
+  'discovery-srv-resolver': text('HOST:PORT', "name server for --discovery-srv (default: the system's)"),
   'discovery-fallback': {
     kind: 'enum',
     values: ['proxy', 'exit'],
@@ -173,12 +164,7 @@ export const clusteringOptions = defineOptions({
     section,
     help: 'use plaintext for --discovery-endpoints that have no scheme',
   },
-  'discovery-insecure-skip-tls-verify': {
-    kind: 'boolean',
-    default: false,
-    section,
-    help: 'accept any certificate of --discovery-endpoints (for tests)',
-  },
+  'discovery-insecure-skip-tls-verify': flag('accept any certificate of --discovery-endpoints (for tests)'),
   'discovery-cacert': { ...discoveryFile, help: 'CA for the certificates of --discovery-endpoints' },
   'discovery-cert': { ...discoveryFile, help: 'client certificate for --discovery-endpoints' },
   'discovery-key': { ...discoveryFile, help: 'key of that certificate' },

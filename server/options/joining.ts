@@ -6,20 +6,17 @@ import { checkJoinValues, joinOptions } from '../../access/credentials/join-opti
 import type { ClientFiles } from '../../access/credentials/machine-files.ts';
 import { formatHostPort, parseHostPort } from '../../common/config/host-port.ts';
 import { defineOptions } from '../../common/config/option.ts';
+import { rowsIn } from '../../common/config/option-rows.ts';
 import { isUnspecified } from '../../common/host/find-address.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { parseAddress } from '../../registry/model/instance-value.ts';
 import type { ServerValues } from './server-options.ts';
 
 const section = 'Joining';
+const { flag, text } = rowsIn(section);
 
 export const joiningOptions = defineOptions({
-  init: {
-    kind: 'boolean',
-    default: false,
-    section,
-    help: 'create a secure cluster, with its own CA, that others can join; has no effect on later starts',
-  },
+  init: flag('create a secure cluster, with its own CA, that others can join; has no effect on later starts'),
   ...joinOptions,
   address: {
     kind: 'string',
@@ -29,34 +26,22 @@ export const joiningOptions = defineOptions({
     section,
     help: 'with --init or --join: address or name of this node, for its certificate and as the default of its listen and advertise URLs',
   },
-  'init-dir': {
-    kind: 'string',
-    default: '',
-    placeholder: 'DIR',
-    section,
-    help: 'with --init: use the CA in DIR (ca.pem, ca-key.pem), and accept the tokens of "rollcall join-token prepare"',
-  },
-  'own-host-token': {
-    kind: 'string',
-    default: '',
-    placeholder: 'FILE',
-    section,
-    help: 'with --init: after founding the cluster, write a token to FILE that admits the host of this machine for an hour',
-  },
-  'joined-file': {
-    kind: 'string',
-    default: '',
-    placeholder: 'FILE',
-    section,
-    help: 'with --init: found no empty cluster if FILE exists, which says that this machine has belonged to one',
-  },
-  'from-backup': {
-    kind: 'string',
-    default: '',
-    placeholder: 'FILE',
-    section,
-    help: 'with --init and the CA in --init-dir: found the cluster with the data of this snapshot; has no effect on later starts',
-  },
+  'init-dir': text(
+    'DIR',
+    'with --init: use the CA in DIR (ca.pem, ca-key.pem), and accept the tokens of "rollcall join-token prepare"',
+  ),
+  'own-host-token': text(
+    'FILE',
+    'with --init: after founding the cluster, write a token to FILE that admits the host of this machine for an hour',
+  ),
+  'joined-file': text(
+    'FILE',
+    'with --init: found no empty cluster if FILE exists, which says that this machine has belonged to one',
+  ),
+  'from-backup': text(
+    'FILE',
+    'with --init and the CA in --init-dir: found the cluster with the data of this snapshot; has no effect on later starts',
+  ),
   'core-nodes': {
     kind: 'list',
     default: undefined,
@@ -71,12 +56,9 @@ export const joiningOptions = defineOptions({
     section,
     help: 'with --init or --join: further names and addresses for the certificate of this node, such as that of a load balancer',
   },
-  'replace-ca': {
-    kind: 'boolean',
-    default: false,
-    section,
-    help: 'with --init, on the only member of a restored cluster: if the key of its CA is missing, use the CA of --init-dir or a new one',
-  },
+  'replace-ca': flag(
+    'with --init, on the only member of a restored cluster: if the key of its CA is missing, use the CA of --init-dir or a new one',
+  ),
   'cert-lifetime': {
     kind: 'duration',
     default: undefined,

@@ -3,10 +3,12 @@
 
 import { browserOptions } from '../../common/config/browser-options.ts';
 import { defineOptions } from '../../common/config/option.ts';
+import { rowsIn } from '../../common/config/option-rows.ts';
 import { clientLimitDefaults } from '../service/client-limits.ts';
 import { tlsOptions } from './tls-options.ts';
 
 const section = 'Security';
+const { flag, text } = rowsIn(section);
 const perClient = { section, kind: 'integer', min: 0 } as const;
 const base = { section, hidden: true, status: 'ignored' } as const;
 
@@ -33,19 +35,8 @@ export const securityOptions = defineOptions({
     section,
     help: 'cost of checking a password, from 4 to 31; each step doubles it',
   },
-  'audit-log': {
-    kind: 'string',
-    default: '',
-    placeholder: 'FILE',
-    section,
-    help: 'file for one JSON line per change and per refused call, with its user',
-  },
-  'audit-log-reads': {
-    kind: 'boolean',
-    default: false,
-    section,
-    help: 'record reads, watches and keepalives too',
-  },
+  'audit-log': text('FILE', 'file for one JSON line per change and per refused call, with its user'),
+  'audit-log-reads': flag('record reads, watches and keepalives too'),
   'audit-log-file-size': {
     kind: 'size',
     default: '100MiB',

@@ -2,6 +2,7 @@
 // client commands, in cli/consul.
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
+import { rowsIn } from '../../common/config/option-rows.ts';
 import { ConsulClient } from '../../common/consul/consul-client.ts';
 import { consulAccess, consulOptions, consulUrl } from '../../common/consul/consul-options.ts';
 import { type RoleEnvironment, type RunningRole, UsageError } from '../../common/runtime/role.ts';
@@ -10,23 +11,17 @@ import { checkSyncValues, startSync } from '../start-sync.ts';
 import { syncOptions } from '../sync-options.ts';
 import { ConsulSource } from './consul-source.ts';
 
+const { flag, text } = rowsIn('Consul');
+
 const { 'cluster-name': clusterName, ...shared } = syncOptions;
 
 export const options = defineOptions({
   ...consulOptions,
-  export: {
-    kind: 'boolean',
-    default: false,
-    section: 'Consul',
-    help: "also write Rollcall's instances into Consul",
-  },
-  'adopt-exports': {
-    kind: 'string',
-    default: '',
-    placeholder: 'ID',
-    section: 'Consul',
-    help: 'treat the exports with the meta rollcall-cluster=ID as those of this cluster; "unmarked" means those without it',
-  },
+  export: flag("also write Rollcall's instances into Consul"),
+  'adopt-exports': text(
+    'ID',
+    'treat the exports with the meta rollcall-cluster=ID as those of this cluster; "unmarked" means those without it',
+  ),
   'cluster-name': {
     ...clusterName,
     default: defaultBridgeName,

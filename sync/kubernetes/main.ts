@@ -1,6 +1,7 @@
 // `rollcall sync kubernetes`: its settings, and the source that they describe.
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
+import { rowsIn } from '../../common/config/option-rows.ts';
 import { ApiClient } from '../../common/kubernetes/api-client.ts';
 import { findAccess, kubernetesOptions } from '../../common/kubernetes/find-access.ts';
 import { type RoleEnvironment, type RunningRole, UsageError } from '../../common/runtime/role.ts';
@@ -10,6 +11,7 @@ import { syncOptions } from '../sync-options.ts';
 import { KubernetesSource } from './kubernetes-source.ts';
 
 const section = 'Kubernetes';
+const { flag } = rowsIn(section);
 const namespaceList = { kind: 'list', default: '', repeatable: true, placeholder: 'NAME,…', section } as const;
 /** Each has two watches. */
 const watchedNamespacesMax = 50;
@@ -19,12 +21,7 @@ const { 'cluster-name': clusterName, ...shared } = syncOptions;
 export const options = defineOptions({
   'cluster-name': { ...clusterName, section },
   ...kubernetesOptions,
-  all: {
-    kind: 'boolean',
-    default: false,
-    section,
-    help: 'sync every Service that does not opt out, except in kube-system and kube-public',
-  },
+  all: flag('sync every Service that does not opt out, except in kube-system and kube-public'),
   namespaces: {
     ...namespaceList,
     aliases: ['namespace'],
@@ -32,12 +29,9 @@ export const options = defineOptions({
   },
   'only-namespaces': { ...namespaceList, help: 'read only these namespaces, so that a Role in each is enough' },
   'exclude-namespaces': { ...namespaceList, help: 'sync nothing in these namespaces, whatever annotations say' },
-  'pod-addresses': {
-    kind: 'boolean',
-    default: false,
-    section,
-    help: 'register the pods of every Service, even if it has node ports, a load balancer or external IPs',
-  },
+  'pod-addresses': flag(
+    'register the pods of every Service, even if it has node ports, a load balancer or external IPs',
+  ),
   'node-address': {
     kind: 'enum',
     values: ['external', 'internal'],

@@ -8,6 +8,7 @@
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { HostPort } from '../../config/host-port.ts';
+import { plainAddress } from '../../host/address-octets.ts';
 
 const hasAbstractSockets = process.platform === 'linux';
 /** The last listener on a port keeps the mark while it finishes its connections. The next one waits. */
@@ -62,11 +63,6 @@ export function isMarkedHere(place: HostPort): boolean {
 /** Whether any process has marked the port. Rejects if the system does not say. */
 export async function isMarked(place: HostPort): Promise<boolean> {
   return isMarkedHere(place) || (hasAbstractSockets && ask(markName(place)));
-}
-
-/** An address that a socket reports, without a zone, and not mapped to IPv6. */
-export function plainAddress(address: string): string {
-  return address.replace(/^::ffff:/, '').split('%')[0]!;
 }
 
 /**
