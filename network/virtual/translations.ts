@@ -1,9 +1,11 @@
 // Adapter: gives a new table what the old one knew about open connections, so that they outlast a flush of
 // the tracked connections that follows a reload of the firewall. The sockets of the clients still have both ends.
 
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readdirSync, statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { socketTableAddress } from '../../common/host/address-octets.ts';
 import { runTool, words } from '../../common/host/run-tool.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 import { loadScript } from '../nft/nft.ts';
 import type { Setup } from './machine-setup.ts';
 import { type Ends, memoryScript, withoutMemory } from './ruleset.ts';
@@ -24,7 +26,8 @@ export interface OpenSocket {
 export async function restoreTranslations(setup: Setup, nftVersion: string): Promise<void> {
   const own = await socketsIn('self', setup);
   if (own.length === 0) return;
-  const others = setup.interfaces.length === 0 ? [] : await socketsOfContainers(setup);
+  const hasContainers = own.some(({ peer }) => !setup.range.has(peer.address));
+  const others = hasContainers ? await socketsOfContainers(setup) : [];
   const script = memoryScript(endsOf(setup, own, others), nftVersion);
   // A saved firewall may have brought back other values for the same keys.
   await loadScript(script).catch(() => loadScript(withoutMemory + script));
@@ -63,17 +66,16 @@ async function socketsIn(pid: string, { range }: Setup): Promise<OpenSocket[]> {
   return sockets;
 }
 
-/** The processes of one network namespace share the inode of its table. */
+/** The threads of one network namespace share the inode of its table. */
 async function socketsOfContainers(setup: Setup): Promise<OpenSocket[]> {
-  const inodeOf = async (pid: string): Promise<number | undefined> =>
-    (await stat(`/proc/${pid}/net/tcp`).catch(() => undefined))?.ino;
-  const seen = new Set([undefined, await inodeOf('self')]);
+  const idsIn = (path: string): string[] => attempt(() => readdirSync(path).filter((name) => /^\d+$/.test(name))) ?? [];
+  const inodeOf = (id: string): number | undefined => attempt(() => statSync(`/proc/${id}/net/tcp`).ino);
+  const threads = idsIn('/proc').flatMap((pid) => idsIn(`/proc/${pid}/task`));
+  // The oldest thread of a namespace is the last to end.
+  const byNamespace = new Map(threads.reverse().map((id) => [inodeOf(id), id]));
+  for (const inode of [undefined, inodeOf('self')]) byNamespace.delete(inode);
   const found: OpenSocket[][] = [];
-  for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
-    const inode = await inodeOf(pid);
-    if (!seen.has(inode)) found.push(await socketsIn(pid, setup));
-    seen.add(inode);
-  }
+  for (const id of byNamespace.values()) found.push(await socketsIn(id, setup));
   return found.flat();
 }
 

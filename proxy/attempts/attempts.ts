@@ -107,8 +107,9 @@ export class Attempts implements LegOwner, TimedLoop {
     const cause = this.#terms.takePlace();
     if (cause === undefined) this.#advance({ kind: 'begun' });
     else {
-      const queueMs = this.#work.isUnattended?.() ? (this.limits.lastConnectMs ?? this.limits.connectMs) : 0;
-      this.#advance({ kind: 'begun', noRoom: { cause, waitedMs, queueMs } });
+      const attention = this.#work.attention?.() ?? (this.#work.isRequest ? 'waits' : 'may close');
+      const queueMs = this.limits.lastConnectMs ?? this.limits.connectMs;
+      this.#advance({ kind: 'begun', noRoom: { attention, cause, queueMs, waitedMs } });
     }
   }
 

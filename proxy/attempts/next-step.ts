@@ -7,12 +7,12 @@
 
 import { unreachable } from '../../common/runtime/assert.ts';
 import type { Loss } from './leg.ts';
-import type { Failure, Work } from './work.ts';
+import type { Attention, Failure, Work } from './work.ts';
 
 const deliveriesMax = 2;
 /** Limits the work for one client while most instances of a large service are down. */
 const legsMax = 32;
-/** A client may connect again before its instance has closed the last connection, so it waits this long for a place. */
+/** A client may connect again before its instance has closed the last connection, or may be about to close. */
 const roomWaitMs = 500;
 const roomPauseMs = { min: 10, max: 250 } as const;
 
@@ -20,7 +20,8 @@ const roomPauseMs = { min: 10, max: 250 } as const;
 export interface NoRoom {
   readonly cause: string;
   readonly waitedMs: number;
-  /** How long the work may wait if its client has sent everything and closed. Otherwise 0. */
+  readonly attention: Attention;
+  /** How long the work may wait if its client has closed. */
   readonly queueMs: number;
 }
 
@@ -79,7 +80,7 @@ export type Step =
   | { readonly kind: 'wait'; readonly for: 'room'; readonly ms: number; readonly waitedMs: number }
   | { readonly kind: 'give up'; readonly failure: Failure };
 
-type Kind = Pick<Work, 'isRequest' | 'repeat'>;
+type Kind = Pick<Work, 'repeat'>;
 
 const waitForLeg: Step = { kind: 'wait', for: 'leg' };
 
@@ -88,7 +89,7 @@ export function nextStep(event: Event, work: Kind, progress: Progress): Step {
   const mayOpen = deliveries < deliveriesMax && legCount < legsMax;
   switch (event.kind) {
     case 'begun':
-      if (event.noRoom !== undefined) return withoutRoom(event.noRoom, work);
+      if (event.noRoom !== undefined) return withoutRoom(event.noRoom);
       return mayOpen ? opening(['untried'], progress) : withoutCandidate('', work, progress);
     case 'slow':
       return mayOpen && work.repeat !== 'never' ? opening(['untried'], progress) : waitForLeg;
@@ -122,8 +123,9 @@ function mayRepeat({ loss, wasDelivered, wasHeard }: Event & { kind: 'lost' }, {
 }
 
 /** A refusal would not reach a client that has closed, and its data would be lost. So it is queued, as in HAProxy. */
-function withoutRoom({ cause, queueMs, waitedMs }: NoRoom, { isRequest }: Kind): Step {
-  const leftMs = Math.max(queueMs, isRequest ? 0 : roomWaitMs) - waitedMs;
+function withoutRoom({ attention, cause, queueMs, waitedMs }: NoRoom): Step {
+  const leftMs =
+    { waits: 0, 'may close': roomWaitMs, 'has closed': Math.max(queueMs, roomWaitMs) }[attention] - waitedMs;
   if (leftMs <= 0) return { kind: 'give up', failure: { kind: 'full', cause } };
   const ms = Math.min(leftMs, roomPauseMs.max, roomPauseMs.min + waitedMs);
   return { kind: 'wait', for: 'room', ms, waitedMs: waitedMs + ms };

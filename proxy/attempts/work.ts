@@ -22,6 +22,9 @@ export type Target = Destination | Place;
  */
 export type Repeat = 'never' | 'unprocessed' | 'idempotent' | 'safe';
 
+/** `has closed`: the client may have sent everything and closed. `may close`: it might be about to. */
+export type Attention = 'waits' | 'may close' | 'has closed';
+
 export interface Work {
   /** A request ends by itself; a connection may stay forever. */
   readonly isRequest: boolean;
@@ -30,8 +33,8 @@ export interface Work {
   readonly isClientsTurn: boolean;
   /** Whether the client certainly waits for more from the instance that it stays with. */
   isOwed?(leg: Leg): boolean;
-  /** Whether the client may have sent everything and closed, so that it would not notice a refusal. */
-  isUnattended?(): boolean;
+  /** Whether the client would notice a refusal. Default: a request `waits`, and a connection `may close`. */
+  attention?(): Attention;
   /** Called about once a second, or more often, while the work is open. */
   lasted?(): void;
   /** Starts the work on this leg, and sets `leg.cancel`. */

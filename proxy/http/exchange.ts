@@ -6,7 +6,7 @@ import type { AccessRecord } from '../access-log.ts';
 import { Attempts } from '../attempts/attempts.ts';
 import type { SavedWork } from '../attempts/journey.ts';
 import type { Leg } from '../attempts/leg.ts';
-import type { Failure, Repeat, Target, Work } from '../attempts/work.ts';
+import type { Attention, Failure, Repeat, Target, Work } from '../attempts/work.ts';
 import type { ClientBytes } from '../sockets/client-bytes.ts';
 import { Dialogue } from '../sockets/dialogue.ts';
 import { JoinedSockets } from '../tunnel/joined-sockets.ts';
@@ -123,13 +123,11 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     return this.#hasLength && this.#hasRoom && !this.#isAnswered;
   }
 
-  isUnattended(): boolean {
+  /** Nothing is lost with a safe request, and a client of HTTP/2 cannot close without cancelling its streams. */
+  attention(): Attention {
     const { head, peer } = this.#request;
-    return (
-      head.version !== '2' &&
-      this.repeat !== 'safe' &&
-      (peer.socket.destroyed || inputOf(peer.socket)?.hasEnded === true)
-    );
+    if (head.version === '2' || this.repeat === 'safe') return 'waits';
+    return peer.socket.destroyed || inputOf(peer.socket)?.hasEnded ? 'has closed' : 'may close';
   }
 
   lasted(): void {
@@ -199,8 +197,8 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
 
   // Called by the connections.
 
-  /** The client of a virtual address judges them, as it does with the plain name. HTTP/2 cannot carry them. */
-  get takesOddLines(): boolean {
+  /** The client of a virtual address judges a response itself, as with the plain name. HTTP/2 cannot carry odd lines. */
+  get isTransparent(): boolean {
     return this.#request.peer.destination !== undefined && this.#request.head.version !== '2';
   }
 

@@ -31,7 +31,8 @@ export class Http1Request implements ClientRequest {
     this.isPersistent = head.isPersistent;
   }
 
-  sendHead({ status, reason, headers, oddLines = '', framing, isSwitch, upgrade }: ResponseHead): void {
+  sendHead(head: ResponseHead): void {
+    const { status, reason, headers, oddLines = '', framing, isSwitch, upgrade } = head;
     const { version, expectsContinue } = this.head;
     const options = upgrade === '' ? [] : ['Upgrade'];
     let text = `HTTP/1.1 ${status} ${reason}\r\n${linesOf(headers)}${upgrade && `Upgrade: ${upgrade}\r\n`}`;
@@ -44,6 +45,10 @@ export class Http1Request implements ClientRequest {
       if (this.framing === 'close' || isUncertain || this.#owner.isDismissed) this.isPersistent = false;
       if (!this.isPersistent) options.push('close');
       else if (version === '1.0') options.push('keep-alive');
+    } else if (status >= 200) {
+      // The body passes unchanged.
+      if (framing === 'chunked') text += 'Transfer-Encoding: chunked\r\n';
+      if (!head.isPersistent) options.push('close');
     } else if (version === '1.0') return;
     this.#isContinued ||= status === 100;
     if (options.length > 0) text += `Connection: ${options.join(', ')}\r\n`;

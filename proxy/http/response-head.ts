@@ -30,11 +30,12 @@ export interface ResponseHead {
   readonly isSwitch?: boolean;
 }
 
-/** Throws a MessageError. */
+/** `isTransparent`: see `ConnectionUser`. Throws a MessageError. */
 export function readResponseHead(
   startLine: RegExpExecArray,
   fields: RawHeaders,
   request: Pick<RequestHead, 'method' | 'upgrade'>,
+  isTransparent = false,
 ): ResponseHead {
   const status = Number(startLine[2]);
   const headers: string[] = [];
@@ -70,6 +71,9 @@ export function readResponseHead(
   const isKeptAlive = startLine[1] === '0' ? options.includes('keep-alive') : !options.includes('close');
   const keepsLength = !isChunked && status >= 200 && status !== 204;
   const isPlain = (length === undefined || keepsLength) && options.every((item) => item === 'keep-alive');
+  // Docker's API and similar servers accept an upgrade with 200, and then read the client's bytes. Only one without a length
+  // is certain. Apache's HttpClient offers TLS with every request, and would lose its balancing.
+  const mayHaveSwitched = framing === 'close' || (isTransparent && !/^tls\b/i.test(request.upgrade));
   const named = isPlain ? undefined : new Set(options);
   return {
     status,
@@ -81,7 +85,6 @@ export function readResponseHead(
     framing,
     isPersistent: isKeptAlive && isRegular && framing !== 'close',
     upgrade,
-    // Docker's API and similar servers accept an upgrade with 200 and no length, and then read the client's bytes.
-    isSwitch: status === 101 || (request.upgrade !== '' && status < 300 && framing === 'close'),
+    isSwitch: status === 101 || (request.upgrade !== '' && status >= 200 && status < 300 && mayHaveSwitched),
   };
 }

@@ -17,8 +17,8 @@ import type { TurnWrites } from './turn-writes.ts';
 
 export interface ConnectionUser {
   readonly body: ClientBytes;
-  /** See `ResponseHead.oddLines`. Otherwise they are an error. */
-  readonly takesOddLines: boolean;
+  /** The client knows of no proxy. It gets odd lines, and a tunnel wherever the instance may have switched protocols. */
+  readonly isTransparent: boolean;
   /** Any number of informational heads, then the final one. */
   head(head: ResponseHead, leg: Leg): void;
   /** The chunk is valid only during this call. */
@@ -212,8 +212,8 @@ export class UpstreamConnection implements MessageReceiver, Sink {
 
   head(startLine: RegExpExecArray, fields: RawHeaders): Framing | 'interim' {
     const { leg, user, head: request } = this.#delivery!;
-    const head = readResponseHead(startLine, fields, request);
-    if (head.oddLines && !user.takesOddLines) throw invalidLine(head.oddLines.split('\r')[0]!);
+    const head = readResponseHead(startLine, fields, request, user.isTransparent);
+    if (head.oddLines && !user.isTransparent) throw invalidLine(head.oddLines.split('\r')[0]!);
     const isInterim = head.status < 200 && head.status !== 101;
     if (isInterim && ++this.#interims > interimMax) throw new MessageError('too many informational responses');
     // The rest of a body in chunks could not pass unchanged.

@@ -8,7 +8,7 @@ import type { TransientSet } from '../../common/runtime/transient-map.ts';
 import type { AccessRecord } from '../access-log.ts';
 import { Attempts } from '../attempts/attempts.ts';
 import type { Leg } from '../attempts/leg.ts';
-import type { AttemptsContext, Failure, Plan, Repeat, Work } from '../attempts/work.ts';
+import type { AttemptsContext, Attention, Failure, Plan, Repeat, Work } from '../attempts/work.ts';
 import { ClientBytes, type Sink } from '../sockets/client-bytes.ts';
 import { Dialogue } from '../sockets/dialogue.ts';
 import { openInstance } from '../sockets/open-instance.ts';
@@ -95,9 +95,9 @@ export class Tunnel implements Work {
   }
 
   /** The end of a long upload waits behind the bytes that nobody reads. */
-  isUnattended(): boolean {
+  attention(): Attention {
     const { bytes = 0, hasEnded = false } = inputOf(this.#parts.client) ?? {};
-    return bytes >= (hasEnded ? 1 : uploadBytesMin);
+    return bytes >= (hasEnded ? 1 : uploadBytesMin) ? 'has closed' : 'may close';
   }
 
   lasted(): void {

@@ -261,6 +261,22 @@ test('a gateway can call a service, a loop ends, and odd requests arrive as they
   }
 });
 
+test('after any 2xx to an Upgrade, the bytes of the client reach the same connection', async (t) => {
+  const { machine, world } = await sharedWorld();
+  const port = world.nextPort();
+  const head = 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n';
+  await startProgram(
+    machine,
+    `net.createServer((it) => it.once('data', () => it.write(${JSON.stringify(head)}) && it.once('data', (raw) => it.end(raw))))
+      .listen(${port}, () => console.log('ready'))`,
+  );
+  await world.register('shell/a', { port, protocol: 'http' });
+  const client = `const socket = net.connect(80, '${await world.addressOf('shell.virtual')}');
+    socket.write('GET / HTTP/1.1\\r\\nHost: a\\r\\nConnection: Upgrade\\r\\nUpgrade: tcp\\r\\n\\r\\n');
+    socket.once('data', () => socket.write('raw')).pipe(process.stdout)`;
+  t.is((await machine.run([process.execPath, '-e', client])).stdout, `${head}raw`);
+});
+
 test('clients read a response with an invalid header line as they do by plain name', async (t) => {
   const { machine, world } = await sharedWorld();
   const port = world.nextPort();

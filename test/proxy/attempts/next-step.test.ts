@@ -11,28 +11,25 @@ const begun = { kind: 'begun' };
 const slow = { kind: 'slow' };
 const late = { kind: 'late', hasRoom: true };
 const none = { kind: 'no candidate', cause: '' };
-const full = (waitedMs, queueMs = 0) => ({ kind: 'begun', noRoom: { cause: 'limit', waitedMs, queueMs } });
+const full = (attention, waitedMs) => ({ kind: 'begun', noRoom: { attention, cause: '', waitedMs, queueMs: 5_000 } });
 const missed = (loss) => ({ kind: 'lost', loss, wasDelivered: false, wasHeard: false, cause: loss });
 const lost = (loss, wasHeard = false) => ({ ...missed(loss), wasDelivered: true, wasHeard });
 
-const [get, put, post, upload] = ['safe', 'idempotent', 'unprocessed', 'never'].map((repeat) => ({
-  repeat,
-  isRequest: true,
-}));
-const tcp = { repeat: 'unprocessed', isRequest: false };
+const [get, put, post, upload] = ['safe', 'idempotent', 'unprocessed', 'never'].map((repeat) => ({ repeat }));
+const tcp = { repeat: 'unprocessed' };
 
 const table = [
   ['new work', begun, post, {}, 'connect: untried'],
   ['new work whose body is too long to repeat', begun, upload, {}, 'connect: untried'],
   ['new work after 32 denied legs', begun, get, { legCount: 32, ...final }, 'give up: denied'],
 
-  ['a request without room', full(0), get, {}, 'give up: full'],
-  ['a connection without room', full(0), tcp, {}, 'wait: room, 10 ms'],
-  ['a connection near the end of its wait', full(310), tcp, {}, 'wait: room, 190 ms'],
-  ['a connection that has waited', full(500), tcp, {}, 'give up: full'],
-  ['a connection whose client has sent and closed', full(500, 5_000), tcp, {}, 'wait: room, 250 ms'],
-  ['a request whose client has sent and closed', full(0, 5_000), post, {}, 'wait: room, 10 ms'],
-  ['the end of that wait', full(5_000, 5_000), tcp, {}, 'give up: full'],
+  ['a request without room', full('waits', 0), get, {}, 'give up: full'],
+  ['a connection without room', full('may close', 0), tcp, {}, 'wait: room, 10 ms'],
+  ['a connection near the end of its wait', full('may close', 310), tcp, {}, 'wait: room, 190 ms'],
+  ['a connection that has waited', full('may close', 500), tcp, {}, 'give up: full'],
+  ['a connection whose client has sent and closed', full('has closed', 500), tcp, {}, 'wait: room, 250 ms'],
+  ['a POST whose client may be about to close', full('may close', 0), post, {}, 'wait: room, 10 ms'],
+  ['the end of that wait', full('has closed', 5_000), tcp, {}, 'give up: full'],
 
   ['a refused connection', missed('refused'), post, { legCount: 1 }, 'connect: untried slow'],
   ['a denied leg', missed('denied'), post, { legCount: 1, ...final }, 'connect: untried slow'],

@@ -144,6 +144,6 @@ test('an upgrade that is answered with 200 and no length becomes a tunnel, and o
   const asking = (line) => `${line} HTTP/1.1\r\nHost: ${web}\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n`;
   t.is(
     await exchangeBytes(port, `${asking('GET /')}${asking('POST /attach')}input`),
-    'HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\nHTTP/1.1 200 OK\r\n\r\ngot input',
+    'HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\nHTTP/1.1 200 OK\r\nConnection: close\r\n\r\ngot input',
   );
 });
