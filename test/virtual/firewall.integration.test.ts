@@ -125,8 +125,8 @@ testUnless(missingIsolation('conntrack')).serial(
     const clients = [machine, container].map((place) => place.start([process.execPath, '-e', subscriber]));
     const allGet = (count) => Promise.all(clients.map((client) => client.waitFor(`news ${count}`)));
     await allGet(0);
-    const firewall = 'add table ip own; add chain ip own out { type filter hook output priority 0; }';
-    const reload = `nft 'flush ruleset; ${firewall}; add rule ip own out ct state new counter'`;
+    const firewall = 'add table ip own; add chain ip own own_out { type filter hook output priority 0; }';
+    const reload = `nft 'flush ruleset; ${firewall}; add rule ip own own_out ct state new counter'`;
 
     await machine.shell(reload);
     await world.setUp('--interface=docker0');
