@@ -3,10 +3,10 @@
 
 import { isRead } from '../common/client/retry-policy.ts';
 import type { OpenStream } from '../common/client/service-stream.ts';
-import type { Call, MaybePromise } from '../common/wire/api/call.ts';
+import { type Call, failedStream, type MaybePromise } from '../common/wire/api/call.ts';
+import { decorated, type UnaryCall } from '../common/wire/api/decorated-service.ts';
 import type { RangeRequest, RangeResponse, TxnRequest, TxnResponse } from '../common/wire/api/generated/messages.ts';
-import { type MethodName, methods, type Service } from '../common/wire/api/generated/service.ts';
-import type { Method } from '../common/wire/api/method.ts';
+import type { MethodName, Service } from '../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { forwardCall } from './forwarded-call.ts';
 import { CallerGroups } from './front/caller-groups.ts';
@@ -28,8 +28,6 @@ export interface ProxyServiceOptions extends RelayContext {
 /** Calls that wait for an event in the cluster, so our timeout must not end them. */
 const blocking: ReadonlySet<MethodName> = new Set<MethodName>(['lock', 'campaign']);
 
-type UnaryCall = (request: unknown, call: Call) => MaybePromise<unknown>;
-
 export interface ProxyService extends Service {
   /** Ends what no client's call would end: the watches of cached ranges. Clients must have left. */
   close(): void;
@@ -46,17 +44,12 @@ export function createProxyService(options: ProxyServiceOptions): ProxyService {
     },
   });
   const admission = new ProxyAdmission();
-  const forwarded = Object.values<Method>(methods).map((method) => {
-    const name = method.name as MethodName;
-    // The rows of the table have lost their types; `Service` guarantees that each name is a method
-    // of this type.
-    const handler =
-      method.requestStream || method.responseStream
-        ? forwardStream(name, options)
-        : forwardUnary(name, { ...options, admission, observer, seen });
-    return [name, handler];
+  const service = decorated(options.upstream, {
+    unary: (send, name) => forwardUnary(send, name, { ...options, admission, observer, seen }),
+    // Snapshot, observe, range stream: these end with their upstream, because the client can only
+    // start again.
+    stream: (open) => orRefuse((call, out) => open(forwardCall(call, options.name), out)),
   });
-  const service = Object.fromEntries(forwarded) as Service;
   const read = async (request: RangeRequest, call: Call): Promise<RangeResponse> => service.range(request, call);
   const txn = async (request: TxnRequest, call: Call): Promise<TxnResponse> => service.txn(request, call);
   const cache = new RangeCache({ ...options, read, hub, seen });
@@ -81,10 +74,9 @@ interface UnaryOptions extends ProxyServiceOptions {
   readonly seen: SeenRevisions;
 }
 
-function forwardUnary(name: MethodName, options: UnaryOptions): UnaryCall {
-  const { upstream, metrics, readTimeoutMs, admission, observer, seen } = options;
+function forwardUnary(callUpstream: UnaryCall, name: MethodName, options: UnaryOptions): UnaryCall {
+  const { metrics, readTimeoutMs, admission, observer, seen } = options;
   const admit = admission.forMethod(name);
-  const callUpstream = upstream[name] as unknown as UnaryCall;
   const timeoutMaxMs = blocking.has(name) ? undefined : readTimeoutMs;
   const succeeded = metrics.calls(name, Status.OK);
   return async (request, call) => {
@@ -104,15 +96,6 @@ function forwardUnary(name: MethodName, options: UnaryOptions): UnaryCall {
 }
 
 /**
- * Snapshot, observe, range stream: these end with their upstream, because the client can only start
- * again.
- */
-function forwardStream(name: MethodName, options: ProxyServiceOptions): OpenStream<unknown, unknown> {
-  const openUpstream = options.upstream[name] as unknown as OpenStream<unknown, unknown>;
-  return orRefuse((call, out) => openUpstream(forwardCall(call, options.name), out));
-}
-
-/**
  * A stream that must not continue (its call runs in a loop) fails like one that the cluster
  * refuses.
  */
@@ -121,8 +104,7 @@ function orRefuse<Request, Response>(open: OpenStream<Request, Response>): OpenS
     try {
       return open(call, out);
     } catch (error) {
-      out.fail(error as Error);
-      return { message: () => {}, end: () => {}, cancel: () => {} };
+      return failedStream(out, error as Error);
     }
   };
 }

@@ -3,8 +3,8 @@
 // nobody could read from a cluster that has users.
 
 import { isRead } from '../common/client/retry-policy.ts';
-import type { OpenStream } from '../common/client/service-stream.ts';
-import type { Call, MaybePromise } from '../common/wire/api/call.ts';
+import { failedStream } from '../common/wire/api/call.ts';
+import { decorated } from '../common/wire/api/decorated-service.ts';
 import { apiError } from '../common/wire/api/errors.ts';
 import {
   DowngradeRequestDowngradeAction as DowngradeAction,
@@ -67,27 +67,18 @@ const rules: Readonly<Record<MethodName, Rule>> = {
   roleRevokePermission: 'refused',
 };
 
-type Unary = (request: unknown, call: Call) => MaybePromise<unknown>;
-
 export function readonlyService(service: Service): Service {
-  const calls = Object.entries(rules).map(([name, rule]) => {
-    const call = service[name as MethodName].bind(service) as Unary;
-    if (rule === 'passes') return [name, call];
-    if (name === 'leaseKeepAlive') return [name, refuseStream];
-    return [name, rule === 'refused' ? refuse : guarded(call, rule)];
+  return decorated(service, {
+    unary(call, name) {
+      const rule = rules[name];
+      if (typeof rule === 'string') return rule === 'passes' ? call : refuse;
+      return (request, context) => (rule(request) ? call(request, context) : refuse());
+    },
+    stream: (open, name) =>
+      rules[name] === 'passes' ? open : (_call, out) => failedStream(out, apiError('readonlyProxy')),
   });
-  return Object.fromEntries(calls) as Service;
-}
-
-function guarded(call: Unary, allows: (request: unknown) => boolean): Unary {
-  return (request, context) => (allows(request) ? call(request, context) : refuse());
 }
 
 async function refuse(): Promise<never> {
   throw apiError('readonlyProxy');
 }
-
-const refuseStream: OpenStream<unknown, unknown> = (_call, out) => {
-  out.fail(apiError('readonlyProxy'));
-  return { message: () => {}, end: () => {}, cancel: () => {} };
-};

@@ -6,10 +6,10 @@ import { outgoingCall } from '../common/client/outgoing-call.ts';
 import type { OpenStream } from '../common/client/service-stream.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import { type Call, type Inbound, type MaybePromise, type Outbound, when } from '../common/wire/api/call.ts';
+import { decorated } from '../common/wire/api/decorated-service.ts';
 import { apiError, isApiError } from '../common/wire/api/errors.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
-import { methods, type Service } from '../common/wire/api/generated/service.ts';
-import type { Method } from '../common/wire/api/method.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 
 /** How long after `auth disable` a call may still pass, and an open stream may go on. */
 const trustedMs = 1_000;
@@ -17,8 +17,6 @@ const streamCheckMs = 5_000;
 const askMs = 2_000;
 /** How many requests of a stream may wait for the answer of the cluster. */
 const waitingMax = 10_000;
-
-type UnaryCall = (request: unknown, call: Call) => MaybePromise<unknown>;
 
 export class UsersGate {
   /** Forwards calls with the credentials of their clients. */
@@ -44,14 +42,10 @@ export class UsersGate {
 
   /** `service`, for the calls that are admitted. */
   guard(service: Service): Service {
-    const calls = Object.values<Method>(methods).map(({ name, requestStream, responseStream }) => {
-      // The rows of the table have lost their types; `Service` guarantees that each name is a call
-      // of this type.
-      const call: unknown = service[name as keyof Service];
-      const isStream = requestStream || responseStream;
-      return [name, isStream ? this.#stream(call as OpenStream<unknown, unknown>) : this.#unary(call as UnaryCall)];
+    return decorated(service, {
+      unary: (send) => (request, call) => when(this.admit(), () => send(request, call)),
+      stream: (open) => (call, out) => new GuardedStream({ gate: this, clock: this.#clock, open, call, out }),
     });
-    return Object.fromEntries(calls) as Service;
   }
 
   /** A read without credentials shows it on every release of etcd, and needs no quorum. */
@@ -67,14 +61,6 @@ export class UsersGate {
     }
     this.#confirmedAtMs = undefined;
     throw apiError('portNotChosen');
-  }
-
-  #unary(send: UnaryCall): UnaryCall {
-    return (request, call) => when(this.admit(), () => send(request, call));
-  }
-
-  #stream(open: OpenStream<unknown, unknown>): OpenStream<unknown, unknown> {
-    return (call, out) => new GuardedStream({ gate: this, clock: this.#clock, open, call, out });
   }
 }
 

@@ -7,8 +7,14 @@
 // - A lease does not list its keys.
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
-import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
-import { withChange, withSend } from '../../common/wire/api/call.ts';
+import {
+  type Call,
+  failedStream,
+  type Inbound,
+  type Outbound,
+  withChange,
+  withSend,
+} from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { methods, type Service } from '../../common/wire/api/generated/service.ts';
@@ -52,10 +58,7 @@ export function visibleRegistry(service: Service, sees: Sees, foreignLayouts: re
 
 /** Every call fails with this error. */
 export function refusingService(refusal: () => Error): Service {
-  const refuseStream = (_call: Call, out: Outbound<unknown>): Inbound<unknown> => {
-    out.fail(refusal());
-    return { message: () => {}, end: () => {}, cancel: () => {} };
-  };
+  const refuseStream = (_call: Call, out: Outbound<unknown>): Inbound<unknown> => failedStream(out, refusal());
   const refuse = (): Promise<never> => Promise.reject(refusal());
   const calls = Object.values(methods).map(({ name, responseStream }) => [
     name,

@@ -4,10 +4,10 @@
 
 import type { Clock } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
-import type { Call, Inbound, MaybePromise, Outbound } from '../wire/api/call.ts';
+import type { Call } from '../wire/api/call.ts';
+import { decorated, type StreamCall, type UnaryCall } from '../wire/api/decorated-service.ts';
 import type { AuthUserAddRequest } from '../wire/api/generated/messages.ts';
-import { methods, type Service } from '../wire/api/generated/service.ts';
-import type { Method } from '../wire/api/method.ts';
+import type { Service } from '../wire/api/generated/service.ts';
 import { proxyPathName } from '../wire/api/proxy-path.ts';
 import { AuthenticatedStream } from './authenticated-stream.ts';
 import { outgoingCall } from './outgoing-call.ts';
@@ -17,9 +17,6 @@ import { withToken } from './with-token.ts';
 
 /** How long authenticating may take: many clients may be waiting for their turn. */
 const authenticateMs = 10_000;
-
-type UnaryCall = (request: unknown, call: Call) => MaybePromise<unknown>;
-type StreamCall = (call: Call, out: Outbound<unknown>) => Inbound<unknown>;
 
 export interface AuthenticatedCallsOptions {
   readonly credentials: Credentials;
@@ -37,18 +34,10 @@ export function authenticatedCalls(
     clock,
   });
   const renewal = { keeper, clock, random };
-  const calls = Object.values<Method>(methods).map((method) => {
-    // The rows of the table have lost their types; `Service` guarantees that each name is a call of
-    // this type.
-    const call: unknown = service[method.name as keyof Service];
-    if (method.name === 'authenticate') return [method.name, call];
-    const isStream = method.requestStream || method.responseStream;
-    return [
-      method.name,
-      isStream ? stream(call as StreamCall, renewal, method.name) : unary(call as UnaryCall, renewal, method.name),
-    ];
+  return decorated(service, {
+    unary: (call, name) => (name === 'authenticate' ? call : unary(call, renewal, name)),
+    stream: (call, name) => stream(call, renewal, name),
   });
-  return Object.fromEntries(calls) as Service;
 }
 
 function unary(send: UnaryCall, renewal: TokenRenewalsOptions, name: string): UnaryCall {

@@ -3,12 +3,12 @@
 
 import { Fifo } from '../../common/runtime/fifo.ts';
 import type { Call, Outbound } from '../../common/wire/api/call.ts';
+import { decorated, type StreamCall, type UnaryCall } from '../../common/wire/api/decorated-service.ts';
 import type { ResponseHeader, WatchResponse } from '../../common/wire/api/generated/messages.ts';
 import type { MethodName, Service } from '../../common/wire/api/generated/service.ts';
 import { proxyClientsName, proxyPathName } from '../../common/wire/api/proxy-path.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { BoundStream } from '../service/bound-stream.ts';
-import { decorated, type StreamCall, type UnaryCall } from '../service/decorated-service.ts';
 import type { AuditLog } from './audit-log.ts';
 import { type CallKind, callKinds, type Details } from './call-details.ts';
 

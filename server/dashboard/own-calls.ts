@@ -3,9 +3,9 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Call } from '../../common/wire/api/call.ts';
+import { decorated, withCaller } from '../../common/wire/api/decorated-service.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { rootName } from '../auth/user-ranges.ts';
-import { decorated, withCaller } from '../service/decorated-service.ts';
 
 export type Origin = Partial<Pick<Call, 'certificateName' | 'peer' | 'person'>>;
 

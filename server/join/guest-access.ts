@@ -5,11 +5,11 @@ import { callToken } from '../../common/client/call-token.ts';
 import type { Guests } from '../../common/port/serve/guest-sides.ts';
 import { needsLogin } from '../../common/port/serve/guest-sides.ts';
 import type { Call } from '../../common/wire/api/call.ts';
+import { decorated } from '../../common/wire/api/decorated-service.ts';
 import type { AuthenticateRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
 import type { CoreNode } from '../node/core-node.ts';
-import { decorated } from '../service/decorated-service.ts';
 
 export class GuestAccess implements Guests {
   readonly service: Service;

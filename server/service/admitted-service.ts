@@ -9,6 +9,7 @@ import { baseCost, type Sizes, writeCostOf } from '../../common/port/serve/call-
 import type { Clock } from '../../common/runtime/clock.ts';
 import { isBackground } from '../../common/wire/api/background-call.ts';
 import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
+import { decorated } from '../../common/wire/api/decorated-service.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import type { MethodName, Service } from '../../common/wire/api/generated/service.ts';
 import type { Lessor } from '../lease/lessor.ts';
@@ -16,7 +17,6 @@ import { keyRange } from '../mvcc/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { BackgroundTick } from './background-tick.ts';
 import type { ClientShares } from './client-shares.ts';
-import { decorated } from './decorated-service.ts';
 
 /** A larger range takes the whole window anyway. */
 const countedKeysMax = 4_096;

@@ -2,8 +2,8 @@
 // the stream ends, and reports its end exactly once.
 
 import type { Inbound, Outbound } from '../../common/wire/api/call.ts';
+import type { StreamCall } from '../../common/wire/api/decorated-service.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
-import type { StreamCall } from './decorated-service.ts';
 
 /** `error` is undefined if the call has ended the stream with status OK. */
 export type StreamEnded = (error?: Error) => void;

@@ -15,12 +15,12 @@ import type { Rate } from '../../common/runtime/token-bucket.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { addressOf } from '../../common/wire/api/caller-path.ts';
+import { decorated } from '../../common/wire/api/decorated-service.ts';
 import { discoveryLeaseName } from '../../common/wire/api/discovery-lease.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import type { MethodName, Service } from '../../common/wire/api/generated/service.ts';
 import { proxyClientsName } from '../../common/wire/api/proxy-path.ts';
 import { BoundStream } from './bound-stream.ts';
-import { decorated } from './decorated-service.ts';
 
 export const resources = ['requests', 'streams', 'watches', 'leases'] as const;
 export type Resource = (typeof resources)[number];

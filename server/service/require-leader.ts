@@ -8,10 +8,10 @@
 import { Backlog } from '../../common/runtime/backlog.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Call } from '../../common/wire/api/call.ts';
+import { decorated, type StreamCall, type UnaryCall } from '../../common/wire/api/decorated-service.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { BoundStream } from './bound-stream.ts';
-import { decorated, type StreamCall, type UnaryCall } from './decorated-service.ts';
 
 const electionTimeoutsMax = 3;
 

@@ -106,3 +106,9 @@ export function when<A, B>(value: MaybePromise<A>, next: (value: A) => MaybeProm
 export function whenAll<A, B>(values: MaybePromise<A>[], next: (values: A[]) => B): MaybePromise<B> {
   return values.some((value) => value instanceof Promise) ? Promise.all(values).then(next) : next(values as A[]);
 }
+
+/** Fails a stream that was never opened. What its client still sends is ignored. */
+export function failedStream(out: Pick<Outbound<unknown>, 'fail'>, error: Error): Inbound<unknown> {
+  out.fail(error);
+  return { message: () => {}, end: () => {}, cancel: () => {} };
+}

@@ -1,8 +1,8 @@
 // Puts something around every call of a Service: a condition, a limit, or a record of the call.
 
-import type { Call, Inbound, MaybePromise, Outbound } from '../../common/wire/api/call.ts';
-import { type MethodName, methods, type Service } from '../../common/wire/api/generated/service.ts';
-import type { Method } from '../../common/wire/api/method.ts';
+import type { Call, Inbound, MaybePromise, Outbound } from './call.ts';
+import { type MethodName, methods, type Service } from './generated/service.ts';
+import type { Method } from './method.ts';
 
 export type UnaryCall = (request: unknown, call: Call) => MaybePromise<unknown>;
 export type StreamCall = (call: Call, out: Outbound<unknown>) => Inbound<unknown>;
