@@ -10,7 +10,7 @@ import {
   RangeRequestSortTarget,
   type RangeResponse,
 } from '../../common/wire/api/generated/messages.ts';
-import { passesFilters } from '../../common/wire/api/range-filters.ts';
+import { isFiltered, isKeyOrder, orderOf, passesFilters } from '../../common/wire/api/range-filters.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import type { EventBatch } from './recent-events.ts';
 
@@ -77,16 +77,13 @@ export class CachedRows {
   }
 
   answer(request: RangeRequest): Pick<RangeResponse, 'kvs' | 'more' | 'count'> {
-    const { limit, sortOrder, sortTarget, countOnly, keysOnly } = request;
+    const { limit, sortOrder, countOnly, keysOnly } = request;
     const count = this.#rows.length;
     if (countOnly) return { kvs: [], more: false, count };
     const filtered = isFiltered(request);
     let kvs = filtered ? this.#rows.filter((row) => passesFilters(row, request)) : this.#rows;
     if (limit > 0 && !filtered && sortOrder === RangeRequestSortOrder.NONE) kvs = kvs.slice(0, limit + 1);
-    if (sortTarget !== RangeRequestSortTarget.KEY || sortOrder === RangeRequestSortOrder.DESCEND) {
-      const sign = sortOrder === RangeRequestSortOrder.DESCEND ? -1 : 1;
-      kvs = [...kvs].sort((a, b) => sign * compareBy(sortTarget, a, b));
-    }
+    if (!isKeyOrder(request)) kvs = kvs.toSorted(orderOf(request));
     const more = limit > 0 && kvs.length > limit;
     if (limit > 0) kvs = kvs.slice(0, limit);
     if (keysOnly) kvs = kvs.map((row) => ({ ...row, value: emptyBytes }));
@@ -96,17 +93,4 @@ export class CachedRows {
 
 function sizeOf({ key, value }: KeyValue): number {
   return rowBytes + key.length + value.length;
-}
-
-function isFiltered(request: RangeRequest): boolean {
-  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
-  return minModRevision !== 0 || maxModRevision !== 0 || minCreateRevision !== 0 || maxCreateRevision !== 0;
-}
-
-function compareBy(target: RangeRequestSortTarget, a: KeyValue, b: KeyValue): number {
-  if (target === RangeRequestSortTarget.VERSION) return a.version - b.version;
-  if (target === RangeRequestSortTarget.CREATE) return a.createRevision - b.createRevision;
-  if (target === RangeRequestSortTarget.MOD) return a.modRevision - b.modRevision;
-  if (target === RangeRequestSortTarget.VALUE) return Buffer.compare(a.value, b.value);
-  return Buffer.compare(a.key, b.key);
 }

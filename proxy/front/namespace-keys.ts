@@ -1,6 +1,7 @@
 // Translates keys between a client and the cluster when all its keys have a prefix that it does not
 // see. Ranges stay within the prefix, as with etcd's client/v3/namespace.
 
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import type {
   Compare,
   DeleteRangeResponse,
@@ -31,7 +32,7 @@ export class NamespaceKeys {
 
   constructor(prefix: Buffer) {
     this.#prefix = prefix;
-    this.#end = endOf(prefix);
+    this.#end = prefixRange(prefix).rangeEnd;
   }
 
   // ---- requests
@@ -139,14 +140,4 @@ export class NamespaceKeys {
   stripLeader(leader: LeaderKey | undefined): LeaderKey | undefined {
     return leader && { ...leader, name: this.strip(leader.name), key: this.strip(leader.key) };
   }
-}
-
-/** `a\xff` has `b` as its end; a prefix of only `\xff` bytes has none, which `\0` expresses. */
-function endOf(prefix: Buffer): Buffer {
-  let length = prefix.length;
-  while (length > 0 && prefix[length - 1] === 0xff) length--;
-  if (length === 0) return Buffer.of(0);
-  const end = Buffer.from(prefix.subarray(0, length));
-  end[length - 1]!++;
-  return end;
 }

@@ -9,6 +9,7 @@ import type {
   ResponseHeader,
 } from '../../common/wire/api/generated/messages.ts';
 import { ResponseHeader as headerCodec } from '../../common/wire/api/generated/messages.ts';
+import { isFiltered, isKeyOrder } from '../../common/wire/api/range-filters.ts';
 import { SelfEncoded } from '../../common/wire/protobuf/self-encoded.ts';
 import {
   delimitedSize,
@@ -21,7 +22,7 @@ import {
 import { keyBytes, keyRange } from './key-range.ts';
 import type { KeyRecord } from './key-record.ts';
 import { sliceLimits } from './kv-slice.ts';
-import { checkReadRevision, isFiltered, isKeyOrder } from './mvcc-reader.ts';
+import { checkReadRevision } from './mvcc-reader.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import type { Slab } from './value-cache.ts';
 

@@ -11,7 +11,7 @@ import {
   RangeRequestSortOrder,
   RangeRequestSortTarget,
 } from '../../common/wire/api/generated/messages.ts';
-import { passesFilters } from '../../common/wire/api/range-filters.ts';
+import { isFiltered, isKeyOrder, orderOf, passesFilters } from '../../common/wire/api/range-filters.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import { keyRange, keyString } from './key-range.ts';
 import type { KeyRecord, RevisionRef } from './key-record.ts';
@@ -184,24 +184,6 @@ const ranks: ReadonlyMap<number, (record: KeyRecord) => number> = new Map([
   [RangeRequestSortTarget.MOD, (record: KeyRecord) => record.modRevision],
 ]);
 
-export function isFiltered(request: RangeRequest): boolean {
-  return (
-    request.minModRevision !== 0 ||
-    request.maxModRevision !== 0 ||
-    request.minCreateRevision !== 0 ||
-    request.maxCreateRevision !== 0
-  );
-}
-
-/**
- * Whether the index has the same order as the result. Other sort targets sort ascending when no
- * order is given, but then (and only then) etcd applies the limit in key order first. This matches
- * etcd.
- */
-export function isKeyOrder(request: RangeRequest): boolean {
-  return request.sortTarget === RangeRequestSortTarget.KEY && request.sortOrder !== RangeRequestSortOrder.DESCEND;
-}
-
 /** Whether the limit applies in key order, so that the other keys are only counted. */
 export function isLimitFirst(request: RangeRequest): boolean {
   return !isFiltered(request) && (isKeyOrder(request) || request.sortOrder === RangeRequestSortOrder.NONE);
@@ -219,26 +201,6 @@ function filterSortLimit(candidates: Candidate[], request: RangeRequest): Candid
   }
   if (request.limit > 0) chosen = chosen.slice(0, request.limit);
   return chosen;
-}
-
-export function orderOf({ sortOrder, sortTarget }: RangeRequest): (a: KeyValue, b: KeyValue) => number {
-  const compare = comparator(sortTarget);
-  return sortOrder === RangeRequestSortOrder.DESCEND ? (a, b) => compare(b, a) : compare;
-}
-
-function comparator(target: number): (a: KeyValue, b: KeyValue) => number {
-  switch (target) {
-    case RangeRequestSortTarget.VERSION:
-      return (a, b) => a.version - b.version;
-    case RangeRequestSortTarget.CREATE:
-      return (a, b) => a.createRevision - b.createRevision;
-    case RangeRequestSortTarget.MOD:
-      return (a, b) => a.modRevision - b.modRevision;
-    case RangeRequestSortTarget.VALUE:
-      return (a, b) => Buffer.compare(a.value, b.value);
-    default:
-      return (a, b) => Buffer.compare(a.key, b.key);
-  }
 }
 
 /** Runs `then` once the rows that `wanted` selects are loaded, or at once if none is missing. */

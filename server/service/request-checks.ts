@@ -11,10 +11,10 @@ import {
   type RequestOp,
   type TxnRequest,
 } from '../../common/wire/api/generated/messages.ts';
+import { isFiltered } from '../../common/wire/api/range-filters.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { CoveredKeys } from '../mvcc/covered-keys.ts';
 import { type KeyRange, keyRange, keyString } from '../mvcc/key-range.ts';
-import { isFiltered } from '../mvcc/mvcc-reader.ts';
 
 const sortOrders = new Set<number>(Object.values(RangeRequestSortOrder));
 const sortTargets = new Set<number>(Object.values(RangeRequestSortTarget));

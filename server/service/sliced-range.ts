@@ -5,22 +5,13 @@
 import { type MaybePromise, when } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
-import { passesFilters } from '../../common/wire/api/range-filters.ts';
+import { isFiltered, isKeyOrder, orderOf, passesFilters } from '../../common/wire/api/range-filters.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import { keyOverheadBytes } from '../apply/ranges-fit.ts';
 import { type KeyRange, keyRange } from '../mvcc/key-range.ts';
 import type { KeyRecord } from '../mvcc/key-record.ts';
 import { KvSlice, type KvSliceOptions, sliceLimits } from '../mvcc/kv-slice.ts';
-import {
-  checkReadRevision,
-  isFiltered,
-  isKeyOrder,
-  isLimitFirst,
-  orderOf,
-  type RangeResult,
-  readRange,
-  selectRecords,
-} from '../mvcc/mvcc-reader.ts';
+import { checkReadRevision, isLimitFirst, type RangeResult, readRange, selectRecords } from '../mvcc/mvcc-reader.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { PageCounts } from '../mvcc/page-counts.ts';
 import { RangeChunks } from '../mvcc/range-chunks.ts';

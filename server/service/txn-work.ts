@@ -8,8 +8,8 @@ import {
   RangeRequestSortTarget,
   type TxnRequest,
 } from '../../common/wire/api/generated/messages.ts';
+import { isFiltered, isKeyOrder } from '../../common/wire/api/range-filters.ts';
 import { keyRange } from '../mvcc/key-range.ts';
-import { isFiltered, isKeyOrder } from '../mvcc/mvcc-reader.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 
 /** The unit is a look at one key in the index. This many take a few tenths of a second. */
