@@ -4,31 +4,9 @@ import type { EndpointStatus } from '../common/client/cluster-client.ts';
 import { type Counter, type Gauge, MetricsRegistry } from '../common/metrics/metrics.ts';
 import type { Status } from '../common/wire/api/status.ts';
 
-export interface ProxyMetrics {
-  readonly registry: MetricsRegistry;
-  /**
-   * Calls forwarded, by method and gRPC status code. Keep frequently used counters, because looking
-   * one up builds a string.
-   */
-  calls(method: string, code: Status): Counter;
-  readonly watchStreams: Gauge;
-  readonly watches: Gauge;
-  readonly leaseStreams: Gauge;
-  /** The cost of those watches for the cluster. */
-  readonly upstreamWatchStreams: Gauge;
-  readonly upstreamWatches: Gauge;
-  readonly keepalivesSent: Counter;
-  readonly cachedRanges: Gauge;
-  readonly cachedReads: Counter;
-  /** Upstream streams that were lost without the clients noticing. */
-  readonly watchStreamsLost: Counter;
-  readonly leaseStreamsLost: Counter;
-}
+export type ProxyMetrics = Readonly<ReturnType<typeof createProxyMetrics>>;
 
-export function createProxyMetrics(
-  endpoints: () => readonly EndpointStatus[],
-  registry = new MetricsRegistry(),
-): ProxyMetrics {
+export function createProxyMetrics(endpoints: () => readonly EndpointStatus[], registry = new MetricsRegistry()) {
   const calls = registry.counter({
     name: 'rollcall_proxy_calls_total',
     help: 'Unary calls forwarded, by method and gRPC status code.',
@@ -43,15 +21,21 @@ export function createProxyMetrics(
   registry.reads({ name: 'rollcall_proxy_endpoints_ready', help: 'Endpoints connected.', read: countReady });
   return {
     registry,
-    calls: (method, code) => calls.with(method, String(code)),
+    /**
+     * Calls forwarded, by method and gRPC status code. Keep frequently used counters, because looking
+     * one up builds a string.
+     */
+    calls: (method: string, code: Status): Counter => calls.with(method, String(code)),
     watchStreams: gauge('rollcall_proxy_watch_streams', 'Watch streams of clients.'),
     watches: gauge('rollcall_proxy_watches', 'Watches of clients.'),
     leaseStreams: gauge('rollcall_proxy_lease_streams', 'Lease keepalive streams of clients.'),
+    /** The cost of those watches for the cluster. */
     upstreamWatchStreams: gauge('rollcall_proxy_upstream_watch_streams', 'Watch streams to the cluster.'),
     upstreamWatches: gauge('rollcall_proxy_upstream_watches', 'Watches on the streams to the cluster.'),
     keepalivesSent: counter('rollcall_proxy_upstream_keepalives_total', 'Lease keepalives sent to the cluster.'),
     cachedRanges: gauge('rollcall_proxy_cached_ranges', 'Ranges in the cache for serializable reads.'),
     cachedReads: counter('rollcall_proxy_cached_reads_total', 'Serializable reads answered from the cache.'),
+    /** Upstream streams that were lost without the clients noticing. */
     watchStreamsLost: counter('rollcall_proxy_upstream_watch_streams_lost_total', 'Upstream watch streams lost.'),
     leaseStreamsLost: counter('rollcall_proxy_upstream_lease_streams_lost_total', 'Upstream lease streams lost.'),
   };

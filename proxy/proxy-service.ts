@@ -13,7 +13,7 @@ import { CallerGroups } from './front/caller-groups.ts';
 import { ClientKeepalives } from './front/client-keepalives.ts';
 import { ProxyAdmission } from './front/proxy-admission.ts';
 import { RangeCache } from './front/range-cache.ts';
-import { ResponseObserver } from './front/response-observer.ts';
+import { observeResponse, type ResponseObserver } from './front/response-observer.ts';
 import { SeenRevisions } from './front/seen-revisions.ts';
 import { SharedKeepalives } from './front/shared-keepalives.ts';
 import { steadyRangeStream, steadyTxn } from './front/steady-reads.ts';
@@ -36,16 +36,13 @@ export interface ProxyService extends Service {
 export function createProxyService(options: ProxyServiceOptions): ProxyService {
   const seen = new SeenRevisions();
   const hub = new WatchHub(options, seen);
-  const observer = new ResponseObserver({
-    seen,
-    rightsChanged: () => {
-      cache.clear();
-      hub.distrust();
-    },
-  });
+  const rightsChanged = (): void => {
+    cache.clear();
+    hub.distrust();
+  };
   const admission = new ProxyAdmission();
   const service = decorated(options.upstream, {
-    unary: (send, name) => forwardUnary(send, name, { ...options, admission, observer, seen }),
+    unary: (send, name) => forwardUnary(send, name, { ...options, admission, rightsChanged, seen }),
     // Snapshot, observe, range stream: these end with their upstream, because the client can only
     // start again.
     stream: (open) => orRefuse((call, out) => open(forwardCall(call, options.name), out)),
@@ -68,14 +65,12 @@ export function createProxyService(options: ProxyServiceOptions): ProxyService {
   };
 }
 
-interface UnaryOptions extends ProxyServiceOptions {
+interface UnaryOptions extends ProxyServiceOptions, ResponseObserver {
   readonly admission: ProxyAdmission;
-  readonly observer: ResponseObserver;
-  readonly seen: SeenRevisions;
 }
 
 function forwardUnary(callUpstream: UnaryCall, name: MethodName, options: UnaryOptions): UnaryCall {
-  const { metrics, readTimeoutMs, admission, observer, seen } = options;
+  const { metrics, readTimeoutMs, admission, seen } = options;
   const admit = admission.forMethod(name);
   const timeoutMaxMs = blocking.has(name) ? undefined : readTimeoutMs;
   const succeeded = metrics.calls(name, Status.OK);
@@ -86,7 +81,7 @@ function forwardUnary(callUpstream: UnaryCall, name: MethodName, options: UnaryO
       const forward = (): MaybePromise<unknown> => callUpstream(request, forwardCall(call, options.name, timeoutMaxMs));
       const response = await (blocking.has(name) ? forward() : admit(request, call, forward));
       succeeded.increment();
-      observer.observe(name, request, response, { peer, seenRevision });
+      observeResponse(options, name, request, response, { peer, seenRevision });
       return response;
     } catch (error) {
       metrics.calls(name, error instanceof ApiError ? error.status : Status.UNKNOWN).increment();

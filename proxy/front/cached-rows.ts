@@ -42,10 +42,6 @@ export class CachedRows {
     for (const row of rows) this.bytes += sizeOf(row);
   }
 
-  get count(): number {
-    return this.#rows.length;
-  }
-
   /** Applies the events after `revision`. */
   apply({ events }: EventBatch, revision: number): void {
     for (const { type, kv } of events) {

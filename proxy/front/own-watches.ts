@@ -40,10 +40,6 @@ export class OwnWatches {
     return this.#ids.size;
   }
 
-  has(watch: ClientWatch): boolean {
-    return this.#ids.has(watch);
-  }
-
   add(watch: ClientWatch): void {
     const id = ++this.#lastId;
     this.#byId.set(id, watch);
@@ -58,15 +54,14 @@ export class OwnWatches {
     this.#open().send(WatchRequest.create({ createRequest }));
   }
 
-  /** Its remaining responses are ignored. Returns false if there is no such watch. */
-  remove(watch: ClientWatch): boolean {
+  /** Its remaining responses are ignored. */
+  remove(watch: ClientWatch): void {
     const id = this.#ids.get(watch);
-    if (id === undefined) return false;
+    if (id === undefined) return;
     this.#ids.delete(watch);
     this.#byId.delete(id);
     this.#stream?.send(WatchRequest.create({ cancelRequest: { watchId: id } }));
     this.#closeIfUnused();
-    return true;
   }
 
   askProgress(): void {

@@ -16,33 +16,25 @@ const rights: ReadonlySet<MethodName> = new Set<MethodName>([
   'roleRevokePermission',
 ]);
 
-export interface ResponseObserverOptions {
+export interface ResponseObserver {
   readonly seen: SeenRevisions;
   readonly rightsChanged: () => void;
 }
 
-export class ResponseObserver {
-  readonly #options: ResponseObserverOptions;
-
-  constructor(options: ResponseObserverOptions) {
-    this.#options = options;
-  }
-
-  /** `seenRevision`: what the client had seen when it made the call. */
-  observe(
-    method: MethodName,
-    request: unknown,
-    response: unknown,
-    client: { readonly peer: string; readonly seenRevision: number },
-  ): void {
-    const { seen, rightsChanged } = this.#options;
-    if (rights.has(method)) rightsChanged();
-    const { header } = response as { readonly header?: ResponseHeader };
-    if (header === undefined || header.revision === 0) return;
-    if (header.revision < client.seenRevision && isNewest(method, request)) seen.reset(header);
-    seen.note(header);
-    seen.saw(client.peer, header.revision);
-  }
+/** `seenRevision`: what the client had seen when it made the call. */
+export function observeResponse(
+  { seen, rightsChanged }: ResponseObserver,
+  method: MethodName,
+  request: unknown,
+  response: unknown,
+  client: { readonly peer: string; readonly seenRevision: number },
+): void {
+  if (rights.has(method)) rightsChanged();
+  const { header } = response as { readonly header?: ResponseHeader };
+  if (header === undefined || header.revision === 0) return;
+  if (header.revision < client.seenRevision && isNewest(method, request)) seen.reset(header);
+  seen.note(header);
+  seen.saw(client.peer, header.revision);
 }
 
 /** Whether the response cannot be older than anything that was acknowledged before the request. */
