@@ -3,7 +3,7 @@
 // socket.
 
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { socketTableAddress } from '../../common/host/address-octets.ts';
+import { socketTablePlace } from '../../common/host/address-octets.ts';
 import { type Mark, markedProcesses } from '../../common/host/marked-processes.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 
@@ -69,10 +69,7 @@ export function parseSocketTable(text: string): readonly (readonly [inode: strin
     .slice(1)
     .flatMap((line) => {
       const [, local = '', , state, , , , , , inode = ''] = line.trim().split(/\s+/);
-      const [address = '', port = ''] = local.split(':');
-      return state === listenState
-        ? [[inode, { address: socketTableAddress(address), port: Number.parseInt(port, 16) }]]
-        : [];
+      return state === listenState ? [[inode, socketTablePlace(local)]] : [];
     });
 }
 

@@ -55,8 +55,14 @@ function groups(text: string): number[] {
   });
 }
 
-/** Reads an address of /proc/net/tcp, where each group of four octets is in reverse. */
-export function socketTableAddress(hex: string): string {
+/** Reads one end of a socket in /proc/net/tcp and its like: `0100007F:1F90`. */
+export function socketTablePlace(text: string): { readonly address: string; readonly port: number } {
+  const [hex = '', port = ''] = text.split(':');
+  return { address: socketTableAddress(hex), port: Number.parseInt(port, 16) };
+}
+
+/** Each group of four octets is in reverse. */
+function socketTableAddress(hex: string): string {
   const octets = (hex.match(/.{8}/g) ?? []).flatMap((word) => [...Buffer.from(word, 'hex')].reverse());
   if (octets.length === 4) return octets.join('.');
   const groups = Array.from({ length: 8 }, (_, index) =>

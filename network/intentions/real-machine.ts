@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { socketTableAddress } from '../../common/host/address-octets.ts';
+import { socketTablePlace } from '../../common/host/address-octets.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { canonicalAddress } from '../../common/host/network.ts';
 import { loadKernelTcp, peerUser } from '../../common/port/listener/kernel-tcp.ts';
@@ -75,13 +75,12 @@ export class RealMachine implements IntentionsMachine {
       try {
         for await (const line of file.readLines()) {
           const [, local = '', , state, , , , user] = line.trim().split(/\s+/);
-          const [hex = '', digits] = local.split(':');
+          const [, digits] = local.split(':');
           const isWaiting = state === waitingStates[isUdp ? 'udp' : 'tcp'];
           // The listeners come first, and a busy server has very many connections.
           if (digits !== undefined && !isWaiting && !isUdp) break;
-          const port = Number(`0x${digits}`);
-          if (isWaiting && ports.has(port))
-            found.set(`${path} ${local}`, { address: socketTableAddress(hex), port, user: Number(user), isUdp });
+          if (isWaiting && ports.has(Number(`0x${digits}`)))
+            found.set(`${path} ${local}`, { ...socketTablePlace(local), user: Number(user), isUdp });
         }
       } finally {
         await file.close();

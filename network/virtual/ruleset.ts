@@ -2,6 +2,7 @@
 // `nft list ruleset`, so use only what every nft from 0.9.8 on can print and read again. Pure.
 
 import { createHash } from 'node:crypto';
+import type { Place } from '../../registry/model/guard-records.ts';
 import { deleteTable } from '../nft/script.ts';
 import type { Setup } from './machine-setup.ts';
 
@@ -29,11 +30,6 @@ export interface Abilities {
   readonly isBasic?: boolean;
   /** The output of `nft --version`. */
   readonly nftVersion?: string;
-}
-
-interface Place {
-  readonly address: string;
-  readonly port: number;
 }
 
 /** One connection: its client as the proxy sees that, and both ends as the client sees them. */

@@ -1,7 +1,7 @@
 // Which table of addresses a set-up belongs to. The first host that uses the set-up claims it, and every
 // other one serves no virtual addresses, because an address may mean another service in its table. Pure.
 
-import { attempt } from '../../common/runtime/attempt.ts';
+import { objectIn } from '../../common/runtime/json-in.ts';
 
 export interface Claimant {
   /** Random, and kept in the table. It lets a host move its data directory. */
@@ -18,13 +18,9 @@ export function formatClaim({ dataDir, dns, table }: Claimant): string {
 
 /** Undefined if the claim is this host's. Otherwise it says whose it is: `the host with --data-dir /srv/a`. */
 export function otherOwner(claim: string, host: Claimant): string | undefined {
-  const owner = parseClaim(claim);
+  const owner: Claimant = objectIn(claim) ?? {};
   const fields = ['table', 'dataDir', 'dns'] as const;
   if (fields.some((field) => owner[field] !== undefined && owner[field] === host[field])) return undefined;
   if (owner.dataDir !== undefined) return `the host with --data-dir ${JSON.stringify(owner.dataDir)}`;
   return owner.dns === undefined ? 'another host' : `the host with --dns-listen ${JSON.stringify(owner.dns)}`;
-}
-
-function parseClaim(text: string): Claimant {
-  return attempt(() => Object(JSON.parse(text)) as Claimant) ?? {};
 }

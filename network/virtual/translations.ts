@@ -2,8 +2,9 @@
 // the tracked connections that follows a reload of the firewall. The sockets of the clients still have both ends.
 
 import { readdir, readFile, stat } from 'node:fs/promises';
-import { socketTableAddress } from '../../common/host/address-octets.ts';
+import { socketTablePlace } from '../../common/host/address-octets.ts';
 import { runTool, words } from '../../common/host/run-tool.ts';
+import type { Place } from '../../registry/model/guard-records.ts';
 import { loadScript } from '../nft/nft.ts';
 import type { Setup } from './machine-setup.ts';
 import { type Ends, memoryScript, withoutMemory } from './ruleset.ts';
@@ -12,8 +13,6 @@ import { type Ends, memoryScript, withoutMemory } from './ruleset.ts';
 const deletionsMax = 500;
 /** TIME_WAIT and LISTEN. */
 const ignoredStates: readonly string[] = ['06', '0A'];
-
-type Place = Ends['client'];
 
 export interface OpenSocket {
   readonly local: Place;
@@ -49,15 +48,11 @@ export function endsOf({ port, range }: Setup, own: readonly OpenSocket[], other
 /** The sockets with an end in the range, in the network namespace of a process. None if that has ended. */
 async function socketsIn(pid: string, { range }: Setup): Promise<OpenSocket[]> {
   const read = (file: string): Promise<string> => readFile(`/proc/${pid}/net/${file}`, 'latin1').catch(() => '');
-  const placeOf = (hex: string, port: string): Place => ({
-    address: socketTableAddress(hex),
-    port: Number(`0x${port}`),
-  });
   const sockets: OpenSocket[] = [];
   const table = (await read('tcp')) + (await read('tcp6'));
-  for (const [, address, port, peerAddress, peerPort, state] of table.matchAll(/: (\w+):(\w+) (\w+):(\w+) (\w+) /g)) {
+  for (const [, from, to, state] of table.matchAll(/: (\w+:\w+) (\w+:\w+) (\w+) /g)) {
     if (ignoredStates.includes(state!)) continue;
-    const [local, peer] = [placeOf(address!, port!), placeOf(peerAddress!, peerPort!)];
+    const [local, peer] = [socketTablePlace(from!), socketTablePlace(to!)];
     if (range.has(local.address) || range.has(peer.address)) sockets.push({ local, peer });
   }
   return sockets;
