@@ -3,6 +3,7 @@
 // page that reads slowly: it gets the sum of what it missed, once it has read the last update.
 
 import type { ServerResponse } from 'node:http';
+import { cached } from '../common/runtime/cached.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import { pulseMs } from './messages.ts';
 
@@ -139,11 +140,7 @@ export class PageStreams {
 
   /** `texts`: those of this round, by the change from which they start. */
   #send(page: Page, texts: Map<number, string> = new Map()): void {
-    let text = texts.get(page.seen);
-    if (text === undefined) {
-      text = event('update', this.#source.updateSince(page.seen));
-      texts.set(page.seen, text);
-    }
+    const text = cached(texts, page.seen, () => event('update', this.#source.updateSince(page.seen)));
     page.seen = this.#source.change;
     page.isFull = !page.response.write(text);
   }

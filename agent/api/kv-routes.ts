@@ -4,6 +4,7 @@ import type { Context } from 'koa';
 import { type Need, toRead, toWrite } from '../../access/acl/rights.ts';
 import { keyLabel, reads, writes } from '../../access/acl/route-needs.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
+import { cached } from '../../common/runtime/cached.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import type { KvEntry } from '../../registry/model/kv-entry.ts';
 import { dataKey } from '../../registry/model/kv-layout.ts';
@@ -113,12 +114,7 @@ function answerEntries(context: Context, { entries }: KvEntries, isSingle: boole
 const texts = new WeakMap<KvEntries['entries'], Buffer>();
 
 function sharedText(entries: KvEntries['entries']): Buffer {
-  let text = texts.get(entries);
-  if (text === undefined) {
-    text = Buffer.from(formatExactJson(entries.map(toConsul)));
-    texts.set(entries, text);
-  }
-  return text;
+  return cached(texts, entries, () => Buffer.from(formatExactJson(entries.map(toConsul))));
 }
 
 function toConsul(entry: KvEntry): Record<string, unknown> {

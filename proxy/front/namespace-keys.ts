@@ -2,6 +2,7 @@
 // see. Ranges stay within the prefix, as with etcd's client/v3/namespace.
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { cached } from '../../common/runtime/cached.ts';
 import type {
   Compare,
   DeleteRangeResponse,
@@ -96,21 +97,13 @@ export class NamespaceKeys {
   }
 
   stripKvs(kvs: readonly KeyValue[]): KeyValue[] {
-    let own = this.#ownKvs.get(kvs);
-    if (own === undefined) {
-      own = kvs.map((kv) => this.stripKv(kv));
-      this.#ownKvs.set(kvs, own);
-    }
-    return own;
+    return cached(this.#ownKvs, kvs, () => kvs.map((kv) => this.stripKv(kv)));
   }
 
   stripEvents(events: readonly Event[]): Event[] {
-    let own = this.#ownEvents.get(events);
-    if (own === undefined) {
-      own = events.map((event) => ({ ...event, kv: this.stripKv(event.kv), prevKv: this.stripKv(event.prevKv) }));
-      this.#ownEvents.set(events, own);
-    }
-    return own;
+    return cached(this.#ownEvents, events, () =>
+      events.map((event) => ({ ...event, kv: this.stripKv(event.kv), prevKv: this.stripKv(event.prevKv) })),
+    );
   }
 
   stripRange(response: RangeResponse): RangeResponse {

@@ -4,6 +4,7 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { consumeStream, type StreamHandle } from '../../common/client/service-stream.ts';
+import { cached } from '../../common/runtime/cached.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import {
   RangeRequest,
@@ -159,11 +160,9 @@ export class WatchGroup {
   }
 
   #admitIfPermitted(shared: SharedWatch, follower: Follower): void {
-    let check = this.#checks.get(shared);
-    if (check === undefined) {
-      check = this.#checkPermission(shared).finally(() => this.#checks.delete(shared));
-      this.#checks.set(shared, check);
-    }
+    const check = cached(this.#checks, shared, () =>
+      this.#checkPermission(shared).finally(() => this.#checks.delete(shared)),
+    );
     shared.addIf(check, follower);
   }
 

@@ -2,6 +2,7 @@
 // (by tag, transport, protocol, id and named port). Each kind of group is indexed on first use and
 // then follows every change.
 
+import { cached } from '../../common/runtime/cached.ts';
 import { dnsLabel, instanceLabel, namesBelow } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
 import { portViews } from '../model/port-views.ts';
@@ -190,11 +191,7 @@ class GroupIndex {
   replace(before: InstanceEntry | undefined, after: InstanceEntry | undefined): void {
     const left = new Set(before === undefined ? [] : this.#namesOf(before.instance));
     for (const name of new Set(after === undefined ? [] : this.#namesOf(after.instance))) {
-      let group = this.#groups.get(name);
-      if (group === undefined) {
-        group = new Group();
-        this.#groups.set(name, group);
-      }
+      const group = cached(this.#groups, name, () => new Group());
       group.replace(left.delete(name) ? before : undefined, after);
     }
     for (const name of left) {

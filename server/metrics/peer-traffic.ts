@@ -1,6 +1,8 @@
 // Traffic between this member and each of the others: log appends and round trips, for metrics and
 // the v2 statistics.
 
+import { cached } from '../../common/runtime/cached.ts';
+
 /**
  * Statistics of round trips, in milliseconds. The deviation uses Welford's method, which stays
  * precise for large sums.
@@ -46,11 +48,7 @@ export class PeerTraffic {
   }
 
   roundTrip(member: bigint, tookMs: number): void {
-    let latency = this.#latencies.get(member);
-    if (latency === undefined) {
-      latency = new Latency();
-      this.#latencies.set(member, latency);
-    }
+    const latency = cached(this.#latencies, member, () => new Latency());
     latency.add(tookMs);
   }
 

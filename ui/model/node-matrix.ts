@@ -1,5 +1,6 @@
 // What runs on which node, from the rows of the services.
 
+import { cached } from '../../common/runtime/cached.ts';
 import { conditionRank } from '../../registry/overview/condition.ts';
 import { letterOf } from '../../registry/overview/instance-state.ts';
 import { errorsLetter, type Mark, markLetters, markOfLetter, markSeverity } from './mark-shapes.ts';
@@ -37,11 +38,7 @@ export function nodeMatrix({ services, nodes }: Pick<Overview, 'services' | 'nod
     const { label, nodes: places } = row;
     const states = markLetters(row);
     for (const [index, name] of places.entries()) {
-      let node = found.get(name);
-      if (node === undefined) {
-        node = { letters: '', cells: new Map() };
-        found.set(name, node);
-      }
+      const node = cached(found, name, () => ({ letters: '', cells: new Map() }));
       const letter = states[index]!;
       node.letters += letter;
       node.cells.set(label, (node.cells.get(label) ?? '') + letter);

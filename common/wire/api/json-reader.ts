@@ -7,6 +7,7 @@
 // unknown enum names and text after the document are errors.
 
 import { assert } from '../../runtime/assert.ts';
+import { cached } from '../../runtime/cached.ts';
 import type { Field, MessageType } from '../protobuf/message-type.ts';
 import type { JsonScanner } from './json-scanner.ts';
 
@@ -25,12 +26,7 @@ const compiled = new WeakMap<MessageType<unknown>, ReadJson>();
 
 /** The reader of a message type. It starts at the beginning of the value and consumes all of it. */
 export function jsonReader(type: MessageType<unknown>): ReadJson {
-  let read = compiled.get(type);
-  if (read === undefined) {
-    read = compileMessage(type);
-    compiled.set(type, read);
-  }
-  return read;
+  return cached(compiled, type, compileMessage);
 }
 
 function compileMessage(type: MessageType<unknown>): ReadJson {

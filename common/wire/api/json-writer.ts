@@ -4,6 +4,7 @@
 // string; there is no intermediate object tree.
 
 import { assert } from '../../runtime/assert.ts';
+import { cached } from '../../runtime/cached.ts';
 import type { Field, MessageType } from '../protobuf/message-type.ts';
 import { jsonDepthMax } from './json-scanner.ts';
 
@@ -18,12 +19,7 @@ type WriteValue = (out: string, value: unknown, depth: number) => string;
 const compiled = new WeakMap<MessageType<unknown>, WriteJson>();
 
 export function jsonWriter(type: MessageType<unknown>): WriteJson {
-  let write = compiled.get(type);
-  if (write === undefined) {
-    write = compileMessage(type);
-    compiled.set(type, write);
-  }
-  return write;
+  return cached(compiled, type, compileMessage);
 }
 
 function compileMessage(type: MessageType<unknown>): WriteJson {
