@@ -5,6 +5,7 @@
 import { writeFileSync, writeSync } from 'node:fs';
 import { constants } from 'node:os';
 import { printableText } from '../common/printable-text.ts';
+import { attempt } from '../common/runtime/attempt.ts';
 import { maskUrls } from '../common/runtime/mask-urls.ts';
 import { StartError, type StopSignal, UsageError } from '../common/runtime/role.ts';
 
@@ -41,11 +42,8 @@ export const processShell: ProcessShell = {
  * `process.title` would replace the command line as well.
  */
 export function nameProcess(name: string): void {
-  try {
-    if (process.platform === 'linux') writeFileSync('/proc/self/comm', name);
-  } catch {
-    // Without /proc, nobody can read the name either.
-  }
+  // Without /proc, nobody can read the name either.
+  if (process.platform === 'linux') attempt(() => writeFileSync('/proc/self/comm', name));
 }
 
 export function signalExitCode(signal: StopSignal): number {
@@ -67,11 +65,8 @@ export function failureOf(error: unknown, command: string): { readonly text: str
 
 /** Writes to stderr without buffering, because the process is about to exit. */
 export function complain(text: string): void {
-  try {
-    writeSync(2, `${printableText(maskUrls(text))}\n`);
-  } catch {
-    // stderr is closed; the exit code still reports the failure.
-  }
+  // If stderr is closed, the exit code still reports the failure.
+  attempt(() => writeSync(2, `${printableText(maskUrls(text))}\n`));
 }
 
 /**

@@ -31,11 +31,8 @@ const pageKeys = 200;
 export async function forgetNode(service: Service, node: string, call: () => Call): Promise<readonly string[]> {
   const { kvs } = await service.range(RangeRequest.create({ key: Buffer.from(failedNodesPrefix() + node) }), call());
   const id = kvs[0]?.lease;
-  try {
-    if (id !== undefined) await service.leaseRevoke(LeaseRevokeRequest.create({ id }), call());
-  } catch (error) {
-    if (!isApiError(error, 'leaseNotFound')) throw error;
-  }
+  if (id !== undefined)
+    await unless(['leaseNotFound'], () => service.leaseRevoke(LeaseRevokeRequest.create({ id }), call()));
   // Commands also show what only the journal remembers.
   await unless(['noSpace'], async () => {
     const lease = (await grantDiscoveryLease(service, LeaseGrantRequest.create({ ttl: goneForMs / 1000 }), call())).id;

@@ -28,11 +28,8 @@ export function endOrphans(): number {
     ({ environment, pid }) => hasEnded(ownerIn(environment)) && writesToAgent(pid),
   );
   for (const { pid } of orphans) {
-    try {
-      process.kill(-Number(statOf(pid)[groupField]), 'SIGKILL');
-    } catch {
-      // It has ended with another one.
-    }
+    // It may have ended with another one.
+    attempt(() => process.kill(-Number(statOf(pid)[groupField]), 'SIGKILL'));
   }
   return orphans.length;
 }

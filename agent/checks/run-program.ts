@@ -6,6 +6,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { signalMarked } from '../../common/host/marked-processes.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { ownerVariable, ownProcess } from './end-orphans.ts';
 
@@ -127,11 +128,8 @@ function inheritable(env: Program['env']): Program['env'] {
 
 function endGroup(leader: number | undefined): void {
   if (leader === undefined) return;
-  try {
-    process.kill(-leader, 'SIGKILL');
-  } catch {
-    // It is empty.
-  }
+  // It may be empty.
+  attempt(() => process.kill(-leader, 'SIGKILL'));
 }
 
 /** Keeps the last bytes of a stream. */

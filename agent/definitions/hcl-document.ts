@@ -5,6 +5,7 @@ import Module from 'node:module';
 import { type Document, plainValue } from '../../common/files/document-tree.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
 import { readJson } from '../../common/files/json-document.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 import { hclOutline } from './hcl-outline.ts';
 
 export interface ValuedDocument extends Document {
@@ -36,11 +37,7 @@ function parsed(text: string): string {
     // `parse` returns JSON, or a message that begins with "unable to". It may throw.
     const library: { parse(text: string): string } = Module.createRequire(import.meta.url)('./hcl-library.cjs');
     Error.stackTraceLimit = Number.POSITIVE_INFINITY;
-    try {
-      return library.parse(text);
-    } catch {
-      return '';
-    }
+    return attempt(() => library.parse(text)) ?? '';
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
     if (!hadRequire) Reflect.deleteProperty(globalThis, 'require');

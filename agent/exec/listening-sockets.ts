@@ -43,12 +43,9 @@ export function listeningSockets(pid: number, mark: Mark): readonly ListeningSoc
 
 /** The range from which the kernel takes ports for programs that ask for any. */
 export function anyPortRange(): readonly [from: number, to: number] {
-  try {
-    const [from = 0, to = 0] = readFileSync('/proc/sys/net/ipv4/ip_local_port_range', 'utf8').split(/\s+/).map(Number);
-    return [from, to];
-  } catch {
-    return [32_768, 60_999];
-  }
+  const text = attempt(() => readFileSync('/proc/sys/net/ipv4/ip_local_port_range', 'utf8')) ?? '32768 60999';
+  const [from = 0, to = 0] = text.split(/\s+/).map(Number);
+  return [from, to];
 }
 
 type Place = Omit<ListeningSocket, 'isDebugger'>;

@@ -1,7 +1,7 @@
 // Asks the cluster whether the caller may write a key, without writing it.
 
 import type { Call } from '../wire/api/call.ts';
-import { isApiError } from '../wire/api/errors.ts';
+import { unless } from '../wire/api/errors.ts';
 import { PutRequest, TxnRequest } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
 import { putWith } from '../wire/api/txn.ts';
@@ -10,11 +10,6 @@ import { putWith } from '../wire/api/txn.ts';
 export async function mayWrite(cluster: Pick<Service, 'txn'>, key: string, call: Call): Promise<boolean> {
   // Permissions are checked for both branches, and only the empty one is carried out.
   const requestPut = PutRequest.create({ key: Buffer.from(key) });
-  try {
-    await cluster.txn(TxnRequest.create({ failure: [putWith(requestPut)] }), call);
-    return true;
-  } catch (error) {
-    if (isApiError(error, 'permissionDenied')) return false;
-    throw error;
-  }
+  const request = TxnRequest.create({ failure: [putWith(requestPut)] });
+  return (await unless(['permissionDenied'], () => cluster.txn(request, call))) !== undefined;
 }

@@ -4,6 +4,7 @@
 import { createSocket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { attempt } from '../runtime/attempt.ts';
 import { systemAddresses } from './system-lookup.ts';
 
 export interface HostNetwork {
@@ -57,13 +58,10 @@ export const hostNetwork: HostNetwork = {
 };
 
 function addressesOn(isWanted: (name: string) => boolean): string[] {
-  try {
-    const interfaces = Object.entries(networkInterfaces()).flatMap(([name, list = []]) => (isWanted(name) ? list : []));
-    return interfaces.map(({ address }) => withoutZone(address));
-  } catch {
-    // This process lacks the permission, or has too many open files.
-    return [];
-  }
+  // This process may lack the permission, or have too many open files.
+  const all = Object.entries(attempt(networkInterfaces) ?? {});
+  const interfaces = all.flatMap(([name, list = []]) => (isWanted(name) ? list : []));
+  return interfaces.map(({ address }) => withoutZone(address));
 }
 
 function withoutZone(address: string): string {

@@ -43,12 +43,8 @@ export function markedProcesses({ name, value, except }: Mark): readonly MarkedP
 export function signalMarked(mark: Mark, signal: NodeJS.Signals | 0): number {
   let signalled = 0;
   for (const { pid } of markedProcesses(mark)) {
-    try {
-      process.kill(pid, signal);
-      signalled++;
-    } catch {
-      // The process has ended.
-    }
+    // The process may have ended.
+    if (attempt(() => process.kill(pid, signal))) signalled++;
   }
   return signalled;
 }

@@ -5,6 +5,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { attempt } from '../runtime/attempt.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { productVersion } from '../version.ts';
 import { registerCertificateMetrics } from './certificate-metrics.ts';
@@ -89,19 +90,12 @@ function registerLoopDelay(registry: MetricsRegistry): () => void {
 
 /** Returns NaN if there is no /proc; Prometheus treats that as no value. */
 export function openFiles(): number {
-  try {
-    // Reading the directory opens another file.
-    return readdirSync('/proc/self/fd').length - 1;
-  } catch {
-    return Number.NaN;
-  }
+  // Reading the directory opens another file.
+  return attempt(() => readdirSync('/proc/self/fd').length - 1) ?? Number.NaN;
 }
 
 export function openFilesMax(): number {
-  try {
-    const limit = /^Max open files\s+(\d+|unlimited)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
-    return limit === 'unlimited' ? Number.POSITIVE_INFINITY : Number(limit);
-  } catch {
-    return Number.NaN;
-  }
+  const limits = attempt(() => readFileSync('/proc/self/limits', 'utf8')) ?? '';
+  const limit = /^Max open files\s+(\d+|unlimited)/m.exec(limits)?.[1];
+  return limit === 'unlimited' ? Number.POSITIVE_INFINITY : Number(limit);
 }

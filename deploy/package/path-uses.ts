@@ -9,6 +9,7 @@ import { roles } from '../../bin/roles.ts';
 import { globalOptions } from '../../cli/global-options.ts';
 import { hostSettingsPath } from '../../cli/host-settings.ts';
 import { commonOptions } from '../../common/config/common-options.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 import { options as dnsOptions } from '../../dns/options.ts';
 import { options as proxyOptions } from '../../proxy/options.ts';
 import { options as serverOptions } from '../../server/options/server-options.ts';
@@ -127,11 +128,8 @@ export function isWithin({ path, directory }: { readonly path: string; readonly 
 
 /** Follows links as far as the path exists. */
 export function realPath(path: string): string {
-  try {
-    return realpathSync(path);
-  } catch {
-    return path === dirname(path) ? path : join(realPath(dirname(path)), basename(path));
-  }
+  const real = attempt(() => realpathSync(path));
+  return real ?? (path === dirname(path) ? path : join(realPath(dirname(path)), basename(path)));
 }
 
 function usesOf(texts: ReadonlyMap<string, readonly string[]>): PathUse[] {

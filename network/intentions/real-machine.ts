@@ -10,6 +10,7 @@ import { hostNetwork } from '../../common/host/host-network.ts';
 import { canonicalAddress } from '../../common/host/network.ts';
 import { loadKernelTcp, peerUser } from '../../common/port/listener/kernel-tcp.ts';
 import { isMarkedHere, markName } from '../../common/port/listener/port-marks.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import type { DeclaredCaller, Place } from '../../registry/model/guard-records.ts';
@@ -50,14 +51,9 @@ export class RealMachine implements IntentionsMachine {
   }
 
   interfaces(): string[][] {
-    try {
-      return Object.values(networkInterfaces()).map((list = []) =>
-        list.flatMap((it) => canonicalAddress(it.address) ?? []),
-      );
-    } catch {
-      // This process lacks the permission, or has too many open files.
-      return [];
-    }
+    // This process may lack the permission, or have too many open files.
+    const lists = Object.values(attempt(networkInterfaces) ?? {});
+    return lists.map((list = []) => list.flatMap((it) => canonicalAddress(it.address) ?? []));
   }
 
   nameOfUser(id: number): string {

@@ -4,7 +4,7 @@
 
 import { runBounded } from '../../common/runtime/run-bounded.ts';
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
-import { isApiError } from '../../common/wire/api/errors.ts';
+import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { get, isAbsent, onlyIf, put } from '../../common/wire/api/txn.ts';
 import { callsOf } from '../model/call-limits.ts';
@@ -171,9 +171,5 @@ function failuresIn(changes: readonly RegistryChange[], prefix: string): readonl
 
 /** A lease that is gone has taken its records with it, so nothing is left to do. */
 async function unlessRevoked(call: () => Promise<unknown>): Promise<void> {
-  try {
-    await call();
-  } catch (error) {
-    if (!isApiError(error, 'leaseNotFound')) throw error;
-  }
+  await unless(['leaseNotFound'], call);
 }

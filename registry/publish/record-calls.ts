@@ -6,7 +6,7 @@ import { orderedWriter } from '../../common/client/ordered-writes.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Call } from '../../common/wire/api/call.ts';
-import { isApiError } from '../../common/wire/api/errors.ts';
+import { unless } from '../../common/wire/api/errors.ts';
 import {
   type Compare,
   LeaseTimeToLiveRequest,
@@ -131,12 +131,7 @@ export async function readKeys(service: Service, keys: readonly string[]): Promi
 
 /** Empty if the permissions of this process do not allow it. */
 export async function keysOfLease(service: Service, id: bigint): Promise<readonly string[]> {
-  try {
-    const request = LeaseTimeToLiveRequest.create({ id, keys: true });
-    const { keys } = await service.leaseTimeToLive(request, outgoingCall({ timeoutMs: callTimeoutMs }));
-    return keys.map(String);
-  } catch (error) {
-    if (!isApiError(error, 'permissionDenied')) throw error;
-    return [];
-  }
+  const request = LeaseTimeToLiveRequest.create({ id, keys: true });
+  const ask = () => service.leaseTimeToLive(request, outgoingCall({ timeoutMs: callTimeoutMs }));
+  return (await unless(['permissionDenied'], ask))?.keys.map(String) ?? [];
 }

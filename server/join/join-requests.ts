@@ -3,6 +3,7 @@
 
 import { createPublicKey } from 'node:crypto';
 import * as join from '../../access/credentials/join-routes.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import { segmentProblem } from '../../registry/model/key-layout.ts';
 import { nodeNameProblem } from '../../registry/model/node-name.ts';
@@ -93,10 +94,5 @@ export function readerRequest(fields: Fields): join.ReaderRequest {
 }
 
 function publicKey(pem: string): string | undefined {
-  try {
-    createPublicKey(pem);
-    return undefined;
-  } catch {
-    return 'expected a public key';
-  }
+  return attempt(() => createPublicKey(pem)) === undefined ? 'expected a public key' : undefined;
 }

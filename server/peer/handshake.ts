@@ -4,6 +4,7 @@
 // header or a status for the same purpose, it is used here too.
 
 import type { IncomingHttpHeaders } from 'node:http';
+import { attempt } from '../../common/runtime/attempt.ts';
 
 /** An identity without proof: TLS client certificates are checked by the peer port. */
 export interface Greeting {
@@ -278,13 +279,9 @@ function parseVersion(text: string): string | undefined {
 
 function parseName(text: string): string | undefined {
   if (text.length > 3 * nameBytesMax) return undefined;
-  try {
-    const name = decodeURIComponent(text);
-    // The name goes to the log, so it must not be able to forge log lines.
-    return Buffer.byteLength(name) <= nameBytesMax && !/\p{Cc}/u.test(name) ? name : undefined;
-  } catch {
-    return undefined;
-  }
+  const name = attempt(() => decodeURIComponent(text));
+  // The name goes to the log, so it must not be able to forge log lines.
+  return name !== undefined && Buffer.byteLength(name) <= nameBytesMax && !/\p{Cc}/u.test(name) ? name : undefined;
 }
 
 function parseUrls(text: string): string[] | undefined {

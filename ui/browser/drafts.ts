@@ -2,6 +2,7 @@
 // and a reload, in the storage of this tab. The browser asks before it closes the tab.
 
 import { signal } from '@preact/signals';
+import { attempt } from '../../common/runtime/attempt.ts';
 import { type Content, isSame } from '../model/key-content.ts';
 import type { Format } from '../model/value-check.ts';
 
@@ -48,11 +49,8 @@ export function setDraft(id: string, draft: Draft | undefined): void {
 }
 
 function storedDrafts(): ReadonlyMap<string, Draft> {
-  try {
-    return new Map(JSON.parse(sessionStorage.getItem(storageKey) ?? '[]') as [string, Draft][]);
-  } catch {
-    return new Map();
-  }
+  const read = () => new Map(JSON.parse(sessionStorage.getItem(storageKey) ?? '[]') as [string, Draft][]);
+  return attempt(read) ?? new Map();
 }
 
 addEventListener('beforeunload', (event) => {

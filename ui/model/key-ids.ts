@@ -1,6 +1,7 @@
 // Keys as the page passes them around: in base64url, because they may have any bytes. People name
 // an entry of Consul's KV without the prefix that it has in the store.
 
+import { attempt } from '../../common/runtime/attempt.ts';
 import { nameText } from '../../dashboard/key-name.ts';
 import { bytesOfLatin1, latin1Of } from './key-content.ts';
 
@@ -17,11 +18,7 @@ export function keyId(name: string, isEntry: boolean): string {
 
 /** One character for each byte. Empty if `id` is not base64url: a link may have been cut off. */
 function storedName(id: string): string {
-  try {
-    return atob(id.replaceAll('-', '+').replaceAll('_', '/'));
-  } catch {
-    return '';
-  }
+  return attempt(() => atob(id.replaceAll('-', '+').replaceAll('_', '/'))) ?? '';
 }
 
 export function isKeyId(text: string): boolean {

@@ -1,6 +1,8 @@
 // Where the user is, as it stands after `#` in the address: `/services/cart`, `/keys`. So the back
 // button works, and a link leads to the same view.
 
+import { attempt } from '../../common/runtime/attempt.ts';
+
 export const views = ['services', 'map', 'nodes', 'events', 'cluster', 'keys'] as const;
 export type View = (typeof views)[number];
 
@@ -34,9 +36,5 @@ export function hashOf({ view, item }: Place): string {
 
 /** A link may have been cut off in the middle of a code. */
 function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return '';
-  }
+  return attempt(() => decodeURIComponent(text)) ?? '';
 }
