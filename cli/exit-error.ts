@@ -31,6 +31,10 @@ export class ExitError extends Error {
 /** The cluster of another datacenter has failed, so the settings of this command are not the cause. */
 export class RemoteError extends ExitError {}
 
+export function failure(message: string): ExitError {
+  return new ExitError(exitCodes.error, message);
+}
+
 export function badArgs(message: string): ExitError {
   return new ExitError(exitCodes.badArgs, message);
 }

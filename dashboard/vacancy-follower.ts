@@ -2,9 +2,9 @@
 
 import { type FollowedKeys, type FollowKeysOptions, followKeys } from '../common/client/follow-keys.ts';
 import { type KeyValue, RangeRequest } from '../common/wire/api/generated/messages.ts';
+import type { StoreAccess } from '../registry/kv/kept-store.ts';
 import { vacantPrefix } from '../registry/model/key-kinds.ts';
 import { parseVacancy, type Vacancy } from '../registry/model/vacancy.ts';
-import type { ClusterAccess } from '../registry/presence/bridge-progress.ts';
 
 const silenceMs = 60_000;
 
@@ -41,7 +41,7 @@ export class VacancyFollower {
   }
 
   /** Also while no page is open. */
-  async of(label: string, { call, service }: ClusterAccess): Promise<Vacancy | undefined> {
+  async of(label: string, { call, service }: StoreAccess): Promise<Vacancy | undefined> {
     if (this.#keys !== undefined) return this.current.get(label);
     const { kvs } = await service.range(RangeRequest.create({ key: Buffer.from(vacantPrefix() + label) }), call());
     return kvs[0] && shownVacancy(kvs[0], label);

@@ -3,6 +3,7 @@
 import { quoted } from '../../registry/model/dns-label.ts';
 import { intentionModes } from '../../registry/model/intention.ts';
 import { entriesOf } from '../../registry/model/intention-change.ts';
+import { failure } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
 import { usageError } from '../service-arguments.ts';
 import { defineVerb, durationFlag, flag } from '../verb.ts';
@@ -17,14 +18,7 @@ import {
   requireService,
   serviceOf,
 } from './input-checks.ts';
-import {
-  changeIntention,
-  failure,
-  noIntention,
-  readIntention,
-  removeIntention,
-  withRightsAdvice,
-} from './intention-record.ts';
+import { changeIntention, noIntention, readIntention, removeIntention, withRightsAdvice } from './intention-record.ts';
 
 const timeout = durationFlag('10s', 'how long to wait for the hosts to confirm');
 const waiting = 'Exits with 1 if a host does not confirm the change in time; the change is stored nevertheless.';

@@ -3,20 +3,14 @@
 import { sleep } from '../../common/runtime/wait.ts';
 import { sightingKeptMs } from '../../registry/model/guard-records.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import { failure } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { placeOf } from '../service/place.ts';
 import type { Session } from '../session.ts';
 import { awaitConfirmations, confirmChange, type Wait } from './confirmation.ts';
 import { firstLines, unguardedCause } from './guard-state.ts';
-import {
-  changeIntention,
-  failure,
-  failureFor,
-  noIntention,
-  readCreationMs,
-  readIntention,
-} from './intention-record.ts';
+import { changeIntention, failureFor, noIntention, readCreationMs, readIntention } from './intention-record.ts';
 import { instanceReader, readStanding, type Standing } from './standing.ts';
 
 /** For hosts to guard their instances, if the intention is new. */

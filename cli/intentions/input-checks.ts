@@ -9,7 +9,7 @@ import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
 import { labelOfService, quoted } from '../../registry/model/dns-label.ts';
 import { parseAllowedNetwork, precedesIntentions } from '../../registry/model/intention.ts';
 import { authorityKey, guardCallersPrefix } from '../../registry/model/key-kinds.ts';
-import { ifAllowed } from '../exit-error.ts';
+import { failure, ifAllowed } from '../exit-error.ts';
 import { pagesOf, readServiceNames } from '../reads/registry-read.ts';
 import { listedReleases } from '../releases.ts';
 import { readRecord } from '../rules/stored-record.ts';
@@ -17,7 +17,7 @@ import { readAnySpelling } from '../service/all-layouts.ts';
 import { similarServices, suggestion } from '../service/known-names.ts';
 import { serviceNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
-import { failure, readIntention } from './intention-record.ts';
+import { readIntention } from './intention-record.ts';
 
 const suggestionsMax = 3;
 

@@ -9,7 +9,7 @@ import { type Intention, parseIntention, type StoredIntention } from '../../regi
 import type { IntentionChange } from '../../registry/model/intention-change.ts';
 import { intentionsPrefix } from '../../registry/model/key-kinds.ts';
 import { parseFields } from '../../registry/model/stored-json.ts';
-import { ExitError, exitCodes } from '../exit-error.ts';
+import { ExitError, exitCodes, failure } from '../exit-error.ts';
 import { emptyRecord, readRecord, rewriteRecord, type StoredRecord } from '../rules/stored-record.ts';
 import type { Session } from '../session.ts';
 
@@ -64,10 +64,6 @@ export function noIntention(service: string): ExitError {
   return failure(
     `${service} has no intention, so everybody can call it; "rollcall intention allow CALLER ${service}" creates one`,
   );
-}
-
-export function failure(message: string): ExitError {
-  return new ExitError(exitCodes.error, message);
 }
 
 /** Prints a line for each reason, because the message of an error has only one. */

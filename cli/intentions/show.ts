@@ -2,6 +2,7 @@
 
 import { printableLine } from '../../common/printable-text.ts';
 import type { DeclaredCaller } from '../../registry/model/guard-records.ts';
+import { failure } from '../exit-error.ts';
 import { columns, listed } from '../format/columns.ts';
 import { ageText } from '../format/wall-time.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
@@ -10,7 +11,7 @@ import { defineVerb, noOptions } from '../verb.ts';
 import { unfilteredNotes } from './entry-notes.ts';
 import { guardOf } from './guard-state.ts';
 import { serviceOf } from './input-checks.ts';
-import { failure, noIntention, readIntention, withRightsAdvice } from './intention-record.ts';
+import { noIntention, readIntention, withRightsAdvice } from './intention-record.ts';
 import { instanceReader, readStanding, type Standing } from './standing.ts';
 
 export const intentionShow = defineVerb({

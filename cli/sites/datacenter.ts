@@ -21,7 +21,7 @@ import {
 } from '../../registry/model/datacenter-record.ts';
 import { authorityKey, datacentersPrefix } from '../../registry/model/key-kinds.ts';
 import { askCluster } from '../cluster-call.ts';
-import { ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { failure, orExit } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
@@ -57,9 +57,9 @@ export const datacenterAdd = defineVerb({
     if ('problem' in urls) throw usageError(`--urls: ${urls.problem}`);
     const { datacenters } = (await readRouting(session)).table;
     const own = await ownDatacenter(session);
-    if (name === own) throw refusal(`${name} is the name of this datacenter (--datacenter)`);
+    if (name === own) throw failure(`${name} is the name of this datacenter (--datacenter)`);
     if (!datacenters.has(name) && datacenters.size >= datacenterLimits.count) {
-      throw refusal(`a cluster can know ${datacenterLimits.count} other datacenters`);
+      throw failure(`a cluster can know ${datacenterLimits.count} other datacenters`);
     }
     const unknown = { name, urls: urls.value, clusterId: '', lanAddresses: values.lanAddresses };
     const before = datacenters.get(name);
@@ -71,7 +71,7 @@ export const datacenterAdd = defineVerb({
       return 0;
     }
     if (before?.link !== undefined)
-      throw refusal(`${name} is linked: give --join again, or remove the datacenter first`);
+      throw failure(`${name} is linked: give --join again, or remove the datacenter first`);
     const clusterId = (await identify(session, unknown)) ?? before?.clusterId ?? '';
     const value = Buffer.from(formatDatacenter({ ...unknown, clusterId }));
     await askCluster(session, 'put', { key: keyOf(name), value });
@@ -132,7 +132,7 @@ export const datacenterRemove = defineVerb({
     const { policies } = table;
     const name = unreadable.some(({ key }) => key === datacentersPrefix() + args[0]) ? args[0]! : lower;
     const { deleted } = await askCluster(session, 'deleteRange', { key: keyOf(name) });
-    if (deleted === 0) throw refusal(`there is no datacenter "${name}"; see "rollcall datacenter list"`);
+    if (deleted === 0) throw failure(`there is no datacenter "${name}"; see "rollcall datacenter list"`);
     session.out.write(`removed ${name}\n`);
     if (table.datacenters.get(name)?.link !== undefined) session.out.complain(`Warning: ${linkStays(name)}`);
     const users = [...policies].flatMap(([service, policy]) => (policy?.failover.includes(name) ? [service] : []));
@@ -154,10 +154,6 @@ function keyOf(name: string): Buffer {
   return Buffer.from(datacentersPrefix() + name);
 }
 
-function refusal(message: string): ExitError {
-  return new ExitError(exitCodes.error, message);
-}
-
 async function link(
   session: Session,
   { datacenter, own, token }: { datacenter: DatacenterRecord; own: string; token: JoinToken },
@@ -168,8 +164,8 @@ async function link(
   const store = new JoinStore(session.client, () => session.call());
   const cluster = (await orExit(store.read([authorityKey]))).authority?.cluster;
   if (cluster === undefined)
-    throw refusal('--join: only a cluster that was started with --init can renew a link; see docs/datacenters.md');
-  if (cluster === token.cluster) throw refusal('--join: the token is of this cluster, not of another one');
+    throw failure('--join: only a cluster that was started with --init can renew a link; see docs/datacenters.md');
+  if (cluster === token.cluster) throw failure('--join: the token is of this cluster, not of another one');
   const environment = { clock: session.clock, random: session.random, log: silentLogger, exchange: session.exchange };
   const check = async (record: DatacenterRecord): Promise<void> => void (await identify(session, record));
   return orExit(addLink(store, { datacenter, own: { cluster, datacenter: own }, token, check }, environment));
@@ -189,9 +185,9 @@ async function identify(session: Session, record: DatacenterRecord): Promise<str
     session.out.complain(`Warning: cannot read ${name} from here, so its cluster is not checked: ${messageOf(error)}`);
     return undefined;
   });
-  if (found?.isOwn) throw refusal(`${urls.join(',')} leads to this cluster, not to another one`);
+  if (found?.isOwn) throw failure(`${urls.join(',')} leads to this cluster, not to another one`);
   if (found === undefined || found.calledThere === name) return found?.clusterId;
-  throw refusal(`${urls.join(',')} leads to a cluster whose hosts call it ${found.calledThere}, not ${name}`);
+  throw failure(`${urls.join(',')} leads to a cluster whose hosts call it ${found.calledThere}, not ${name}`);
 }
 
 /** Clusters that were started with the same peer URLs have the same id, but not the same leases. */

@@ -3,10 +3,9 @@
 import { isDenied } from '../../common/client/is-denied.ts';
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import type { Call } from '../../common/wire/api/call.ts';
 import { type KeyValue, TxnRequest } from '../../common/wire/api/generated/messages.ts';
-import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
+import type { StoreAccess } from '../kv/kept-store.ts';
 import { callsOf } from '../model/call-limits.ts';
 import {
   drainReportsPrefix,
@@ -20,11 +19,6 @@ import { drainedKey, drainedPrefix, parseMark, processOfSlot } from '../model/dr
 import { syncsPrefix } from '../model/key-kinds.ts';
 import { copiedNodes, parseSyncStatus, syncLeaderKey, syncListPrefix, syncStatusKey } from '../model/sync-records.ts';
 import type { Drain } from './drain-progress.ts';
-
-export interface ClusterAccess {
-  readonly service: Pick<Service, 'range' | 'txn'>;
-  call(): Call;
-}
 
 export interface ConcernedBridge {
   readonly node: string;
@@ -40,7 +34,7 @@ export interface BridgeProgress {
 
 /** A bridge that does not run counts if Consul may have one of the instances. */
 export async function concernedBridges(
-  access: ClusterAccess,
+  access: StoreAccess,
   instances: Drain['instances'],
 ): Promise<readonly ConcernedBridge[]> {
   const keys = new Set<string>();
@@ -73,7 +67,7 @@ export async function concernedBridges(
 }
 
 export async function bridgeProgress(
-  access: ClusterAccess,
+  access: StoreAccess,
   bridges: readonly ConcernedBridge[],
   instances: Drain['instances'],
 ): Promise<BridgeProgress> {
@@ -101,7 +95,7 @@ export async function bridgeProgress(
 }
 
 /** If a mark is gone, the process may have taken its drain to another key. */
-async function markedNow(access: ClusterAccess, instances: Drain['instances']): Promise<Drain['instances']> {
+async function markedNow(access: StoreAccess, instances: Drain['instances']): Promise<Drain['instances']> {
   const keyOf = ({ service, slot }: Drain['instances'][number]): string => drainedKey(service, slot);
   const rows = await read(access, instances.map(keyOf));
   const marked = new Map(instances.filter((it) => rows.has(keyOf(it))).map((it) => [keyOf(it), it]));
@@ -118,7 +112,7 @@ async function markedNow(access: ClusterAccess, instances: Drain['instances']): 
   return [...marked.values()];
 }
 
-async function read({ call, service }: ClusterAccess, keys: readonly string[]): Promise<ReadonlyMap<string, KeyValue>> {
+async function read({ call, service }: StoreAccess, keys: readonly string[]): Promise<ReadonlyMap<string, KeyValue>> {
   const rows = new Map<string, KeyValue>();
   for (const part of callsOf(keys)) {
     const { responses } = await service.txn(TxnRequest.create({ success: part.map((key) => get(key)) }), call());
