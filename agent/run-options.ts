@@ -56,13 +56,10 @@ export const options = defineOptions({
   ),
   node: text('NAME', 'name of this node; may have dots (default: the host name up to its first dot)'),
   zone: { ...siteOptions.zone, section, help: 'zone of the instance' },
-  check: {
-    kind: 'string',
-    default: '',
-    placeholder: 'WHAT',
-    section: checks,
-    help: 'http:/PATH, a URL, tcp, tcp:HOST:PORT, grpc, or none: then the instance is passing while the process runs (default: tcp, without a TCP port none)',
-  },
+  check: rowsIn(checks).text(
+    'WHAT',
+    'http:/PATH, a URL, tcp, tcp:HOST:PORT, grpc, or none: then the instance is passing while the process runs (default: tcp, without a TCP port none)',
+  ),
   interval: {
     kind: 'duration',
     default: '5s',
@@ -101,27 +98,16 @@ export const options = defineOptions({
   },
   'lease-ttl': { ...leaseTtl, section, help: 'how long the registration remains after this command was killed' },
   agent: {
-    kind: 'string',
-    default: '',
-    placeholder: 'ADDR',
+    ...rowsIn(agent).text(
+      'ADDR',
+      `register through the agent at this address, URL or unix:///path (default: on a secured host, that of CONSUL_HTTP_ADDR or ${defaultAgent})`,
+    ),
     env: ['ROLLCALL_RUN_AGENT'],
-    section: agent,
-    help: `register through the agent at this address, URL or unix:///path (default: on a secured host, that of CONSUL_HTTP_ADDR or ${defaultAgent})`,
   },
-  'agent-token-file': {
-    kind: 'string',
-    default: '',
-    placeholder: 'FILE',
-    section: agent,
-    help: "file whose first line is a token of the agent's HTTP API",
-  },
+  'agent-token-file': rowsIn(agent).text('FILE', "file whose first line is a token of the agent's HTTP API"),
   'agent-token': {
-    kind: 'string',
-    default: '',
-    placeholder: 'TOKEN',
+    ...rowsIn(agent).text('TOKEN', 'the token itself; a file or a variable is safer'),
     env: ['CONSUL_HTTP_TOKEN'],
-    section: agent,
-    help: 'the token itself; a file or a variable is safer',
   },
   ...clientOptions,
 });

@@ -13,6 +13,7 @@ import {
   type OptionValues,
   propertyName,
 } from '../common/config/option.ts';
+import { rowsIn } from '../common/config/option-rows.ts';
 import { options as dnsOptions } from '../dns/options.ts';
 import { defaultGuardSocket } from '../network/intentions/plan.ts';
 import { options as proxyOptions } from '../proxy/options.ts';
@@ -32,11 +33,10 @@ const shared = defineOptions({
   join: { ...joinOptions.join, env: ['ROLLCALL_JOIN'] },
   'join-file': { ...joinOptions['join-file'], env: ['ROLLCALL_JOIN_FILE'], section: 'Cluster' },
   init: {
-    kind: 'boolean',
-    default: false,
+    ...rowsIn('Cluster').flag(
+      'the core node of this machine founds the cluster: without other settings for it, join with --own-host-token',
+    ),
     env: ['ROLLCALL_INIT'],
-    section: 'Cluster',
-    help: 'the core node of this machine founds the cluster: without other settings for it, join with --own-host-token',
   },
   'own-host-token': {
     ...joinOptions['join-file'],
@@ -53,21 +53,16 @@ const shared = defineOptions({
   follow: { ...registryOptions.follow, default: 'auto' },
   domain: dnsOptions.domain,
   'virtual-range': {
-    kind: 'string',
-    default: '',
+    ...rowsIn('Parts').text(
+      'RANGE',
+      'addresses for names such as db.virtual.rollcall.internal, as given to "rollcall virtual setup": 198.18.0.0/16',
+    ),
     env: ['ROLLCALL_VIRTUAL_RANGE'],
-    placeholder: 'RANGE',
-    section: 'Parts',
-    help: 'addresses for names such as db.virtual.rollcall.internal, as given to "rollcall virtual setup": 198.18.0.0/16',
   },
-  callers: {
-    kind: 'list',
-    default: '',
-    repeatable: true,
-    placeholder: 'NAME[=USER]',
-    section: 'Intentions',
-    help: 'the callers on this machine: billing=alice is a user, batch=172.17.0.2 an address behind a bridge, and report the whole machine',
-  },
+  callers: rowsIn('Intentions').list(
+    'NAME[=USER]',
+    'the callers on this machine: billing=alice is a user, batch=172.17.0.2 an address behind a bridge, and report the whole machine',
+  ),
   'guard-socket': {
     kind: 'string',
     default: defaultGuardSocket,

@@ -7,6 +7,7 @@ import { readDefinitionDirectory, readDefinitionFile } from '../agent/definition
 import { DefinitionFiles, type FileContent } from '../agent/definitions/definition-files.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import { defineOptions } from '../common/config/option.ts';
+import { rowsIn } from '../common/config/option-rows.ts';
 import { flagsHelp } from '../common/config/option-text.ts';
 import { readUserText } from '../common/files/user-file.ts';
 import { printableLine } from '../common/printable-text.ts';
@@ -25,14 +26,10 @@ const options = defineOptions({
   'routes-file': { ...file, help: 'routes of "rollcall host" or "rollcall proxy"' },
   role: { kind: 'enum', values: roleNames, default: undefined, section, help: 'role whose settings to check' },
   'config-file': { ...file, help: 'settings of --role, in YAML' },
-  'env-file': {
-    kind: 'list',
-    default: '',
-    repeatable: true,
-    placeholder: 'FILE,…',
-    section,
-    help: 'settings of --role, as its systemd unit reads them; later files override earlier ones',
-  },
+  'env-file': rowsIn(section).list(
+    'FILE,…',
+    'settings of --role, as its systemd unit reads them; later files override earlier ones',
+  ),
   strict: { kind: 'boolean', default: false, section, help: 'exit with 1 for warnings too' },
   'write-out': {
     kind: 'enum',

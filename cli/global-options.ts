@@ -2,11 +2,13 @@
 // variables also set them.
 
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
+import { rowsIn } from '../common/config/option-rows.ts';
 import { userOptions } from '../common/config/user-options.ts';
 import { foreignOptions } from '../registry/catalog/foreign-options.ts';
 import { siteOptions } from '../registry/sites/site-options.ts';
 
 const section = 'Global';
+const { flag, text } = rowsIn(section);
 const tlsFile = { kind: 'string', default: '', placeholder: 'FILE', section } as const;
 export const globalOptions = defineOptions({
   endpoints: {
@@ -61,27 +63,9 @@ export const globalOptions = defineOptions({
     section,
     help: 'connect to endpoints without a scheme in plaintext, unless one of the files above is given',
   },
-  'insecure-skip-tls-verify': {
-    kind: 'boolean',
-    default: false,
-    section,
-    help: 'accept any server certificate (only for tests)',
-  },
-  'discovery-srv': {
-    kind: 'string',
-    default: '',
-    short: 'd',
-    placeholder: 'DOMAIN',
-    section,
-    help: 'domain whose SRV records name the endpoints',
-  },
-  'discovery-srv-name': {
-    kind: 'string',
-    default: '',
-    placeholder: 'NAME',
-    section,
-    help: 'suffix of the service name in the SRV record',
-  },
+  'insecure-skip-tls-verify': flag('accept any server certificate (only for tests)'),
+  'discovery-srv': { ...text('DOMAIN', 'domain whose SRV records name the endpoints'), short: 'd' },
+  'discovery-srv-name': text('NAME', 'suffix of the service name in the SRV record'),
   'insecure-discovery': {
     kind: 'boolean',
     default: true,

@@ -6,6 +6,7 @@ import { clientOptions } from '../common/config/client-options.ts';
 import { formatHostPort, type HostPort, parseHostPort, parseListenAddress } from '../common/config/host-port.ts';
 import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
+import { rowsIn } from '../common/config/option-rows.ts';
 import { addressOctets } from '../common/host/address-octets.ts';
 import { type Network, parseNetwork } from '../common/host/network.ts';
 import { UsageError } from '../common/runtime/role.ts';
@@ -25,6 +26,7 @@ import { privateNetworks } from './recursion/client-networks.ts';
 import { createZone, domainOctetsMax, type Zone } from './zone.ts';
 
 const dns = 'DNS';
+const { items, list } = rowsIn(dns);
 const bootstrap = 'Bootstrap';
 const limits = 'Limits';
 
@@ -36,13 +38,10 @@ export const options = defineOptions({
     section: dns,
     help: 'addresses on which to listen, for UDP and TCP',
   },
-  'tls-listen': {
-    kind: 'list',
-    default: '',
-    placeholder: 'ADDR[:PORT],…',
-    section: dns,
-    help: 'addresses on which to listen for DNS over TLS, port 853 by default; needs --cert-file and --key-file',
-  },
+  'tls-listen': items(
+    'ADDR[:PORT],…',
+    'addresses on which to listen for DNS over TLS, port 853 by default; needs --cert-file and --key-file',
+  ),
   domain: {
     kind: 'list',
     default: defaultDomain,
@@ -67,21 +66,11 @@ export const options = defineOptions({
     maxMs: 86_400_000,
     help: 'TTL of negative answers, in whole seconds',
   },
-  advertise: {
-    kind: 'list',
-    default: '',
-    placeholder: 'ADDR,…',
-    section: dns,
-    help: 'addresses of ns.DOMAIN; default: the addresses at which other machines reach --listen',
-  },
-  recursor: {
-    kind: 'list',
-    default: '',
-    placeholder: 'ADDR,…',
-    section: dns,
-    repeatable: true,
-    help: 'DNS servers that answer all other names, in order of preference; without them, such names are refused',
-  },
+  advertise: items('ADDR,…', 'addresses of ns.DOMAIN; default: the addresses at which other machines reach --listen'),
+  recursor: list(
+    'ADDR,…',
+    'DNS servers that answer all other names, in order of preference; without them, such names are refused',
+  ),
   'recursor-clients': {
     kind: 'list',
     default: privateNetworks,
@@ -100,20 +89,14 @@ export const options = defineOptions({
   ...clientOptions,
   ...registryOptions,
   ...aclOptions,
-  bootstrap: {
-    kind: 'list',
-    default: '',
-    placeholder: 'NAME=PEERURL,…',
-    section: bootstrap,
-    help: 'members to return for _etcd-server._tcp.DOMAIN until the cluster is available',
-  },
-  'bootstrap-clients': {
-    kind: 'list',
-    default: '',
-    placeholder: 'URL,…',
-    section: bootstrap,
-    help: 'client URLs to return for _etcd-client._tcp.DOMAIN until the cluster is available',
-  },
+  bootstrap: rowsIn(bootstrap).items(
+    'NAME=PEERURL,…',
+    'members to return for _etcd-server._tcp.DOMAIN until the cluster is available',
+  ),
+  'bootstrap-clients': rowsIn(bootstrap).items(
+    'URL,…',
+    'client URLs to return for _etcd-client._tcp.DOMAIN until the cluster is available',
+  ),
   ...listenerTlsOptions,
   'listen-metrics-urls': {
     kind: 'url-list',

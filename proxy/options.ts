@@ -60,13 +60,10 @@ export const options = defineOptions({
     section,
     help: 'largest request accepted from a client of the etcd API',
   },
-  namespace: {
-    kind: 'string',
-    default: '',
-    placeholder: 'PREFIX',
-    section,
-    help: 'prefix that the proxy adds to the keys of its clients and removes from their answers',
-  },
+  namespace: rowsIn(section).text(
+    'PREFIX',
+    'prefix that the proxy adds to the keys of its clients and removes from their answers',
+  ),
   'member-urls': {
     kind: 'enum',
     values: ['auto', 'members', 'proxy'],

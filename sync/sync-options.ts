@@ -3,17 +3,15 @@
 import { joinOptions } from '../access/credentials/join-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
+import { rowsIn } from '../common/config/option-rows.ts';
 
 const section = 'Sync';
 
 export const syncOptions = defineOptions({
-  'cluster-name': {
-    kind: 'string',
-    default: '',
-    placeholder: 'NAME',
-    section,
-    help: 'unique name of this source in the registry; all copies of one sync use the same name (required)',
-  },
+  'cluster-name': rowsIn(section).text(
+    'NAME',
+    'unique name of this source in the registry; all copies of one sync use the same name (required)',
+  ),
   'keep-for': {
     kind: 'duration',
     default: '1h',

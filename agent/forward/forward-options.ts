@@ -1,17 +1,15 @@
 // The settings with which a host leaves keys, locks and events to a Consul.
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
+import { rowsIn } from '../../common/config/option-rows.ts';
 import { consulTlsOptions, consulUrl } from '../../common/consul/consul-options.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 
 export const forwardOptions = defineOptions({
-  'consul-forward': {
-    kind: 'string',
-    default: '',
-    placeholder: 'URL',
-    section: 'Consul',
-    help: "pass requests for keys, transactions, sessions and events to this Consul, with the caller's token",
-  },
+  'consul-forward': rowsIn('Consul').text(
+    'URL',
+    "pass requests for keys, transactions, sessions and events to this Consul, with the caller's token",
+  ),
   ...consulTlsOptions,
 });
 

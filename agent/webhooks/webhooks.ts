@@ -2,6 +2,7 @@
 // URL. Any agent can do this for the whole cluster, also for hosts that are gone.
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
+import { rowsIn } from '../../common/config/option-rows.ts';
 import { readSecretLine } from '../../common/files/user-file.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { UsageError } from '../../common/runtime/role.ts';
@@ -13,30 +14,16 @@ import type { DeliveryStore } from './delivery-store.ts';
 import { type PostJson, Webhook } from './webhook.ts';
 
 const section = 'Webhooks';
+const { items, text } = rowsIn(section);
 const urlsMax = 10;
 
 export const webhookOptions = defineOptions({
-  webhook: {
-    kind: 'list',
-    default: '',
-    placeholder: 'URL,…',
-    section,
-    help: 'send what happens to services, nodes and members of the whole cluster to these URLs, as JSON',
-  },
-  'webhook-on': {
-    kind: 'list',
-    default: '',
-    placeholder: 'WORD,…',
-    section,
-    help: `only these events or statuses: ${entryWords.join(', ')}`,
-  },
-  'webhook-secret-file': {
-    kind: 'string',
-    default: '',
-    placeholder: 'FILE',
-    section,
-    help: 'file whose first line is the key of the HMAC-SHA256 in X-Rollcall-Signature',
-  },
+  webhook: items(
+    'URL,…',
+    'send what happens to services, nodes and members of the whole cluster to these URLs, as JSON',
+  ),
+  'webhook-on': items('WORD,…', `only these events or statuses: ${entryWords.join(', ')}`),
+  'webhook-secret-file': text('FILE', 'file whose first line is the key of the HMAC-SHA256 in X-Rollcall-Signature'),
 });
 
 export interface WebhookSettings {

@@ -2,22 +2,15 @@
 // (common/port/routes/browser-policy.ts).
 
 import { defineOptions } from './option.ts';
+import { rowsIn } from './option-rows.ts';
 
 const section = 'Security';
+const { items } = rowsIn(section);
 
 export const browserOptions = defineOptions({
-  cors: {
-    kind: 'list',
-    default: '',
-    placeholder: 'ORIGIN,…',
-    section,
-    help: 'origins whose web pages may use this port (https://ui.example); * for all',
-  },
-  'host-whitelist': {
-    kind: 'list',
-    default: '',
-    placeholder: 'NAME,…',
-    section,
-    help: 'host names to accept in plaintext HTTP requests, besides IP addresses and localhost; * for all; default: any name, except on loopback',
-  },
+  cors: items('ORIGIN,…', 'origins whose web pages may use this port (https://ui.example); * for all'),
+  'host-whitelist': items(
+    'NAME,…',
+    'host names to accept in plaintext HTTP requests, besides IP addresses and localhost; * for all; default: any name, except on loopback',
+  ),
 });

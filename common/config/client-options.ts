@@ -3,9 +3,11 @@
 // everywhere.
 
 import { defineOptions } from './option.ts';
+import { rowsIn } from './option-rows.ts';
 import { userOptions } from './user-options.ts';
 
 const section = 'Cluster';
+const { flag, text } = rowsIn(section);
 const tlsFile = { kind: 'string', default: '', placeholder: 'FILE', section } as const;
 
 export const clientOptions = defineOptions({
@@ -26,20 +28,12 @@ export const clientOptions = defineOptions({
     help: 'timeout for connecting to an endpoint',
   },
   'discovery-srv': {
-    kind: 'string',
-    default: '',
-    placeholder: 'DOMAIN',
+    ...text('DOMAIN', 'domain whose SRV records name the endpoints, instead of --endpoints'),
     env: ['ROLLCALL_DISCOVERY_SRV'],
-    section,
-    help: 'domain whose SRV records name the endpoints, instead of --endpoints',
   },
   'discovery-srv-name': {
-    kind: 'string',
-    default: '',
-    placeholder: 'NAME',
+    ...text('NAME', 'suffix of the service name in the SRV records'),
     env: ['ROLLCALL_DISCOVERY_SRV_NAME'],
-    section,
-    help: 'suffix of the service name in the SRV records',
   },
   'insecure-discovery': {
     kind: 'boolean',
@@ -56,11 +50,8 @@ export const clientOptions = defineOptions({
   cert: { ...tlsFile, env: ['ROLLCALL_CERT'], help: 'client certificate for https endpoints (PEM)' },
   key: { ...tlsFile, env: ['ROLLCALL_KEY'], help: 'key of the client certificate (PEM)' },
   'insecure-skip-tls-verify': {
-    kind: 'boolean',
-    default: false,
+    ...flag('accept any certificate of https endpoints (for tests)'),
     env: ['ROLLCALL_INSECURE_SKIP_TLS_VERIFY'],
-    section,
-    help: 'accept any certificate of https endpoints (for tests)',
   },
   user: { ...userOptions.user, section, env: ['ROLLCALL_USER'] },
   password: { ...userOptions.password, section, env: ['ROLLCALL_PASSWORD'] },

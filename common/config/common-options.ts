@@ -2,17 +2,15 @@
 // these rows to a role's table.
 
 import { defineOptions } from './option.ts';
+import { rowsIn } from './option-rows.ts';
 
 const section = 'Logging';
 
 export const commonOptions = defineOptions({
-  'config-file': {
-    kind: 'string',
-    default: '',
-    placeholder: 'FILE',
-    section: 'Configuration',
-    help: 'YAML file with settings named like the flags; flags and environment variables override it',
-  },
+  'config-file': rowsIn('Configuration').text(
+    'FILE',
+    'YAML file with settings named like the flags; flags and environment variables override it',
+  ),
   'log-level': {
     kind: 'enum',
     values: ['debug', 'info', 'warn', 'error', 'panic', 'fatal'],

@@ -1,6 +1,7 @@
 // TLS options for a client port of the core node or the proxy, with etcd's flag names.
 
 import { defineOptions } from './option.ts';
+import { rowsIn } from './option-rows.ts';
 
 const file = { kind: 'string', default: '', placeholder: 'FILE', section: 'Security' } as const;
 /** etcd's configuration file nests these: `client-transport-security: {cert-file: …}`. */
@@ -15,10 +16,7 @@ export const listenerTlsOptions = defineOptions({
     help: 'CA for client certificates (PEM); clients must then present one',
   },
   'client-cert-auth': {
-    kind: 'boolean',
-    default: false,
-    section: 'Security',
+    ...rowsIn('Security').flag('require clients to present a certificate'),
     fileKeys: inFile('client-cert-auth'),
-    help: 'require clients to present a certificate',
   },
 });

@@ -2,6 +2,7 @@
 
 import { isIP } from 'node:net';
 import { defineOptions, type OptionValues } from '../config/option.ts';
+import { rowsIn } from '../config/option-rows.ts';
 import { readSecretLine, readUserText } from '../files/user-file.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { UsageError } from '../runtime/role.ts';
@@ -26,13 +27,10 @@ export const consulTlsOptions = defineOptions({
 
 /** The address has no default, because Consul's is also that of our own hosts. */
 export const consulOptions = defineOptions({
-  'consul-addr': {
-    kind: 'string',
-    default: '',
-    placeholder: 'URL',
-    section,
-    help: "address of a Consul server's or agent's HTTP API, such as http://10.0.0.1:8500 (required)",
-  },
+  'consul-addr': rowsIn(section).text(
+    'URL',
+    "address of a Consul server's or agent's HTTP API, such as http://10.0.0.1:8500 (required)",
+  ),
   'consul-token-file': { ...file, help: "file whose first line is the secret of a token of Consul's ACLs" },
   ...consulTlsOptions,
 });

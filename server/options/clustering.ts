@@ -5,7 +5,7 @@ import { defineOptions } from '../../common/config/option.ts';
 import { rowsIn } from '../../common/config/option-rows.ts';
 
 const section = 'Clustering';
-const { flag, text } = rowsIn(section);
+const { flag, items, text } = rowsIn(section);
 
 const discovery = { kind: 'string', default: '', section } as const;
 const discoveryFile = { ...discovery, placeholder: 'FILE' } as const;
@@ -34,12 +34,8 @@ export const clusteringOptions = defineOptions({
     help: 'peer URLs that this member advertises to the other members',
   },
   'initial-cluster': {
-    kind: 'string',
-    default: '',
+    ...text('NAME=URL,…', 'members of a new cluster; a member that has data ignores this'),
     defaultText: '<name>=<initial-advertise-peer-urls>',
-    placeholder: 'NAME=URL,…',
-    section,
-    help: 'members of a new cluster; a member that has data ignores this',
   },
   'initial-cluster-token': {
     kind: 'string',
@@ -134,13 +130,7 @@ export const clusteringOptions = defineOptions({
     help: 'what a node does if --discovery finds a cluster that has all its members',
   },
   'discovery-proxy': { ...discovery, placeholder: 'URL', help: 'HTTP proxy for requests to --discovery' },
-  'discovery-endpoints': {
-    kind: 'list',
-    default: '',
-    placeholder: 'URL,…',
-    section,
-    help: 'client URLs of the cluster that serves discovery (v3 protocol)',
-  },
+  'discovery-endpoints': items('URL,…', 'client URLs of the cluster that serves discovery (v3 protocol)'),
   'discovery-token': { ...discovery, placeholder: 'WORD', help: 'name of the new cluster at the discovery service' },
   'discovery-request-timeout': {
     kind: 'duration',

@@ -2,28 +2,19 @@
 // etcd's "Member" flags, from 3.3 to 3.6.
 
 import { defineOptions } from '../../common/config/option.ts';
+import { rowsIn } from '../../common/config/option-rows.ts';
 
 const section = 'Member';
+const { text } = rowsIn(section);
 const millis = { kind: 'duration', bare: 'ms', section } as const;
 const goDuration = { kind: 'duration', fileBare: 'ns', section } as const;
 
 export const memberOptions = defineOptions({
   name: { kind: 'string', default: 'default', section, help: 'human-readable name of this member' },
-  'data-dir': {
-    kind: 'string',
-    default: '',
-    defaultText: '<name>.rollcall',
-    placeholder: 'DIR',
-    section,
-    help: 'directory for all data of this member',
-  },
+  'data-dir': { ...text('DIR', 'directory for all data of this member'), defaultText: '<name>.rollcall' },
   'wal-dir': {
-    kind: 'string',
-    default: '',
+    ...text('DIR', 'directory of the write-ahead log, if it has a disk of its own'),
     defaultText: '<data-dir>/member/wal',
-    placeholder: 'DIR',
-    section,
-    help: 'directory of the write-ahead log, if it has a disk of its own',
   },
   'listen-client-urls': {
     kind: 'url-list',
