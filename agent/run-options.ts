@@ -10,7 +10,7 @@ import { siteOptions } from '../registry/sites/site-options.ts';
 const section = 'Service';
 const checks = 'Check';
 const agent = 'Agent';
-const { list, text } = rowsIn(section);
+const { duration, list, text } = rowsIn(section);
 
 export const options = defineOptions({
   service: text('NAME', 'name of the service (default: that in package.json, or of the directory)'),
@@ -79,11 +79,11 @@ export const options = defineOptions({
   rise: { kind: 'integer', default: 1, min: 1, max: 100, section: checks, help: 'successes in a row before passing' },
   fall: { kind: 'integer', default: 1, min: 1, max: 100, section: checks, help: 'failures in a row before critical' },
   drain: {
-    kind: 'duration',
-    default: '5s',
+    ...duration(
+      '5s',
+      'how long the process goes on after it has become unavailable, before it gets SIGTERM; at least the TTL of the DNS answers',
+    ),
     maxMs: 3_600_000,
-    section,
-    help: 'how long the process goes on after it has become unavailable, before it gets SIGTERM; at least the TTL of the DNS answers',
   },
   'stop-timeout': {
     kind: 'duration',

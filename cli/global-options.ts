@@ -8,7 +8,7 @@ import { foreignOptions } from '../registry/catalog/foreign-options.ts';
 import { siteOptions } from '../registry/sites/site-options.ts';
 
 const section = 'Global';
-const { flag, text } = rowsIn(section);
+const { duration, flag, text } = rowsIn(section);
 const tlsFile = { kind: 'string', default: '', placeholder: 'FILE', section } as const;
 export const globalOptions = defineOptions({
   endpoints: {
@@ -27,15 +27,10 @@ export const globalOptions = defineOptions({
     help: 'format of the output',
   },
   hex: { kind: 'boolean', default: false, section, help: 'print byte strings (fields, json: ids) in hexadecimal' },
-  'command-timeout': {
-    kind: 'duration',
-    default: '5s',
-    section,
-    help: 'how long a short command may take',
-  },
-  'dial-timeout': { kind: 'duration', default: '2s', section, help: 'how long connecting may take' },
-  'keepalive-time': { kind: 'duration', default: '2s', section, help: 'silence after which a connection is probed' },
-  'keepalive-timeout': { kind: 'duration', default: '6s', section, help: 'how long the answer to a probe may take' },
+  'command-timeout': duration('5s', 'how long a short command may take'),
+  'dial-timeout': duration('2s', 'how long connecting may take'),
+  'keepalive-time': duration('2s', 'silence after which a connection is probed'),
+  'keepalive-timeout': duration('6s', 'how long the answer to a probe may take'),
   'max-request-bytes': {
     kind: 'integer',
     default: 0,

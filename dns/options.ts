@@ -26,7 +26,7 @@ import { privateNetworks } from './recursion/client-networks.ts';
 import { createZone, domainOctetsMax, type Zone } from './zone.ts';
 
 const dns = 'DNS';
-const { items, list } = rowsIn(dns);
+const { duration, items, list } = rowsIn(dns);
 const bootstrap = 'Bootstrap';
 const limits = 'Limits';
 
@@ -50,22 +50,8 @@ export const options = defineOptions({
     section: dns,
     help: 'domains of the service names; each service has its names in all of them',
   },
-  ttl: {
-    kind: 'duration',
-    default: '5s',
-    section: dns,
-    minMs: 0,
-    maxMs: 86_400_000,
-    help: 'TTL of answers, in whole seconds',
-  },
-  'negative-ttl': {
-    kind: 'duration',
-    default: '1s',
-    section: dns,
-    minMs: 0,
-    maxMs: 86_400_000,
-    help: 'TTL of negative answers, in whole seconds',
-  },
+  ttl: { ...duration('5s', 'TTL of answers, in whole seconds'), minMs: 0, maxMs: 86_400_000 },
+  'negative-ttl': { ...duration('1s', 'TTL of negative answers, in whole seconds'), minMs: 0, maxMs: 86_400_000 },
   advertise: items('ADDR,…', 'addresses of ns.DOMAIN; default: the addresses at which other machines reach --listen'),
   recursor: list(
     'ADDR,…',

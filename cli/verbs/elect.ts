@@ -8,7 +8,7 @@ import { openLeaseSession, sessionTtlSeconds } from '../concurrency/lease-sessio
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import type { Session } from '../session.ts';
-import { defineVerb } from '../verb.ts';
+import { defineVerb, flag } from '../verb.ts';
 
 export const elect = defineVerb({
   name: 'elect',
@@ -18,13 +18,7 @@ export const elect = defineVerb({
     'Prints its key and PROPOSAL when it becomes the leader, and leads until interrupted. With -l, it prints each leader.',
   ].join('\n'),
   options: {
-    listen: {
-      kind: 'boolean',
-      default: false,
-      short: 'l',
-      section: 'Flags',
-      help: 'show the leaders without taking part',
-    },
+    listen: { ...flag('show the leaders without taking part'), short: 'l' },
   },
   async run({ args, values, session }) {
     const [name, proposal, ...more] = args;

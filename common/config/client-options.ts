@@ -7,7 +7,7 @@ import { rowsIn } from './option-rows.ts';
 import { userOptions } from './user-options.ts';
 
 const section = 'Cluster';
-const { flag, text } = rowsIn(section);
+const { duration, flag, text } = rowsIn(section);
 const tlsFile = { kind: 'string', default: '', placeholder: 'FILE', section } as const;
 
 export const clientOptions = defineOptions({
@@ -20,12 +20,9 @@ export const clientOptions = defineOptions({
     help: 'client URLs (or host:port) of the cluster, comma-separated; unix:///path for a socket on this machine',
   },
   'dial-timeout': {
-    kind: 'duration',
-    default: '2s',
+    ...duration('2s', 'timeout for connecting to an endpoint'),
     bare: 's',
     env: ['ROLLCALL_DIAL_TIMEOUT'],
-    section,
-    help: 'timeout for connecting to an endpoint',
   },
   'discovery-srv': {
     ...text('DOMAIN', 'domain whose SRV records name the endpoints, instead of --endpoints'),

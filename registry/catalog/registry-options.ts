@@ -11,7 +11,7 @@ import { siteOptions } from '../sites/site-options.ts';
 import { type ForeignValues, foreignLayoutsOf, foreignOptions, withSlash } from './foreign-options.ts';
 
 const section = 'Registry';
-const { list, text } = rowsIn(section);
+const { duration, list, text } = rowsIn(section);
 
 /** 24 days, because timers have 31 bits of milliseconds. */
 const staleForMsMax = 24 * 86_400_000;
@@ -59,12 +59,9 @@ export const registryOptions = defineOptions({
   ),
   ...followOptions,
   'stale-for': {
-    kind: 'duration',
-    default: '24h',
-    section,
+    ...duration('24h', 'how long to answer from the last known state while the cluster is unavailable'),
     minMs: 0,
     maxMs: staleForMsMax,
-    help: 'how long to answer from the last known state while the cluster is unavailable',
   },
   'data-dir': text(
     'DIR',

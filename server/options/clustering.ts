@@ -5,7 +5,7 @@ import { defineOptions } from '../../common/config/option.ts';
 import { rowsIn } from '../../common/config/option-rows.ts';
 
 const section = 'Clustering';
-const { flag, items, text } = rowsIn(section);
+const { duration, flag, items, text } = rowsIn(section);
 
 const discovery = { kind: 'string', default: '', section } as const;
 const discoveryFile = { ...discovery, placeholder: 'FILE' } as const;
@@ -132,20 +132,8 @@ export const clusteringOptions = defineOptions({
   'discovery-proxy': { ...discovery, placeholder: 'URL', help: 'HTTP proxy for requests to --discovery' },
   'discovery-endpoints': items('URL,…', 'client URLs of the cluster that serves discovery (v3 protocol)'),
   'discovery-token': { ...discovery, placeholder: 'WORD', help: 'name of the new cluster at the discovery service' },
-  'discovery-request-timeout': {
-    kind: 'duration',
-    default: '5s',
-    section,
-    fileBare: 'ns',
-    help: 'timeout of a request to the discovery service',
-  },
-  'discovery-dial-timeout': {
-    kind: 'duration',
-    default: '2s',
-    section,
-    fileBare: 'ns',
-    help: 'timeout for connecting to the discovery service',
-  },
+  'discovery-request-timeout': { ...duration('5s', 'timeout of a request to the discovery service'), fileBare: 'ns' },
+  'discovery-dial-timeout': { ...duration('2s', 'timeout for connecting to the discovery service'), fileBare: 'ns' },
   'discovery-keepalive-time': { ...pings, default: '2s', help: 'pings to the discovery service' },
   'discovery-keepalive-timeout': { ...pings, default: '6s', help: 'answers to those pings' },
   'discovery-insecure-transport': {

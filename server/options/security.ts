@@ -8,7 +8,7 @@ import { clientLimitDefaults } from '../service/client-limits.ts';
 import { tlsOptions } from './tls-options.ts';
 
 const section = 'Security';
-const { flag, text } = rowsIn(section);
+const { duration, flag, text } = rowsIn(section);
 const perClient = { section, kind: 'integer', min: 0 } as const;
 const base = { section, hidden: true, status: 'ignored' } as const;
 
@@ -22,13 +22,7 @@ export const securityOptions = defineOptions({
     section,
     help: 'tokens of authenticated clients: simple, or jwt,sign-method=METHOD,priv-key=FILE,pub-key=FILE,ttl=5m',
   },
-  'auth-token-ttl': {
-    kind: 'duration',
-    default: '300s',
-    bare: 's',
-    section,
-    help: 'how long a simple token is valid after its last use',
-  },
+  'auth-token-ttl': { ...duration('300s', 'how long a simple token is valid after its last use'), bare: 's' },
   'bcrypt-cost': {
     kind: 'integer',
     default: 10,
