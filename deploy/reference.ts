@@ -18,6 +18,7 @@ import {
 import { options as runOptions } from '../agent/run-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { markdownTable } from '../common/config/option-text.ts';
+import { grouped } from '../common/runtime/grouped.ts';
 import { type KeyKind, keyKinds } from '../registry/model/key-kinds.ts';
 import { metricTables } from './metrics-reference.ts';
 import { settingTables } from './settings-reference.ts';
@@ -89,12 +90,10 @@ function kindTable(kinds: readonly KeyKind[]): string {
 }
 
 function writerTable(kinds: readonly KeyKind[]): string {
-  const byWriters = new Map<string, string[]>();
-  for (const { prefix, rest, writers } of kinds) {
-    const who = writers.join(', ');
-    byWriters.set(who, [...(byWriters.get(who) ?? []), `\`${prefix}${rest}\``]);
-  }
-  const rows = [...byWriters].map(([who, keys]) => `| ${who} | ${keys.sort().join(', ')} |\n`);
+  const rows = [...grouped(kinds, ({ writers }) => writers.join(', '))].map(([who, own]) => {
+    const keys = own.map(({ prefix, rest }) => `\`${prefix}${rest}\``);
+    return `| ${who} | ${keys.sort().join(', ')} |\n`;
+  });
   return `| written by | keys |\n|---|---|\n${rows.sort().join('')}`;
 }
 

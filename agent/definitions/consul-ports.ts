@@ -1,6 +1,7 @@
 // Translates `Port` and `Ports` of a service from Consul's format to ours. read-ports.ts validates
 // the result.
 
+import { isWholeIn } from '../../common/runtime/parsed-values.ts';
 import { ConsulFields, isUnused, type Translation, withoutUndefined } from './consul-fields.ts';
 import { type FieldPath, type FieldReader, isMapping } from './field-reader.ts';
 
@@ -24,7 +25,8 @@ export function translatePorts(service: ConsulFields, path: FieldPath, reader: F
   const ports = list.map((each: unknown, index) => translatePort(each, placeOf(index), reader));
   const main = ports.filter(isMapping).find((each) => each.default === true);
   return {
-    fields: { port: port ?? (isPortNumber(main?.port) ? main.port : undefined), ports },
+    // A wrong number is reported only where its author wrote it.
+    fields: { port: port ?? (isWholeIn(main?.port, 1, 65535) ? main.port : undefined), ports },
     originOf([index, field]) {
       if (index === undefined) return at;
       if (field === undefined) return placeOf(index);
@@ -38,9 +40,4 @@ function translatePort(value: unknown, path: FieldPath, reader: FieldReader): un
   const fields = new ConsulFields(value);
   fields.refuse(path, reader, known, none);
   return withoutUndefined({ name: fields.get('Name'), port: fields.typed('Port'), default: fields.typed('Default') });
-}
-
-/** A wrong number is reported only where its author wrote it. */
-function isPortNumber(value: unknown): value is number {
-  return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= 65535;
 }

@@ -3,6 +3,7 @@
 // and all of them run, so that the client learns of every failure. A single PUT or DELETE is a
 // transaction of one.
 
+import { compareText } from '../../common/runtime/compare-text.ts';
 import { isSameContent, type KvContent, type KvEntry, type LockHolder } from '../../registry/model/kv-entry.ts';
 
 export const kvVerbs = [
@@ -191,15 +192,10 @@ class Draft {
     const keys = new Set([...this.#state.entries.keys(), ...this.changes.keys()]);
     return [...keys]
       .filter((key) => key.startsWith(prefix))
-      .sort(compareKeys)
+      .sort(compareText) // as the store orders bytes
       .map((key) => this.#entry(key))
       .filter((entry) => entry !== undefined);
   }
-}
-
-/** As the store orders bytes. */
-function compareKeys(a: string, b: string): number {
-  return a < b ? -1 : Number(a > b);
 }
 
 function isAt(entry: KvEntry | undefined, index: bigint): boolean {

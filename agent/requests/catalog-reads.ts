@@ -2,6 +2,7 @@
 // its blocked clients. Pure: the catalog and the query in, JSON values out.
 
 import { type Need, toRead } from '../../access/acl/rights.ts';
+import { compareText } from '../../common/runtime/compare-text.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { CatalogPart } from '../../registry/catalog/catalog-parts.ts';
 import type { InstanceEntry, Selection } from '../../registry/catalog/selection.ts';
@@ -14,7 +15,6 @@ import {
   type CatalogCheck,
   type CatalogNode,
   catalogServiceEntry,
-  compareText,
   nodeChecks,
   nodeEntry,
   nodeOf,

@@ -2,6 +2,7 @@
 // of an entry are the store revisions of its key.
 
 import { isIP } from 'node:net';
+import { compareText } from '../../common/runtime/compare-text.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { InstanceEntry, Revisions } from '../../registry/catalog/selection.ts';
 import type { CheckStatus, Instance, InstanceCheck } from '../../registry/model/instance.ts';
@@ -190,10 +191,4 @@ function indexes({ createRevision, modRevision }: Revisions): Fields {
 
 function weights({ weight, warningWeight = 1 }: Instance): Fields {
   return { Passing: weight, Warning: warningWeight };
-}
-
-/** By code units, which is the same in every language environment. */
-export function compareText(a: string, b: string): number {
-  if (a === b) return 0;
-  return a < b ? -1 : 1;
 }

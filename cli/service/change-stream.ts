@@ -1,6 +1,7 @@
 // Follows the registry and delivers each change as an entry of the journal, without waiting for the
 // keeper to write it.
 
+import { copyOfEvent } from '../../common/client/event-copy.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher, type Watcher, type WatcherOptions } from '../../common/client/watcher.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -84,17 +85,13 @@ function inOrder(clock: Clock, deliver: (events: readonly Event[]) => void): Wat
   let waiting: readonly Event[] = [];
   return (events) => {
     const last = events.at(-1)?.kv?.modRevision ?? 0;
-    waiting = waiting.concat(events.map(({ kv, prevKv, type }) => ({ type, kv: copyOf(kv), prevKv: copyOf(prevKv) })));
+    waiting = waiting.concat(events.map(copyOfEvent));
     clock.after(gatherMs, () => {
       const due = waiting.filter(({ kv }) => kv!.modRevision <= last);
       waiting = waiting.filter(({ kv }) => kv!.modRevision > last);
       deliver(due.sort((a, b) => a.kv!.modRevision - b.kv!.modRevision));
     });
   };
-}
-
-function copyOf(kv: Event['kv']): Event['kv'] {
-  return kv && { ...kv, key: Buffer.from(kv.key), value: Buffer.from(kv.value) };
 }
 
 /** The same for the entries about errors that proxies see, and services without instances. Only the keeper makes those. */

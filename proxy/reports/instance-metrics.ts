@@ -2,6 +2,7 @@
 // responds.
 
 import { exponentialBuckets, type Histogram, type MetricsRegistry, seriesMax } from '../../common/metrics/metrics.ts';
+import { cached } from '../../common/runtime/cached.ts';
 import type { InstanceLoad } from '../balance/instance-load.ts';
 import type { ServiceLoad } from '../balance/service-load.ts';
 
@@ -36,14 +37,8 @@ export function registerInstanceMetrics(
     buckets: exponentialBuckets(0.001, 2, 15),
   });
   const known = new WeakMap<ServiceLoad, Histogram>();
-  return (service, latencyMs) => {
-    let histogram = known.get(service);
-    if (histogram === undefined) {
-      histogram = latencies.with(service.service);
-      known.set(service, histogram);
-    }
-    histogram.observe(latencyMs / 1000);
-  };
+  const histogramOf = ({ service }: ServiceLoad): Histogram => latencies.with(service);
+  return (service, latencyMs) => cached(known, service, histogramOf).observe(latencyMs / 1000);
 }
 
 /** An instance has a load for each of its ports. */

@@ -2,6 +2,7 @@
 // how the registry was at a given time. Pure functions over entries in any order and the instances
 // of now, so that client commands, agent and core node give the same answers.
 
+import { compareText } from '../../common/runtime/compare-text.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
 import { hasEnded, type JournalEntry, type RecordedState, recordedState, subjectOf } from '../model/journal-entry.ts';
@@ -126,7 +127,7 @@ export function instancesAt(
       states.set(place, { ...state, ...(isUnchecked ? { isUnchecked } : {}), cause: entry.cause });
     }
   }
-  return [...states.values()].sort((a, b) => compare(a.service, b.service) || compare(a.id, b.id));
+  return [...states.values()].sort((a, b) => compareText(a.service, b.service) || compareText(a.id, b.id));
 }
 
 function identityOf({
@@ -140,10 +141,6 @@ function identityOf({
 
 function placeOf(service: string, slot: string): string {
   return JSON.stringify([service, slot]);
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }
 
 /** The last entry about each instance, node and member. */
