@@ -12,7 +12,7 @@ import {
   type ResponseHeader,
   type WatchResponse,
 } from '../../common/wire/api/generated/messages.ts';
-import { CachedRows } from './cached-rows.ts';
+import { CachedRows, isComplete } from './cached-rows.ts';
 import type { EventBatch } from './recent-events.ts';
 import type { Follower, SharedWatch } from './shared-watch.ts';
 import type { WatchGroup } from './watch-group.ts';
@@ -100,13 +100,7 @@ export class CachedRange implements Follower {
   }
 
   #answer(request: RangeRequest): RangeResponse {
-    const isPlain =
-      request.limit === 0 &&
-      request.sortOrder === 0 &&
-      request.sortTarget === 0 &&
-      !request.keysOnly &&
-      !request.countOnly &&
-      request.minModRevision + request.maxModRevision + request.minCreateRevision + request.maxCreateRevision === 0;
+    const isPlain = isComplete(request) && request.sortOrder === 0 && request.sortTarget === 0;
     if (isPlain && this.#whole !== undefined) return this.#whole;
     const header = { ...this.#header, revision: this.revision };
     const response = { header, ...this.#rows.answer(request) };

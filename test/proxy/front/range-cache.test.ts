@@ -54,6 +54,15 @@ test('a range that is read repeatedly is answered from memory, and follows chang
   t.is(member.reads, 2);
 });
 
+test('filters whose bounds add up to zero do not change the answer to a plain read', async (t) => {
+  const { etcd, read } = cached();
+  etcd.put('a1', '1');
+  for (let i = 0; i < 3; i++) await read();
+  etcd.put('a2', '2');
+  t.deepEqual(values(await read({ minModRevision: 100, minCreateRevision: -100 })), []);
+  t.deepEqual(values(await read()), ['a1=1', 'a2=2']);
+});
+
 test('linearizable reads and reads of a past revision are not answered from memory', async (t) => {
   const { etcd, member, read } = cached();
   etcd.put('a1', '1');
