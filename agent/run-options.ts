@@ -10,7 +10,7 @@ import { siteOptions } from '../registry/sites/site-options.ts';
 const section = 'Service';
 const checks = 'Check';
 const agent = 'Agent';
-const { list, text } = rowsIn(section);
+const { duration, list, text } = rowsIn(section);
 
 export const options = defineOptions({
   service: text('NAME', 'name of the service (default: that in package.json, or of the directory)'),
@@ -56,13 +56,10 @@ export const options = defineOptions({
   ),
   node: text('NAME', 'name of this node; may have dots (default: the host name up to its first dot)'),
   zone: { ...siteOptions.zone, section, help: 'zone of the instance' },
-  check: {
-    kind: 'string',
-    default: '',
-    placeholder: 'WHAT',
-    section: checks,
-    help: 'http:/PATH, a URL, tcp, tcp:HOST:PORT, grpc, or none: then the instance is passing while the process runs (default: tcp, without a TCP port none)',
-  },
+  check: rowsIn(checks).text(
+    'WHAT',
+    'http:/PATH, a URL, tcp, tcp:HOST:PORT, grpc, or none: then the instance is passing while the process runs (default: tcp, without a TCP port none)',
+  ),
   interval: {
     kind: 'duration',
     default: '5s',
@@ -82,11 +79,11 @@ export const options = defineOptions({
   rise: { kind: 'integer', default: 1, min: 1, max: 100, section: checks, help: 'successes in a row before passing' },
   fall: { kind: 'integer', default: 1, min: 1, max: 100, section: checks, help: 'failures in a row before critical' },
   drain: {
-    kind: 'duration',
-    default: '5s',
+    ...duration(
+      '5s',
+      'how long the process goes on after it has become unavailable, before it gets SIGTERM; at least the TTL of the DNS answers',
+    ),
     maxMs: 3_600_000,
-    section,
-    help: 'how long the process goes on after it has become unavailable, before it gets SIGTERM; at least the TTL of the DNS answers',
   },
   'stop-timeout': {
     kind: 'duration',
@@ -101,27 +98,16 @@ export const options = defineOptions({
   },
   'lease-ttl': { ...leaseTtl, section, help: 'how long the registration remains after this command was killed' },
   agent: {
-    kind: 'string',
-    default: '',
-    placeholder: 'ADDR',
+    ...rowsIn(agent).text(
+      'ADDR',
+      `register through the agent at this address, URL or unix:///path (default: on a secured host, that of CONSUL_HTTP_ADDR or ${defaultAgent})`,
+    ),
     env: ['ROLLCALL_RUN_AGENT'],
-    section: agent,
-    help: `register through the agent at this address, URL or unix:///path (default: on a secured host, that of CONSUL_HTTP_ADDR or ${defaultAgent})`,
   },
-  'agent-token-file': {
-    kind: 'string',
-    default: '',
-    placeholder: 'FILE',
-    section: agent,
-    help: "file whose first line is a token of the agent's HTTP API",
-  },
+  'agent-token-file': rowsIn(agent).text('FILE', "file whose first line is a token of the agent's HTTP API"),
   'agent-token': {
-    kind: 'string',
-    default: '',
-    placeholder: 'TOKEN',
+    ...rowsIn(agent).text('TOKEN', 'the token itself; a file or a variable is safer'),
     env: ['CONSUL_HTTP_TOKEN'],
-    section: agent,
-    help: 'the token itself; a file or a variable is safer',
   },
   ...clientOptions,
 });

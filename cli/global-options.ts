@@ -2,11 +2,13 @@
 // variables also set them.
 
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
+import { rowsIn } from '../common/config/option-rows.ts';
 import { userOptions } from '../common/config/user-options.ts';
 import { foreignOptions } from '../registry/catalog/foreign-options.ts';
 import { siteOptions } from '../registry/sites/site-options.ts';
 
 const section = 'Global';
+const { duration, flag, text } = rowsIn(section);
 const tlsFile = { kind: 'string', default: '', placeholder: 'FILE', section } as const;
 export const globalOptions = defineOptions({
   endpoints: {
@@ -25,15 +27,10 @@ export const globalOptions = defineOptions({
     help: 'format of the output',
   },
   hex: { kind: 'boolean', default: false, section, help: 'print byte strings (fields, json: ids) in hexadecimal' },
-  'command-timeout': {
-    kind: 'duration',
-    default: '5s',
-    section,
-    help: 'how long a short command may take',
-  },
-  'dial-timeout': { kind: 'duration', default: '2s', section, help: 'how long connecting may take' },
-  'keepalive-time': { kind: 'duration', default: '2s', section, help: 'silence after which a connection is probed' },
-  'keepalive-timeout': { kind: 'duration', default: '6s', section, help: 'how long the answer to a probe may take' },
+  'command-timeout': duration('5s', 'how long a short command may take'),
+  'dial-timeout': duration('2s', 'how long connecting may take'),
+  'keepalive-time': duration('2s', 'silence after which a connection is probed'),
+  'keepalive-timeout': duration('6s', 'how long the answer to a probe may take'),
   'max-request-bytes': {
     kind: 'integer',
     default: 0,
@@ -61,27 +58,9 @@ export const globalOptions = defineOptions({
     section,
     help: 'connect to endpoints without a scheme in plaintext, unless one of the files above is given',
   },
-  'insecure-skip-tls-verify': {
-    kind: 'boolean',
-    default: false,
-    section,
-    help: 'accept any server certificate (only for tests)',
-  },
-  'discovery-srv': {
-    kind: 'string',
-    default: '',
-    short: 'd',
-    placeholder: 'DOMAIN',
-    section,
-    help: 'domain whose SRV records name the endpoints',
-  },
-  'discovery-srv-name': {
-    kind: 'string',
-    default: '',
-    placeholder: 'NAME',
-    section,
-    help: 'suffix of the service name in the SRV record',
-  },
+  'insecure-skip-tls-verify': flag('accept any server certificate (only for tests)'),
+  'discovery-srv': { ...text('DOMAIN', 'domain whose SRV records name the endpoints'), short: 'd' },
+  'discovery-srv-name': text('NAME', 'suffix of the service name in the SRV record'),
   'insecure-discovery': {
     kind: 'boolean',
     default: true,

@@ -3,17 +3,17 @@
 
 import { isRead } from '../common/client/retry-policy.ts';
 import type { OpenStream } from '../common/client/service-stream.ts';
-import type { Call, MaybePromise } from '../common/wire/api/call.ts';
+import { type Call, failedStream, type MaybePromise } from '../common/wire/api/call.ts';
+import { decorated, type UnaryCall } from '../common/wire/api/decorated-service.ts';
 import type { RangeRequest, RangeResponse, TxnRequest, TxnResponse } from '../common/wire/api/generated/messages.ts';
-import { type MethodName, methods, type Service } from '../common/wire/api/generated/service.ts';
-import type { Method } from '../common/wire/api/method.ts';
+import type { MethodName, Service } from '../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { forwardCall } from './forwarded-call.ts';
 import { CallerGroups } from './front/caller-groups.ts';
 import { ClientKeepalives } from './front/client-keepalives.ts';
 import { ProxyAdmission } from './front/proxy-admission.ts';
 import { RangeCache } from './front/range-cache.ts';
-import { ResponseObserver } from './front/response-observer.ts';
+import { observeResponse, type ResponseObserver } from './front/response-observer.ts';
 import { SeenRevisions } from './front/seen-revisions.ts';
 import { SharedKeepalives } from './front/shared-keepalives.ts';
 import { steadyRangeStream, steadyTxn } from './front/steady-reads.ts';
@@ -28,8 +28,6 @@ export interface ProxyServiceOptions extends RelayContext {
 /** Calls that wait for an event in the cluster, so our timeout must not end them. */
 const blocking: ReadonlySet<MethodName> = new Set<MethodName>(['lock', 'campaign']);
 
-type UnaryCall = (request: unknown, call: Call) => MaybePromise<unknown>;
-
 export interface ProxyService extends Service {
   /** Ends what no client's call would end: the watches of cached ranges. Clients must have left. */
   close(): void;
@@ -38,25 +36,17 @@ export interface ProxyService extends Service {
 export function createProxyService(options: ProxyServiceOptions): ProxyService {
   const seen = new SeenRevisions();
   const hub = new WatchHub(options, seen);
-  const observer = new ResponseObserver({
-    seen,
-    rightsChanged: () => {
-      cache.clear();
-      hub.distrust();
-    },
-  });
+  const rightsChanged = (): void => {
+    cache.clear();
+    hub.distrust();
+  };
   const admission = new ProxyAdmission();
-  const forwarded = Object.values<Method>(methods).map((method) => {
-    const name = method.name as MethodName;
-    // The rows of the table have lost their types; `Service` guarantees that each name is a method
-    // of this type.
-    const handler =
-      method.requestStream || method.responseStream
-        ? forwardStream(name, options)
-        : forwardUnary(name, { ...options, admission, observer, seen });
-    return [name, handler];
+  const service = decorated(options.upstream, {
+    unary: (send, name) => forwardUnary(send, name, { ...options, admission, rightsChanged, seen }),
+    // Snapshot, observe, range stream: these end with their upstream, because the client can only
+    // start again.
+    stream: (open) => orRefuse((call, out) => open(forwardCall(call, options.name), out)),
   });
-  const service = Object.fromEntries(forwarded) as Service;
   const read = async (request: RangeRequest, call: Call): Promise<RangeResponse> => service.range(request, call);
   const txn = async (request: TxnRequest, call: Call): Promise<TxnResponse> => service.txn(request, call);
   const cache = new RangeCache({ ...options, read, hub, seen });
@@ -75,16 +65,13 @@ export function createProxyService(options: ProxyServiceOptions): ProxyService {
   };
 }
 
-interface UnaryOptions extends ProxyServiceOptions {
+interface UnaryOptions extends ProxyServiceOptions, ResponseObserver {
   readonly admission: ProxyAdmission;
-  readonly observer: ResponseObserver;
-  readonly seen: SeenRevisions;
 }
 
-function forwardUnary(name: MethodName, options: UnaryOptions): UnaryCall {
-  const { upstream, metrics, readTimeoutMs, admission, observer, seen } = options;
+function forwardUnary(callUpstream: UnaryCall, name: MethodName, options: UnaryOptions): UnaryCall {
+  const { metrics, readTimeoutMs, admission, seen } = options;
   const admit = admission.forMethod(name);
-  const callUpstream = upstream[name] as unknown as UnaryCall;
   const timeoutMaxMs = blocking.has(name) ? undefined : readTimeoutMs;
   const succeeded = metrics.calls(name, Status.OK);
   return async (request, call) => {
@@ -94,22 +81,13 @@ function forwardUnary(name: MethodName, options: UnaryOptions): UnaryCall {
       const forward = (): MaybePromise<unknown> => callUpstream(request, forwardCall(call, options.name, timeoutMaxMs));
       const response = await (blocking.has(name) ? forward() : admit(request, call, forward));
       succeeded.increment();
-      observer.observe(name, request, response, { peer, seenRevision });
+      observeResponse(options, name, request, response, { peer, seenRevision });
       return response;
     } catch (error) {
       metrics.calls(name, error instanceof ApiError ? error.status : Status.UNKNOWN).increment();
       throw error;
     }
   };
-}
-
-/**
- * Snapshot, observe, range stream: these end with their upstream, because the client can only start
- * again.
- */
-function forwardStream(name: MethodName, options: ProxyServiceOptions): OpenStream<unknown, unknown> {
-  const openUpstream = options.upstream[name] as unknown as OpenStream<unknown, unknown>;
-  return orRefuse((call, out) => openUpstream(forwardCall(call, options.name), out));
 }
 
 /**
@@ -121,8 +99,7 @@ function orRefuse<Request, Response>(open: OpenStream<Request, Response>): OpenS
     try {
       return open(call, out);
     } catch (error) {
-      out.fail(error as Error);
-      return { message: () => {}, end: () => {}, cancel: () => {} };
+      return failedStream(out, error as Error);
     }
   };
 }

@@ -3,7 +3,7 @@
 // socket.
 
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { socketTableAddress } from '../../common/host/address-octets.ts';
+import { socketTablePlace } from '../../common/host/address-octets.ts';
 import { type Mark, markedProcesses } from '../../common/host/marked-processes.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 
@@ -43,12 +43,9 @@ export function listeningSockets(pid: number, mark: Mark): readonly ListeningSoc
 
 /** The range from which the kernel takes ports for programs that ask for any. */
 export function anyPortRange(): readonly [from: number, to: number] {
-  try {
-    const [from = 0, to = 0] = readFileSync('/proc/sys/net/ipv4/ip_local_port_range', 'utf8').split(/\s+/).map(Number);
-    return [from, to];
-  } catch {
-    return [32_768, 60_999];
-  }
+  const text = attempt(() => readFileSync('/proc/sys/net/ipv4/ip_local_port_range', 'utf8')) ?? '32768 60999';
+  const [from = 0, to = 0] = text.split(/\s+/).map(Number);
+  return [from, to];
 }
 
 type Place = Omit<ListeningSocket, 'isDebugger'>;
@@ -69,10 +66,7 @@ export function parseSocketTable(text: string): readonly (readonly [inode: strin
     .slice(1)
     .flatMap((line) => {
       const [, local = '', , state, , , , , , inode = ''] = line.trim().split(/\s+/);
-      const [address = '', port = ''] = local.split(':');
-      return state === listenState
-        ? [[inode, { address: socketTableAddress(address), port: Number.parseInt(port, 16) }]]
-        : [];
+      return state === listenState ? [[inode, socketTablePlace(local)]] : [];
     });
 }
 

@@ -5,11 +5,12 @@ import { existsSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { socketTableAddress } from '../../common/host/address-octets.ts';
+import { socketTablePlace } from '../../common/host/address-octets.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { canonicalAddress } from '../../common/host/network.ts';
 import { loadKernelTcp, peerUser } from '../../common/port/listener/kernel-tcp.ts';
 import { isMarkedHere, markName } from '../../common/port/listener/port-marks.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import type { DeclaredCaller, Place } from '../../registry/model/guard-records.ts';
@@ -50,14 +51,9 @@ export class RealMachine implements IntentionsMachine {
   }
 
   interfaces(): string[][] {
-    try {
-      return Object.values(networkInterfaces()).map((list = []) =>
-        list.flatMap((it) => canonicalAddress(it.address) ?? []),
-      );
-    } catch {
-      // This process lacks the permission, or has too many open files.
-      return [];
-    }
+    // This process may lack the permission, or have too many open files.
+    const lists = Object.values(attempt(networkInterfaces) ?? {});
+    return lists.map((list = []) => list.flatMap((it) => canonicalAddress(it.address) ?? []));
   }
 
   nameOfUser(id: number): string {
@@ -75,13 +71,12 @@ export class RealMachine implements IntentionsMachine {
       try {
         for await (const line of file.readLines()) {
           const [, local = '', , state, , , , user] = line.trim().split(/\s+/);
-          const [hex = '', digits] = local.split(':');
+          const [, digits] = local.split(':');
           const isWaiting = state === waitingStates[isUdp ? 'udp' : 'tcp'];
           // The listeners come first, and a busy server has very many connections.
           if (digits !== undefined && !isWaiting && !isUdp) break;
-          const port = Number(`0x${digits}`);
-          if (isWaiting && ports.has(port))
-            found.set(`${path} ${local}`, { address: socketTableAddress(hex), port, user: Number(user), isUdp });
+          if (isWaiting && ports.has(Number(`0x${digits}`)))
+            found.set(`${path} ${local}`, { ...socketTablePlace(local), user: Number(user), isUdp });
         }
       } finally {
         await file.close();

@@ -1,6 +1,8 @@
 // Translates keys between a client and the cluster when all its keys have a prefix that it does not
 // see. Ranges stay within the prefix, as with etcd's client/v3/namespace.
 
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import { cached } from '../../common/runtime/cached.ts';
 import type {
   Compare,
   DeleteRangeResponse,
@@ -31,7 +33,7 @@ export class NamespaceKeys {
 
   constructor(prefix: Buffer) {
     this.#prefix = prefix;
-    this.#end = endOf(prefix);
+    this.#end = prefixRange(prefix).rangeEnd;
   }
 
   // ---- requests
@@ -95,21 +97,13 @@ export class NamespaceKeys {
   }
 
   stripKvs(kvs: readonly KeyValue[]): KeyValue[] {
-    let own = this.#ownKvs.get(kvs);
-    if (own === undefined) {
-      own = kvs.map((kv) => this.stripKv(kv));
-      this.#ownKvs.set(kvs, own);
-    }
-    return own;
+    return cached(this.#ownKvs, kvs, () => kvs.map((kv) => this.stripKv(kv)));
   }
 
   stripEvents(events: readonly Event[]): Event[] {
-    let own = this.#ownEvents.get(events);
-    if (own === undefined) {
-      own = events.map((event) => ({ ...event, kv: this.stripKv(event.kv), prevKv: this.stripKv(event.prevKv) }));
-      this.#ownEvents.set(events, own);
-    }
-    return own;
+    return cached(this.#ownEvents, events, () =>
+      events.map((event) => ({ ...event, kv: this.stripKv(event.kv), prevKv: this.stripKv(event.prevKv) })),
+    );
   }
 
   stripRange(response: RangeResponse): RangeResponse {
@@ -139,14 +133,4 @@ export class NamespaceKeys {
   stripLeader(leader: LeaderKey | undefined): LeaderKey | undefined {
     return leader && { ...leader, name: this.strip(leader.name), key: this.strip(leader.key) };
   }
-}
-
-/** `a\xff` has `b` as its end; a prefix of only `\xff` bytes has none, which `\0` expresses. */
-function endOf(prefix: Buffer): Buffer {
-  let length = prefix.length;
-  while (length > 0 && prefix[length - 1] === 0xff) length--;
-  if (length === 0) return Buffer.of(0);
-  const end = Buffer.from(prefix.subarray(0, length));
-  end[length - 1]!++;
-  return end;
 }

@@ -5,7 +5,7 @@ import { defineOptions } from '../../common/config/option.ts';
 import { rowsIn } from '../../common/config/option-rows.ts';
 
 const section = 'Clustering';
-const { flag, text } = rowsIn(section);
+const { duration, flag, items, text } = rowsIn(section);
 
 const discovery = { kind: 'string', default: '', section } as const;
 const discoveryFile = { ...discovery, placeholder: 'FILE' } as const;
@@ -34,12 +34,8 @@ export const clusteringOptions = defineOptions({
     help: 'peer URLs that this member advertises to the other members',
   },
   'initial-cluster': {
-    kind: 'string',
-    default: '',
+    ...text('NAME=URL,…', 'members of a new cluster; a member that has data ignores this'),
     defaultText: '<name>=<initial-advertise-peer-urls>',
-    placeholder: 'NAME=URL,…',
-    section,
-    help: 'members of a new cluster; a member that has data ignores this',
   },
   'initial-cluster-token': {
     kind: 'string',
@@ -134,28 +130,10 @@ export const clusteringOptions = defineOptions({
     help: 'what a node does if --discovery finds a cluster that has all its members',
   },
   'discovery-proxy': { ...discovery, placeholder: 'URL', help: 'HTTP proxy for requests to --discovery' },
-  'discovery-endpoints': {
-    kind: 'list',
-    default: '',
-    placeholder: 'URL,…',
-    section,
-    help: 'client URLs of the cluster that serves discovery (v3 protocol)',
-  },
+  'discovery-endpoints': items('URL,…', 'client URLs of the cluster that serves discovery (v3 protocol)'),
   'discovery-token': { ...discovery, placeholder: 'WORD', help: 'name of the new cluster at the discovery service' },
-  'discovery-request-timeout': {
-    kind: 'duration',
-    default: '5s',
-    section,
-    fileBare: 'ns',
-    help: 'timeout of a request to the discovery service',
-  },
-  'discovery-dial-timeout': {
-    kind: 'duration',
-    default: '2s',
-    section,
-    fileBare: 'ns',
-    help: 'timeout for connecting to the discovery service',
-  },
+  'discovery-request-timeout': { ...duration('5s', 'timeout of a request to the discovery service'), fileBare: 'ns' },
+  'discovery-dial-timeout': { ...duration('2s', 'timeout for connecting to the discovery service'), fileBare: 'ns' },
   'discovery-keepalive-time': { ...pings, default: '2s', help: 'pings to the discovery service' },
   'discovery-keepalive-timeout': { ...pings, default: '6s', help: 'answers to those pings' },
   'discovery-insecure-transport': {
