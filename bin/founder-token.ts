@@ -1,9 +1,9 @@
 // The first start of the host on the machine that founds a cluster: it waits for the token that the core
 // node writes for it (server/join/own-host.ts).
 
-import type { JoinEnvironment } from '../access/credentials/join-exchange.ts';
-import { readTokenText } from '../access/credentials/join-options.ts';
-import { MachineFiles } from '../access/credentials/machine-files.ts';
+import type { JoinEnvironment } from '../access/trust/join-exchange.ts';
+import { readTokenText } from '../access/trust/join-options.ts';
+import { MachineFiles } from '../access/trust/machine-files.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { StartError } from '../common/runtime/role.ts';

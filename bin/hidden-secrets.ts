@@ -1,7 +1,7 @@
 // Removes passwords and tokens from the process list. A flag is visible to every user of the
 // machine, in `ps` and /proc/PID/cmdline, until this has run; a file or a variable never is.
 
-import { withoutJoinTokens } from '../access/credentials/join-token.ts';
+import { withoutJoinTokens } from '../access/trust/join-token.ts';
 import { maskUrls } from '../common/runtime/mask-urls.ts';
 
 const secretFlags = /^(--(?:(?:dest-|new-user-)?password|(?:http|agent)-token|join))(=|$)/;

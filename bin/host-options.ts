@@ -2,7 +2,7 @@
 // values of each part. Shared settings and the agent's keep their names; the others get a prefix.
 
 import { aclOptions } from '../access/acl/acl-options.ts';
-import { joinOptions } from '../access/credentials/join-options.ts';
+import { joinOptions } from '../access/trust/join-options.ts';
 import { options as agentOptions } from '../agent/options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { type Environment, environmentName } from '../common/config/environment.ts';

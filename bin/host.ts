@@ -1,9 +1,9 @@
 // `rollcall host`: agent, DNS responder and proxy in one process, with one credential, one catalog,
 // one data directory and one set of metrics.
 
-import { exchange } from '../access/credentials/join-exchange.ts';
-import { checkJoinValues } from '../access/credentials/join-options.ts';
 import { JoinedHost } from '../access/join/joined-host.ts';
+import { exchange } from '../access/trust/join-exchange.ts';
+import { checkJoinValues } from '../access/trust/join-options.ts';
 import * as agent from '../agent/main.ts';
 import type { Origin } from '../common/config/assignment.ts';
 import type { Closers } from '../common/runtime/closers.ts';

@@ -2,7 +2,7 @@
 // code. All code is loaded on demand, so that `rollcall get` loads no server code.
 
 import { join } from 'node:path';
-import { withoutJoinTokens } from '../access/credentials/join-token.ts';
+import { withoutJoinTokens } from '../access/trust/join-token.ts';
 import { consulModesIn } from '../cli/consul/mode-flags.ts';
 import { nearestName } from '../common/config/nearest.ts';
 import { keepTicksFast } from '../common/runtime/keep-ticks-fast.ts';

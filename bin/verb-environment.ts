@@ -2,9 +2,9 @@
 // signals.
 
 import { uptime } from 'node:os';
-import { exchange } from '../access/credentials/join-exchange.ts';
-import { remoteAccess } from '../access/credentials/remote-access.ts';
 import { fetchKeys } from '../access/login/fetch-keys.ts';
+import { exchange } from '../access/trust/join-exchange.ts';
+import { remoteAccess } from '../access/trust/remote-access.ts';
 import { onProcessSignals } from '../agent/exec/process-signals.ts';
 import { openLocalAgent } from '../cli/local-agent.ts';
 import { findMachineSettings } from '../cli/own-machine.ts';

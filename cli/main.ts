@@ -1,7 +1,7 @@
 // Runs one client verb: finds it after the global flags, reads its flags, creates a session, and
 // turns a failure into a line on stderr and etcdctl's exit code.
 
-import { withoutJoinTokens } from '../access/credentials/join-token.ts';
+import { withoutJoinTokens } from '../access/trust/join-token.ts';
 import { readCredentials } from '../common/client/read-credentials.ts';
 import { discoverEndpoints } from '../common/client/srv-endpoints.ts';
 import { parseFlags } from '../common/config/flags.ts';

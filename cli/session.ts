@@ -2,9 +2,9 @@
 // and calls with the command's deadline. One session serves one command.
 
 import type { Readable } from 'node:stream';
-import type { JoinEnvironment } from '../access/credentials/join-exchange.ts';
-import type { AccessFiles } from '../access/credentials/remote-access.ts';
 import type { FetchKeys } from '../access/login/fetch-keys.ts';
+import type { JoinEnvironment } from '../access/trust/join-exchange.ts';
+import type { AccessFiles } from '../access/trust/remote-access.ts';
 import type { ClusterClient, OpenClient } from '../common/client/cluster-client.ts';
 import type { EndpointDiscovery } from '../common/client/cluster-tracker.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';

@@ -5,8 +5,8 @@
 import { type AclValues, readDefaultSecrets } from '../access/acl/acl-options.ts';
 import { HostAcls } from '../access/acl/host-acls.ts';
 import { audienceOf } from '../access/acl/operations-sight.ts';
-import { remoteAccess } from '../access/credentials/remote-access.ts';
 import type { JoinedAccess } from '../access/join/joined-host.ts';
+import { remoteAccess } from '../access/trust/remote-access.ts';
 import type { ClientOptions, ClusterClient } from '../common/client/cluster-client.ts';
 import { MemberNews } from '../common/client/member-news.ts';
 import { createRoleClient, type RoleClientValues } from '../common/client/role-client.ts';

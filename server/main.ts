@@ -2,8 +2,8 @@
 // them; open-store.ts opens the node's files, first-start.ts or join/ finds the cluster, and
 // peer-links.ts connects to the other members.
 
-import { exchange } from '../access/credentials/join-exchange.ts';
-import { remoteAccess } from '../access/credentials/remote-access.ts';
+import { exchange } from '../access/trust/join-exchange.ts';
+import { remoteAccess } from '../access/trust/remote-access.ts';
 import type { Logger } from '../common/log.ts';
 import { registerLimitMetric } from '../common/metrics/limit-metrics.ts';
 import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';

@@ -4,9 +4,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { exchange } from '../access/credentials/join-exchange.ts';
-import { checkJoinValues, readJoinToken } from '../access/credentials/join-options.ts';
 import { JoinedHost } from '../access/join/joined-host.ts';
+import { exchange } from '../access/trust/join-exchange.ts';
+import { checkJoinValues, readJoinToken } from '../access/trust/join-options.ts';
 import { createRoleClient } from '../common/client/role-client.ts';
 import { formatHostPort, parseHostPort } from '../common/config/host-port.ts';
 import { MetricsRegistry } from '../common/metrics/metrics.ts';

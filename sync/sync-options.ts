@@ -1,6 +1,6 @@
 // The settings that all syncs have, whatever their source.
 
-import { joinOptions } from '../access/credentials/join-options.ts';
+import { joinOptions } from '../access/trust/join-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
 import { rowsIn } from '../common/config/option-rows.ts';

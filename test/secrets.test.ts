@@ -6,7 +6,7 @@ import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { formatToken } from '../access/credentials/join-token.ts';
+import { formatToken } from '../access/trust/join-token.ts';
 import { newSecret } from '../common/runtime/random.ts';
 import { systemRandom } from '../common/runtime/system-random.ts';
 import { root } from './docs/project-files.ts';

@@ -13,7 +13,7 @@ import type { KeyKind, Writer } from '../../registry/model/key-kinds.ts';
 import { authorityKey, defaultPrefix, keyKinds, ownKeys } from '../../registry/model/key-kinds.ts';
 import { nodeKey } from '../../registry/model/key-layout.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
-import type { SharedRights } from '../credentials/join-records.ts';
+import type { SharedRights } from '../trust/join-records.ts';
 
 export interface WantedPermission extends KeyRange {
   readonly permType: number;

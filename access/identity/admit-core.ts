@@ -2,11 +2,11 @@
 // It takes the place of a member with the same name, but only of one that the leader has found dead.
 // The caller takes the step, reads again, and asks again. Pure; refusals are thrown.
 
-import type { CoreRecord } from '../credentials/join-records.ts';
-import { coreRecordKey, withoutPlace } from '../credentials/join-records.ts';
-import type { CoreRequest } from '../credentials/join-routes.ts';
-import { JoinDelayed, JoinRefused } from '../credentials/join-routes.ts';
-import { tokenIdOf } from '../credentials/join-token.ts';
+import type { CoreRecord } from '../trust/join-records.ts';
+import { coreRecordKey, withoutPlace } from '../trust/join-records.ts';
+import type { CoreRequest } from '../trust/join-routes.ts';
+import { JoinDelayed, JoinRefused } from '../trust/join-routes.ts';
+import { tokenIdOf } from '../trust/join-token.ts';
 import type { Received } from './host-case.ts';
 import { hasUsed, judgeToken } from './judge-token.ts';
 import type { Change, KnownRecords } from './known-records.ts';

@@ -4,11 +4,11 @@
 
 import { failedNodesPrefix } from '../../registry/model/key-kinds.ts';
 import { isSyncNode, syncNode } from '../../registry/model/node-name.ts';
-import type { HostRecord, TokenRecord } from '../credentials/join-records.ts';
-import { hostRecordKey, tokenRecordKey } from '../credentials/join-records.ts';
-import type { HostRequest } from '../credentials/join-routes.ts';
-import { JoinDelayed, JoinRefused } from '../credentials/join-routes.ts';
-import { tokenIdOf } from '../credentials/join-token.ts';
+import type { HostRecord, TokenRecord } from '../trust/join-records.ts';
+import { hostRecordKey, tokenRecordKey } from '../trust/join-records.ts';
+import type { HostRequest } from '../trust/join-routes.ts';
+import { JoinDelayed, JoinRefused } from '../trust/join-routes.ts';
+import { tokenIdOf } from '../trust/join-token.ts';
 import type { HostCase, HostStep, Received, ShownToken } from './host-case.ts';
 import { belongsToOther, claimOf, clearingOf, isRestored, isValid, refuseLive, termsOf } from './host-case.ts';
 import { combined, grantedIn } from './host-rights.ts';

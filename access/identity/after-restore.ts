@@ -3,7 +3,7 @@
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { linksPrefix, signInsPrefix } from '../../registry/model/key-kinds.ts';
-import { type LinkRecord, parseJoinRecord } from '../credentials/join-records.ts';
+import { type LinkRecord, parseJoinRecord } from '../trust/join-records.ts';
 
 /** A restore adds this to the revision of the users, which tells the signed tokens of the lost cluster apart. */
 export const authRevisionStep = 1_000_000_000;

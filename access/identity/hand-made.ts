@@ -2,7 +2,7 @@
 // without the cluster, so core nodes learn of one only when it connects. Pure.
 
 import { parseFields } from '../../registry/model/stored-json.ts';
-import { type Authority, digestOf } from '../credentials/authority.ts';
+import { type Authority, digestOf } from '../trust/authority.ts';
 
 export const handMadeMax = 500;
 const inUseForMs = 30 * 86_400_000;

@@ -1,10 +1,10 @@
 // What the decisions about a host are given, what they return, and the parts that they share. Pure.
 
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
-import type { HostRecord, HostRights } from '../credentials/join-records.ts';
-import { hostRecordKey, removalKey } from '../credentials/join-records.ts';
-import type { HostRequest } from '../credentials/join-routes.ts';
-import { JoinRefused } from '../credentials/join-routes.ts';
+import type { HostRecord, HostRights } from '../trust/join-records.ts';
+import { hostRecordKey, removalKey } from '../trust/join-records.ts';
+import type { HostRequest } from '../trust/join-routes.ts';
+import { JoinRefused } from '../trust/join-routes.ts';
 import { rightsOf } from './host-rights.ts';
 import type { Applicant, ValidToken } from './judge-token.ts';
 import type { Change, KnownRecords } from './known-records.ts';

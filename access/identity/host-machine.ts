@@ -4,9 +4,9 @@
 import { X509Certificate } from 'node:crypto';
 import type { Validity } from '../../common/tls/validity.ts';
 import { validityOf } from '../../common/tls/validity.ts';
-import type { HostAnswer, HostRequest, RefusalKind } from '../credentials/join-routes.ts';
-import type { JoinToken } from '../credentials/join-token.ts';
-import { tokenIdOf } from '../credentials/join-token.ts';
+import type { HostAnswer, HostRequest, RefusalKind } from '../trust/join-routes.ts';
+import type { JoinToken } from '../trust/join-token.ts';
+import { tokenIdOf } from '../trust/join-token.ts';
 
 export interface HostState extends Omit<HostAnswer, 'renewAfterMs'> {
   readonly kind: 'host';

@@ -11,10 +11,10 @@ import { kindOf } from '../../registry/model/key-kinds.ts';
 import { parseKey } from '../../registry/model/key-layout.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';
 import { copiedQueriesPrefix } from '../../registry/model/routing-keys.ts';
-import type { HostRecord, HostRights, SharedRights } from '../credentials/join-records.ts';
-import { allowsService, hostRecordKey, removalKey } from '../credentials/join-records.ts';
 import type { WantedAccess } from '../etcd-roles/wanted-access.ts';
 import { agentUser, joinedHostAccess, linkAccess } from '../etcd-roles/wanted-access.ts';
+import type { HostRecord, HostRights, SharedRights } from '../trust/join-records.ts';
+import { allowsService, hostRecordKey, removalKey } from '../trust/join-records.ts';
 import type { Change, KnownRecords } from './known-records.ts';
 
 export const noRights: HostRights = { services: [], kv: false };

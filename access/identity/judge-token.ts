@@ -1,10 +1,10 @@
 // Decides whether a secret admits a stranger, and counts the uses of tokens that have a limit. Pure.
 
-import type { HostRecord, TokenRecord } from '../credentials/join-records.ts';
-import { tokenDigest, tokenRecordKey, tokenState } from '../credentials/join-records.ts';
-import { JoinRefused, UnknownSecret } from '../credentials/join-routes.ts';
-import type { MachineKind } from '../credentials/join-token.ts';
-import { tokenIdOf } from '../credentials/join-token.ts';
+import type { HostRecord, TokenRecord } from '../trust/join-records.ts';
+import { tokenDigest, tokenRecordKey, tokenState } from '../trust/join-records.ts';
+import { JoinRefused, UnknownSecret } from '../trust/join-routes.ts';
+import type { MachineKind } from '../trust/join-token.ts';
+import { tokenIdOf } from '../trust/join-token.ts';
 import type { Change, KnownRecords } from './known-records.ts';
 
 export interface Applicant {

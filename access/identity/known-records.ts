@@ -15,8 +15,8 @@ import {
   tokensPrefix,
 } from '../../registry/model/key-kinds.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';
-import type { Authority } from '../credentials/authority.ts';
-import type { CoreRecord, HostRecord, LinkRecord, RemovalRecord, TokenRecord } from '../credentials/join-records.ts';
+import type { Authority } from '../trust/authority.ts';
+import type { CoreRecord, HostRecord, LinkRecord, RemovalRecord, TokenRecord } from '../trust/join-records.ts';
 
 export interface Change {
   /** By key; undefined deletes it. */

@@ -2,8 +2,8 @@
 // is a copy of the other. Pure; refusals are thrown.
 
 import { isSyncNode } from '../../registry/model/node-name.ts';
-import type { FormerName, HostRecord } from '../credentials/join-records.ts';
-import { JoinDelayed, JoinRefused } from '../credentials/join-routes.ts';
+import type { FormerName, HostRecord } from '../trust/join-records.ts';
+import { JoinDelayed, JoinRefused } from '../trust/join-routes.ts';
 import type { HostCase, HostStep, ShownToken } from './host-case.ts';
 import { belongsToOther, claimOf, clearingOf, isRestored, isValid, refuseLive } from './host-case.ts';
 import { grantedIn, noRights } from './host-rights.ts';

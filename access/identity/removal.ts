@@ -18,8 +18,8 @@ import {
   servicesPrefix,
 } from '../../registry/model/key-kinds.ts';
 import { nodeKey } from '../../registry/model/key-layout.ts';
-import type { RemovalRecord } from '../credentials/join-records.ts';
-import { hostRecordKey, removalKey, tokenRecordKey } from '../credentials/join-records.ts';
+import type { RemovalRecord } from '../trust/join-records.ts';
+import { hostRecordKey, removalKey, tokenRecordKey } from '../trust/join-records.ts';
 import { closingUse } from './judge-token.ts';
 import type { Change, KnownRecords } from './known-records.ts';
 import { claimKey, claimOfKey, foldedName } from './known-records.ts';

@@ -3,10 +3,10 @@
 
 import { formatDuration } from '../../common/runtime/units.ts';
 import { authorityKey, claimsPrefix, passwordsKey, rotationKey } from '../../registry/model/key-kinds.ts';
-import type { Authority, Generation } from '../credentials/authority.ts';
-import { digestOf, hasLimits, signerIndex } from '../credentials/authority.ts';
-import type { CoreRecord, HostRecord } from '../credentials/join-records.ts';
-import { coreRecordKey, hostRecordKey, joinedEndpoints, removalKey } from '../credentials/join-records.ts';
+import type { Authority, Generation } from '../trust/authority.ts';
+import { digestOf, hasLimits, signerIndex } from '../trust/authority.ts';
+import type { CoreRecord, HostRecord } from '../trust/join-records.ts';
+import { coreRecordKey, hostRecordKey, joinedEndpoints, removalKey } from '../trust/join-records.ts';
 import type { KnownMember } from './admit-core.ts';
 import type { CoreNews, CoreState } from './core-machine.ts';
 import { isSameAuthority, reconciled } from './core-machine.ts';

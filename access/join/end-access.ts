@@ -15,13 +15,13 @@ import {
   removalsPrefix,
   tokensPrefix,
 } from '../../registry/model/key-kinds.ts';
-import type { RemovalRecord } from '../credentials/join-records.ts';
-import { hostRecordKey, removalKey, tokenRecordKey } from '../credentials/join-records.ts';
 import { endLeases } from '../etcd-roles/change-access.ts';
 import { agentUser } from '../etcd-roles/wanted-access.ts';
 import { guardedIn, servicesIn } from '../identity/host-rights.ts';
 import type { Change, KnownRecords } from '../identity/known-records.ts';
 import { dependents, hostsCalled, leftBehind, removal, revocation } from '../identity/removal.ts';
+import type { RemovalRecord } from '../trust/join-records.ts';
+import { hostRecordKey, removalKey, tokenRecordKey } from '../trust/join-records.ts';
 import type { JoinStore } from './join-store.ts';
 import { leavePlaces } from './left-places.ts';
 

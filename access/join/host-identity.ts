@@ -7,15 +7,6 @@ import type { RoleClientValues } from '../../common/client/role-client.ts';
 import { clientOptions } from '../../common/config/client-options.ts';
 import { StartError, UsageError } from '../../common/runtime/role.ts';
 import { syncNode } from '../../registry/model/node-name.ts';
-import type { Question } from '../credentials/join-client.ts';
-import { askCluster, askUntilDecided, NoAnswer } from '../credentials/join-client.ts';
-import type { JoinValues } from '../credentials/join-options.ts';
-import { readJoinToken, refuseOtherCluster } from '../credentials/join-options.ts';
-import type { HostAnswer, HostRequest, RightsAnswer } from '../credentials/join-routes.ts';
-import { JoinRefused, joinPaths } from '../credentials/join-routes.ts';
-import type { MachineEnvironment } from '../credentials/machine-files.ts';
-import { endpointsOf, endpointUrl, MachineFiles, newKey, pemOf } from '../credentials/machine-files.ts';
-import { sharedKey } from '../credentials/shared-key.ts';
 import type { HostAsk, HostSelf, HostState } from '../identity/host-machine.ts';
 import {
   afterAnswer,
@@ -26,6 +17,15 @@ import {
   isTokenUnheard,
   requestOf,
 } from '../identity/host-machine.ts';
+import type { Question } from '../trust/join-client.ts';
+import { askCluster, askUntilDecided, NoAnswer } from '../trust/join-client.ts';
+import type { JoinValues } from '../trust/join-options.ts';
+import { readJoinToken, refuseOtherCluster } from '../trust/join-options.ts';
+import type { HostAnswer, HostRequest, RightsAnswer } from '../trust/join-routes.ts';
+import { JoinRefused, joinPaths } from '../trust/join-routes.ts';
+import type { MachineEnvironment } from '../trust/machine-files.ts';
+import { endpointsOf, endpointUrl, MachineFiles, newKey, pemOf } from '../trust/machine-files.ts';
+import { sharedKey } from '../trust/shared-key.ts';
 
 /** In one attempt. The first may tell a host that its record has an earlier token. */
 const answersMax = 4;

@@ -11,11 +11,11 @@ import { Task } from '../../common/runtime/task.ts';
 import { isTlsProblem } from '../../common/tls/tls-problem.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { authorityKey } from '../../registry/model/key-kinds.ts';
-import { type Authority, digestOf } from '../credentials/authority.ts';
-import { joinedEndpoints, parseJoinRecord } from '../credentials/join-records.ts';
-import { JoinRefused } from '../credentials/join-routes.ts';
-import { endpointsOf } from '../credentials/machine-files.ts';
 import { isDue, isOutForGood, type Sight } from '../identity/host-machine.ts';
+import { type Authority, digestOf } from '../trust/authority.ts';
+import { joinedEndpoints, parseJoinRecord } from '../trust/join-records.ts';
+import { JoinRefused } from '../trust/join-routes.ts';
+import { endpointsOf } from '../trust/machine-files.ts';
 import type { HostIdentity, JoinedHostOptions } from './host-identity.ts';
 
 const lookEveryMs = 1_000;

@@ -1,10 +1,10 @@
 // Records what an operator grants to a joined host, so that another token does not take it away.
 
 import { unless } from '../../common/wire/api/errors.ts';
-import type { HostRights } from '../credentials/join-records.ts';
-import { hostRecordKey } from '../credentials/join-records.ts';
 import { combined } from '../identity/host-rights.ts';
 import type { Change, KnownRecords } from '../identity/known-records.ts';
+import type { HostRights } from '../trust/join-records.ts';
+import { hostRecordKey } from '../trust/join-records.ts';
 import { changeRecords } from './end-access.ts';
 import type { JoinStore } from './join-store.ts';
 

@@ -11,7 +11,7 @@ import type { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { keyOfDrained } from '../../registry/model/drained-instances.ts';
 import { parseKey } from '../../registry/model/key-layout.ts';
-import type { RightsAnswer } from '../credentials/join-routes.ts';
+import type { RightsAnswer } from '../trust/join-routes.ts';
 
 export interface RightsOptions extends TaskEnvironment {
   readonly node: string;

@@ -1,7 +1,7 @@
 // Whether the services of an agent have room for another one, in number, in names and in bytes.
 // registered-bytes.ts says for whom a service counts.
 
-import { serviceNamesLimit } from '../../access/credentials/join-records.ts';
+import { serviceNamesLimit } from '../../access/trust/join-records.ts';
 import { FairShare } from '../../common/runtime/fair-share.ts';
 import { definitionLimits, type ServiceDefinition } from '../definitions/service-definition.ts';
 import { RegisteredBytes, type RoomOptions, type Share, shareOf } from './registered-bytes.ts';

@@ -2,11 +2,11 @@
 // `access revoke` both read this, so the second ends exactly what the first shows.
 
 import { anonymousToken } from '../../access/acl/acl-records.ts';
-import { type HostRights, tokenState } from '../../access/credentials/join-records.ts';
 import { namedRole } from '../../access/etcd-roles/people-roles.ts';
 import { agentUser, rootName } from '../../access/etcd-roles/wanted-access.ts';
 import { parseHandMade, stillInUse } from '../../access/identity/hand-made.ts';
 import { KnownRecords } from '../../access/identity/known-records.ts';
+import { type HostRights, tokenState } from '../../access/trust/join-records.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { handMadeKey, joinPrefix } from '../../registry/model/key-kinds.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';

@@ -1,8 +1,8 @@
 // What keeps intentions from being enforced. What a host reports about its own guard and
 // ports is not repeated here. A cluster without intentions and open machines has no findings.
 
-import { type HostRights, tokenState } from '../../access/credentials/join-records.ts';
 import { KnownRecords } from '../../access/identity/known-records.ts';
+import { type HostRights, tokenState } from '../../access/trust/join-records.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import { guardAdvice } from '../../network/intentions/refusals.ts';
 import type { GuardRecords } from '../../network/intentions/review.ts';

@@ -1,7 +1,7 @@
 // Whether the machines of a cluster that makes its own certificates use its newest CA. Pure.
 
-import type { Authority } from '../../access/credentials/authority.ts';
 import type { RotationReport } from '../../access/identity/rotation-report.ts';
+import type { Authority } from '../../access/trust/authority.ts';
 import { firstNames } from '../../common/printable-text.ts';
 import type { Finding } from './finding.ts';
 import { ok, warning } from './finding.ts';

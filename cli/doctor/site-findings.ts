@@ -1,6 +1,6 @@
 // What is wrong with zones, other datacenters and policies. A cluster without them has no findings.
 
-import { accessPath } from '../../access/credentials/remote-access.ts';
+import { accessPath } from '../../access/trust/remote-access.ts';
 import type { RoutingTable } from '../../registry/catalog/routing-table.ts';
 import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';

@@ -1,10 +1,10 @@
 // `cert rotate`: asks the leader to replace the CA (access/identity/upkeep.ts), and shows how far it is.
 // The cluster goes on if this command is interrupted.
 
-import { type Authority, digestOf } from '../../access/credentials/authority.ts';
 import { handMadeMax, parseHandMade, stillInUse } from '../../access/identity/hand-made.ts';
 import type { KnownRecords } from '../../access/identity/known-records.ts';
 import { rotationReport } from '../../access/identity/rotation-report.ts';
+import { type Authority, digestOf } from '../../access/trust/authority.ts';
 import { firstNames } from '../../common/printable-text.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { handMadeKey, rotationKey } from '../../registry/model/key-kinds.ts';

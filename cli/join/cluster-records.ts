@@ -1,8 +1,8 @@
 // Reads the records of joining for the commands that manage it.
 
-import type { Authority } from '../../access/credentials/authority.ts';
 import { KnownRecords } from '../../access/identity/known-records.ts';
 import { JoinStore } from '../../access/join/join-store.ts';
+import type { Authority } from '../../access/trust/authority.ts';
 import type { Member } from '../../common/wire/api/generated/messages.ts';
 import { joinPrefix } from '../../registry/model/key-kinds.ts';
 import { askCluster } from '../cluster-call.ts';

@@ -1,12 +1,12 @@
 // `join-token`: creates, lists and revokes the tokens with which machines join. The cluster gets
 // only the digest of a secret; the token itself is printed once.
 
-import { digestOf } from '../../access/credentials/authority.ts';
-import * as records from '../../access/credentials/join-records.ts';
-import { formatToken, parseToken, tokenIdOf, useOf } from '../../access/credentials/join-token.ts';
 import type { KnownRecords } from '../../access/identity/known-records.ts';
 import { dependents } from '../../access/identity/removal.ts';
 import { revokeToken } from '../../access/join/end-access.ts';
+import { digestOf } from '../../access/trust/authority.ts';
+import * as records from '../../access/trust/join-records.ts';
+import { formatToken, parseToken, tokenIdOf, useOf } from '../../access/trust/join-token.ts';
 import { newSecret } from '../../common/runtime/random.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { segmentProblem } from '../../registry/model/key-layout.ts';

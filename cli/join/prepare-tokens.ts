@@ -2,8 +2,8 @@
 // Secrets of Kubernetes.
 
 import { join } from 'node:path';
-import { clusterOf, digestOf, newGeneration } from '../../access/credentials/authority.ts';
-import { formatToken, type JoinToken } from '../../access/credentials/join-token.ts';
+import { clusterOf, digestOf, newGeneration } from '../../access/trust/authority.ts';
+import { formatToken, type JoinToken } from '../../access/trust/join-token.ts';
 import { formatHostPort, parseHostPort } from '../../common/config/host-port.ts';
 import { ApiClient } from '../../common/kubernetes/api-client.ts';
 import { findAccess, kubernetesOptions } from '../../common/kubernetes/find-access.ts';

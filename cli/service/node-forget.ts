@@ -1,10 +1,10 @@
 // `node forget`: takes a host that is gone for good out of the lists of failed hosts. A host that has
 // joined also loses its access, even while it runs.
 
-import { hostRecordKey, tokenState } from '../../access/credentials/join-records.ts';
 import { endLeases } from '../../access/etcd-roles/change-access.ts';
 import { leftBehind } from '../../access/identity/removal.ts';
 import { forgetHosts } from '../../access/join/end-access.ts';
+import { hostRecordKey, tokenState } from '../../access/trust/join-records.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { nearestNames } from '../../common/config/nearest.ts';

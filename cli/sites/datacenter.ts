@@ -1,9 +1,9 @@
 // `datacenter add`, `list` and `remove`: the other datacenters that the hosts of this cluster know.
 
-import { readJoinToken } from '../../access/credentials/join-options.ts';
-import type { JoinToken } from '../../access/credentials/join-token.ts';
 import { addLink } from '../../access/join/add-link.ts';
 import { JoinStore } from '../../access/join/join-store.ts';
+import { readJoinToken } from '../../access/trust/join-options.ts';
+import type { JoinToken } from '../../access/trust/join-token.ts';
 import { silentLogger } from '../../common/log.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import {

@@ -2,7 +2,6 @@
 // limited to its part of the registry (access/etcd-roles/wanted-access.ts).
 
 import { join } from 'node:path';
-import type { SharedRights } from '../../access/credentials/join-records.ts';
 import type { ExistingAccess } from '../../access/etcd-roles/access-plan.ts';
 import { type AccessStep, planAccess } from '../../access/etcd-roles/access-plan.ts';
 import { takeStep } from '../../access/etcd-roles/change-access.ts';
@@ -19,6 +18,7 @@ import {
   sharedAccess,
 } from '../../access/etcd-roles/wanted-access.ts';
 import { noteGrant } from '../../access/join/note-grant.ts';
+import type { SharedRights } from '../../access/trust/join-records.ts';
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { printableLine } from '../../common/printable-text.ts';

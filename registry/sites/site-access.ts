@@ -1,4 +1,4 @@
-// What a reader needs to connect to another datacenter. access/credentials/remote-access.ts provides it.
+// What a reader needs to connect to another datacenter. access/trust/remote-access.ts provides it.
 
 import type { ClientOptions, ClusterClient } from '../../common/client/cluster-client.ts';
 import type { DatacenterRecord } from '../model/datacenter-record.ts';

@@ -1,16 +1,16 @@
 // Answers core nodes: gives a member the keys of the CA without needing a leader, and otherwise takes the
 // steps that access/identity/admit-core.ts decides on. upkeep.ts promotes the learners.
 
-import { coreRecordKey, tokenRecordKey } from '../../access/credentials/join-records.ts';
-import type { CoreAnswer, CoreRequest } from '../../access/credentials/join-routes.ts';
-import { JoinDelayed } from '../../access/credentials/join-routes.ts';
-import { tokenIdOf } from '../../access/credentials/join-token.ts';
-import { endpointsOf } from '../../access/credentials/machine-files.ts';
 import type { CoreCase, KnownMember } from '../../access/identity/admit-core.ts';
 import { admitCore, namesakeOf } from '../../access/identity/admit-core.ts';
 import type { Received } from '../../access/identity/host-case.ts';
 import type { KnownRecords } from '../../access/identity/known-records.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
+import { coreRecordKey, tokenRecordKey } from '../../access/trust/join-records.ts';
+import type { CoreAnswer, CoreRequest } from '../../access/trust/join-routes.ts';
+import { JoinDelayed } from '../../access/trust/join-routes.ts';
+import { tokenIdOf } from '../../access/trust/join-token.ts';
+import { endpointsOf } from '../../access/trust/machine-files.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';

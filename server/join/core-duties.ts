@@ -1,10 +1,10 @@
 // Puts together what a core node does because it has joined, without any socket or thread: its entrance,
 // its upkeep and its links. joined-node.ts adds the rest; the simulator runs this part as it is.
 
-import type { JoinEnvironment } from '../../access/credentials/join-exchange.ts';
-import { joinedEndpoints } from '../../access/credentials/join-records.ts';
 import { rootName } from '../../access/etcd-roles/wanted-access.ts';
 import { JoinStore } from '../../access/join/join-store.ts';
+import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
+import { joinedEndpoints } from '../../access/trust/join-records.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';

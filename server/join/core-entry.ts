@@ -1,14 +1,14 @@
 // How a core node gets its first state: from a CA of its own, or from the cluster that it joins. It opens no
 // port and no store; enter-cluster.ts decides which of the two applies.
 
-import { trustedPem } from '../../access/credentials/authority.ts';
-import { askUntilDecided } from '../../access/credentials/join-client.ts';
-import type { JoinEnvironment } from '../../access/credentials/join-exchange.ts';
-import type { CoreAnswer, CoreRequest } from '../../access/credentials/join-routes.ts';
-import { joinPaths } from '../../access/credentials/join-routes.ts';
-import type { JoinToken } from '../../access/credentials/join-token.ts';
-import type { MachineFiles } from '../../access/credentials/machine-files.ts';
 import type { CoreState } from '../../access/identity/core-machine.ts';
+import { trustedPem } from '../../access/trust/authority.ts';
+import { askUntilDecided } from '../../access/trust/join-client.ts';
+import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
+import type { CoreAnswer, CoreRequest } from '../../access/trust/join-routes.ts';
+import { joinPaths } from '../../access/trust/join-routes.ts';
+import type { JoinToken } from '../../access/trust/join-token.ts';
+import type { MachineFiles } from '../../access/trust/machine-files.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { FirstMembers } from '../node/durable-state.ts';

@@ -3,12 +3,12 @@
 // the first one founds only when every other one says that it has none.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
-import { signed, signerOf, trustedPem } from '../../access/credentials/authority.ts';
-import { claimsOf } from '../../access/credentials/join-client.ts';
-import type { JoinEnvironment } from '../../access/credentials/join-exchange.ts';
-import { joinPaths } from '../../access/credentials/join-routes.ts';
-import type { JoinToken } from '../../access/credentials/join-token.ts';
-import { pemOf } from '../../access/credentials/machine-files.ts';
+import { signed, signerOf, trustedPem } from '../../access/trust/authority.ts';
+import { claimsOf } from '../../access/trust/join-client.ts';
+import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
+import { joinPaths } from '../../access/trust/join-routes.ts';
+import type { JoinToken } from '../../access/trust/join-token.ts';
+import { pemOf } from '../../access/trust/machine-files.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import type { ListenUrl } from '../options/server-config.ts';
 import type { GivenAuthority } from './first-secrets.ts';

@@ -2,7 +2,10 @@
 // certificates with that, so it can start after any time.
 
 import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
-import type { Signer, Subject } from '../../access/credentials/authority.ts';
+import { coreUser, rootName } from '../../access/etcd-roles/wanted-access.ts';
+import type { CoreState } from '../../access/identity/core-machine.ts';
+import { learned } from '../../access/identity/core-machine.ts';
+import type { Signer, Subject } from '../../access/trust/authority.ts';
 import {
   digestOf,
   keyDigest,
@@ -11,12 +14,9 @@ import {
   signed,
   signerOf,
   trustedPem,
-} from '../../access/credentials/authority.ts';
-import type { FileContents } from '../../access/credentials/machine-disk.ts';
-import type { MachineFiles } from '../../access/credentials/machine-files.ts';
-import { coreUser, rootName } from '../../access/etcd-roles/wanted-access.ts';
-import type { CoreState } from '../../access/identity/core-machine.ts';
-import { learned } from '../../access/identity/core-machine.ts';
+} from '../../access/trust/authority.ts';
+import type { FileContents } from '../../access/trust/machine-disk.ts';
+import type { MachineFiles } from '../../access/trust/machine-files.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { StartError } from '../../common/runtime/role.ts';
 

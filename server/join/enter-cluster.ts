@@ -3,12 +3,12 @@
 // joined before asks nobody.
 
 import type { KeyObject } from 'node:crypto';
-import { digestOf, newGeneration } from '../../access/credentials/authority.ts';
-import type { JoinEnvironment } from '../../access/credentials/join-exchange.ts';
-import { readJoinToken, refuseOtherCluster } from '../../access/credentials/join-options.ts';
-import type { JoinToken } from '../../access/credentials/join-token.ts';
-import { endpointsOf, endpointUrl, MachineFiles } from '../../access/credentials/machine-files.ts';
 import type { CoreState } from '../../access/identity/core-machine.ts';
+import { digestOf, newGeneration } from '../../access/trust/authority.ts';
+import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
+import { readJoinToken, refuseOtherCluster } from '../../access/trust/join-options.ts';
+import type { JoinToken } from '../../access/trust/join-token.ts';
+import { endpointsOf, endpointUrl, MachineFiles } from '../../access/trust/machine-files.ts';
 import { findAddress } from '../../common/host/find-address.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { randomMark } from '../../common/runtime/random.ts';

@@ -1,12 +1,12 @@
 // The entrance of a core node, without its port: gives each request of the join routes
-// (access/credentials/join-routes.ts) to its admission, limits how many are in progress, and turns refusals into replies.
+// (access/trust/join-routes.ts) to its admission, limits how many are in progress, and turns refusals into replies.
 
 import type { KeyObject } from 'node:crypto';
-import { keyDigest } from '../../access/credentials/authority.ts';
-import type { Reply } from '../../access/credentials/join-exchange.ts';
-import type { AuthoritiesAnswer, RefusalBody } from '../../access/credentials/join-routes.ts';
-import { JoinDelayed, JoinRefused, joinPaths, UnknownSecret } from '../../access/credentials/join-routes.ts';
 import type { Received } from '../../access/identity/host-case.ts';
+import { keyDigest } from '../../access/trust/authority.ts';
+import type { Reply } from '../../access/trust/join-exchange.ts';
+import type { AuthoritiesAnswer, RefusalBody } from '../../access/trust/join-routes.ts';
+import { JoinDelayed, JoinRefused, joinPaths, UnknownSecret } from '../../access/trust/join-routes.ts';
 import { peerNetwork } from '../../common/host/peer-network.ts';
 import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
 import type { LimitList } from '../../common/runtime/limit-list.ts';

@@ -4,13 +4,13 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { whyUnfit, whyUnusable } from '../../access/credentials/adopted-authority.ts';
-import type { Generation } from '../../access/credentials/authority.ts';
-import { digestOf, firstAuthority, lineageIn, unlimited } from '../../access/credentials/authority.ts';
-import { readTokenText, tokenIn } from '../../access/credentials/join-options.ts';
-import type { JoinToken } from '../../access/credentials/join-token.ts';
-import { pemOf } from '../../access/credentials/machine-files.ts';
 import type { CoreState } from '../../access/identity/core-machine.ts';
+import { whyUnfit, whyUnusable } from '../../access/trust/adopted-authority.ts';
+import type { Generation } from '../../access/trust/authority.ts';
+import { digestOf, firstAuthority, lineageIn, unlimited } from '../../access/trust/authority.ts';
+import { readTokenText, tokenIn } from '../../access/trust/join-options.ts';
+import type { JoinToken } from '../../access/trust/join-token.ts';
+import { pemOf } from '../../access/trust/machine-files.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { certificatesOf, keyOf, readAtStart } from '../../common/tls/pem-file.ts';
 

@@ -2,10 +2,10 @@
 // then once a day while it is used. access/identity/hand-made.ts has the list.
 
 import { X509Certificate } from 'node:crypto';
-import { digestOf } from '../../access/credentials/authority.ts';
 import { coreUser } from '../../access/etcd-roles/wanted-access.ts';
 import { type HandMade, handMadeMax, parseHandMade, stillInUse } from '../../access/identity/hand-made.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
+import { digestOf } from '../../access/trust/authority.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
 import { commonNameOf } from '../../common/tls/certificate-rules.ts';
 import { validityOf } from '../../common/tls/validity.ts';

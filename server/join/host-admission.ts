@@ -2,12 +2,6 @@
 // decides on, and signs the certificate.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
-import { keyDigest, renewalAfterMs, trustedPem } from '../../access/credentials/authority.ts';
-import type { HostRecord } from '../../access/credentials/join-records.ts';
-import { hostRecordKey, removalKey, tokenRecordKey } from '../../access/credentials/join-records.ts';
-import type { HostAnswer, HostRequest, ReaderRequest } from '../../access/credentials/join-routes.ts';
-import { JoinDelayed, JoinRefused } from '../../access/credentials/join-routes.ts';
-import { tokenIdOf } from '../../access/credentials/join-token.ts';
 import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
 import { admitHost, holderOf, leave } from '../../access/identity/admit-host.ts';
 import type { HostCase, HostStep, Received } from '../../access/identity/host-case.ts';
@@ -16,6 +10,12 @@ import { claimKey, claimOfKey, foldedName } from '../../access/identity/known-re
 import { admitReader } from '../../access/identity/link.ts';
 import { clearHost } from '../../access/join/end-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
+import { keyDigest, renewalAfterMs, trustedPem } from '../../access/trust/authority.ts';
+import type { HostRecord } from '../../access/trust/join-records.ts';
+import { hostRecordKey, removalKey, tokenRecordKey } from '../../access/trust/join-records.ts';
+import type { HostAnswer, HostRequest, ReaderRequest } from '../../access/trust/join-routes.ts';
+import { JoinDelayed, JoinRefused } from '../../access/trust/join-routes.ts';
+import { tokenIdOf } from '../../access/trust/join-token.ts';
 import { mayWrite } from '../../common/client/may-write.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';

@@ -2,10 +2,10 @@
 // connections when that ends. Its user alone would not do: a successor has one with the same name.
 
 import type { X509Certificate } from 'node:crypto';
-import { keyDigest } from '../../access/credentials/authority.ts';
-import { type HostRecord, hostRecordKey, parseJoinRecord } from '../../access/credentials/join-records.ts';
 import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
+import { keyDigest } from '../../access/trust/authority.ts';
+import { type HostRecord, hostRecordKey, parseJoinRecord } from '../../access/trust/join-records.ts';
 import { type FollowedKeys, followKeys } from '../../common/client/follow-keys.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';

@@ -2,10 +2,6 @@
 // earlier token gave. They are the same that `rollcall auth setup` would make.
 // access/identity/host-rights.ts decides.
 
-import type { HostRecord } from '../../access/credentials/join-records.ts';
-import { allowsService, hostRecordKey, removalKey, serviceNamesLimit } from '../../access/credentials/join-records.ts';
-import type { RightsAnswer, RightsRequest } from '../../access/credentials/join-routes.ts';
-import { JoinRefused } from '../../access/credentials/join-routes.ts';
 import { agentUser, guardAccess, type WantedAccess } from '../../access/etcd-roles/wanted-access.ts';
 import { notRecorded } from '../../access/identity/admit-host.ts';
 import type { Received } from '../../access/identity/host-case.ts';
@@ -19,6 +15,10 @@ import {
 } from '../../access/identity/host-rights.ts';
 import { changeRecords } from '../../access/join/end-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
+import type { HostRecord } from '../../access/trust/join-records.ts';
+import { allowsService, hostRecordKey, removalKey, serviceNamesLimit } from '../../access/trust/join-records.ts';
+import type { RightsAnswer, RightsRequest } from '../../access/trust/join-routes.ts';
+import { JoinRefused } from '../../access/trust/join-routes.ts';
 import type { KeyRange } from '../../common/client/prefix-range.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Clock } from '../../common/runtime/clock.ts';

@@ -2,7 +2,7 @@
 // throws JoinRefused.
 
 import { createPublicKey } from 'node:crypto';
-import * as join from '../../access/credentials/join-routes.ts';
+import * as join from '../../access/trust/join-routes.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import { segmentProblem } from '../../registry/model/key-layout.ts';

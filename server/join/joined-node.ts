@@ -2,11 +2,11 @@
 // routes, the guests, the probes of removed hosts, and the candidacy for the keeper.
 
 import type { TLSSocket } from 'node:tls';
-import type { JoinEnvironment } from '../../access/credentials/join-exchange.ts';
-import { joinPaths } from '../../access/credentials/join-routes.ts';
-import { endpointUrl } from '../../access/credentials/machine-files.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
 import { dropLeftPlaces, leftPlacesEveryMs, type Silences } from '../../access/join/left-places.ts';
+import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
+import { joinPaths } from '../../access/trust/join-routes.ts';
+import { endpointUrl } from '../../access/trust/machine-files.ts';
 import { serverFacts } from '../../common/client/server-facts.ts';
 import { formatHostPort } from '../../common/config/host-port.ts';
 import { plainAddress } from '../../common/host/address-octets.ts';

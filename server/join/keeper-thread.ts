@@ -1,7 +1,7 @@
 // Adapter: runs keeper-worker.ts, passes on its log lines, failing tasks and alarms, and starts it again if it fails.
 
 import { Worker } from 'node:worker_threads';
-import type { ClientFiles } from '../../access/credentials/machine-files.ts';
+import type { ClientFiles } from '../../access/trust/machine-files.ts';
 import type { LogLine } from '../../common/log-feed.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Timer } from '../../common/runtime/clock.ts';

@@ -1,15 +1,15 @@
 // The leader keeps the links to other datacenters valid: it asks each of them regularly, and writes what has
 // changed there into the record that hosts follow. access/identity/link.ts decides.
 
-import { askCluster } from '../../access/credentials/join-client.ts';
-import type { JoinEnvironment } from '../../access/credentials/join-exchange.ts';
-import { linkKey } from '../../access/credentials/join-records.ts';
-import type { HostAnswer } from '../../access/credentials/join-routes.ts';
-import { JoinRefused } from '../../access/credentials/join-routes.ts';
 import { linkedRecord, linkQuestion, linkUpdate } from '../../access/identity/link.ts';
 import { readKnownTo } from '../../access/join/add-link.ts';
 import { changeRecords } from '../../access/join/end-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
+import { askCluster } from '../../access/trust/join-client.ts';
+import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
+import { linkKey } from '../../access/trust/join-records.ts';
+import type { HostAnswer } from '../../access/trust/join-routes.ts';
+import { JoinRefused } from '../../access/trust/join-routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
 import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';

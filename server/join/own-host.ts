@@ -3,11 +3,11 @@
 // host read the file.
 
 import { dirname } from 'node:path';
-import { digestOf } from '../../access/credentials/authority.ts';
-import { type TokenRecord, tokenRecordKey, tokenState } from '../../access/credentials/join-records.ts';
-import { formatToken, secretDigest, tokenIdOf } from '../../access/credentials/join-token.ts';
 import type { CoreState } from '../../access/identity/core-machine.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
+import { digestOf } from '../../access/trust/authority.ts';
+import { type TokenRecord, tokenRecordKey, tokenState } from '../../access/trust/join-records.ts';
+import { formatToken, secretDigest, tokenIdOf } from '../../access/trust/join-token.ts';
 import { makeDirectory, removeFile, replaceFile } from '../../common/runtime/durable-files.ts';
 import { newSecret } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';

@@ -1,7 +1,7 @@
 // A learner that had not started may lose its place to the next one. The node then stops, asks for
 // another place, and starts again, all within its process.
 
-import { JoinRefused } from '../../access/credentials/join-routes.ts';
+import { JoinRefused } from '../../access/trust/join-routes.ts';
 import type { RunningRole } from '../../common/runtime/role.ts';
 import { RoleOver } from '../../common/runtime/role.ts';
 

@@ -3,9 +3,9 @@
 
 import { readdir, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import type { Authority } from '../../access/credentials/authority.ts';
-import { parseJoinRecord } from '../../access/credentials/join-records.ts';
 import { reconciled } from '../../access/identity/core-machine.ts';
+import type { Authority } from '../../access/trust/authority.ts';
+import { parseJoinRecord } from '../../access/trust/join-records.ts';
 import { syncDirectory } from '../../common/runtime/durable-files.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';

@@ -1,20 +1,6 @@
 // What a core node that has joined does by itself, several times a second: it takes the steps that
 // access/identity/upkeep.ts decides on, and asks its peers for keys that it lacks.
 
-import { digestOf, newGeneration, trustedPem, withSuccessor } from '../../access/credentials/authority.ts';
-import { askCluster } from '../../access/credentials/join-client.ts';
-import type { JoinEnvironment } from '../../access/credentials/join-exchange.ts';
-import type { HostRecord } from '../../access/credentials/join-records.ts';
-import {
-  coreRecordKey,
-  hostRecordKey,
-  joinedEndpoints,
-  tokenRecordKey,
-} from '../../access/credentials/join-records.ts';
-import type { CoreAnswer, CoreRequest } from '../../access/credentials/join-routes.ts';
-import { JoinRefused, joinPaths } from '../../access/credentials/join-routes.ts';
-import type { JoinToken } from '../../access/credentials/join-token.ts';
-import { secretDigest, tokenIdOf } from '../../access/credentials/join-token.ts';
 import { peopleAccess } from '../../access/etcd-roles/people-roles.ts';
 import { combinedAccess, coreAccess, rootAccess } from '../../access/etcd-roles/wanted-access.ts';
 import { heard, learned, mustAskPeers, reconciled } from '../../access/identity/core-machine.ts';
@@ -23,6 +9,15 @@ import { KnownRecords } from '../../access/identity/known-records.ts';
 import type { UpkeepFacts, UpkeepStep } from '../../access/identity/upkeep.ts';
 import { leaderSteps, ownStep, publication } from '../../access/identity/upkeep.ts';
 import { clearHost } from '../../access/join/end-access.ts';
+import { digestOf, newGeneration, trustedPem, withSuccessor } from '../../access/trust/authority.ts';
+import { askCluster } from '../../access/trust/join-client.ts';
+import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
+import type { HostRecord } from '../../access/trust/join-records.ts';
+import { coreRecordKey, hostRecordKey, joinedEndpoints, tokenRecordKey } from '../../access/trust/join-records.ts';
+import type { CoreAnswer, CoreRequest } from '../../access/trust/join-routes.ts';
+import { JoinRefused, joinPaths } from '../../access/trust/join-routes.ts';
+import type { JoinToken } from '../../access/trust/join-token.ts';
+import { secretDigest, tokenIdOf } from '../../access/trust/join-token.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
 import { newSecret, randomMark } from '../../common/runtime/random.ts';

@@ -2,7 +2,7 @@
 // other core nodes just that, with a certificate of their CA. Every other request gets status 503.
 
 import { createServer } from 'node:https';
-import { joinPaths, type WaitingBody } from '../../access/credentials/join-routes.ts';
+import { joinPaths, type WaitingBody } from '../../access/trust/join-routes.ts';
 import { listenFailure } from '../../common/port/listener/listen-failure.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { protocolOptions } from '../../common/tls/protocol.ts';

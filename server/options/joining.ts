@@ -2,8 +2,8 @@
 // ordinary settings that they stand for. server/join does the work.
 
 import { isIP } from 'node:net';
-import { checkJoinValues, joinOptions } from '../../access/credentials/join-options.ts';
-import type { ClientFiles } from '../../access/credentials/machine-files.ts';
+import { checkJoinValues, joinOptions } from '../../access/trust/join-options.ts';
+import type { ClientFiles } from '../../access/trust/machine-files.ts';
 import { formatHostPort, parseHostPort } from '../../common/config/host-port.ts';
 import { defineOptions } from '../../common/config/option.ts';
 import { rowsIn } from '../../common/config/option-rows.ts';

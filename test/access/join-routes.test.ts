@@ -7,16 +7,11 @@ import type { IncomingMessage } from 'node:http';
 import { Agent, createServer, request } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
-import { newGeneration } from '../../access/credentials/authority.ts';
-import { askCluster } from '../../access/credentials/join-client.ts';
-import { exchange } from '../../access/credentials/join-exchange.ts';
-import {
-  type CoreAnswer,
-  type HostAnswer,
-  joinPaths,
-  type RightsAnswer,
-} from '../../access/credentials/join-routes.ts';
-import { type JoinToken, parseToken } from '../../access/credentials/join-token.ts';
+import { newGeneration } from '../../access/trust/authority.ts';
+import { askCluster } from '../../access/trust/join-client.ts';
+import { exchange } from '../../access/trust/join-exchange.ts';
+import { type CoreAnswer, type HostAnswer, joinPaths, type RightsAnswer } from '../../access/trust/join-routes.ts';
+import { type JoinToken, parseToken } from '../../access/trust/join-token.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';

@@ -5,9 +5,9 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { PassThrough } from 'node:stream';
 import type { ExecutionContext } from 'ava';
-import { exchange } from '../../access/credentials/join-exchange.ts';
-import { remoteAccess } from '../../access/credentials/remote-access.ts';
 import { fetchKeys } from '../../access/login/fetch-keys.ts';
+import { exchange } from '../../access/trust/join-exchange.ts';
+import { remoteAccess } from '../../access/trust/remote-access.ts';
 import { hostSettingsPath } from '../../cli/host-settings.ts';
 import { openLocalAgent } from '../../cli/local-agent.ts';
 import { runVerb } from '../../cli/main.ts';

@@ -4,7 +4,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { get, type IncomingMessage } from 'node:http';
 import test, { type ExecutionContext } from 'ava';
-import { joinPaths } from '../../access/credentials/join-routes.ts';
+import { joinPaths } from '../../access/trust/join-routes.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { MetricsRegistry } from '../../common/metrics/metrics.ts';

@@ -2,11 +2,11 @@
 // once in thousands of runs.
 
 import test from 'ava';
-import { hostRecordKey, tokenDigest, tokenRecordKey } from '../../../access/credentials/join-records.ts';
-import { type JoinToken, tokenIdOf } from '../../../access/credentials/join-token.ts';
 import { admitHost } from '../../../access/identity/admit-host.ts';
 import { isTokenUnheard } from '../../../access/identity/host-machine.ts';
 import { KnownRecords } from '../../../access/identity/known-records.ts';
+import { hostRecordKey, tokenDigest, tokenRecordKey } from '../../../access/trust/join-records.ts';
+import { type JoinToken, tokenIdOf } from '../../../access/trust/join-token.ts';
 import { KeyValue } from '../../../common/wire/api/generated/messages.ts';
 
 /** A cluster that has the tokens `web` and `db`, each for the service of that name. */

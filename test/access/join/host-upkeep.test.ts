@@ -1,8 +1,8 @@
 // When a running host renews its certificate while its cluster is busy.
 
 import test from 'ava';
-import { digestOf, firstAuthority, newGeneration } from '../../../access/credentials/authority.ts';
 import { HostUpkeep } from '../../../access/join/host-upkeep.ts';
+import { digestOf, firstAuthority, newGeneration } from '../../../access/trust/authority.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { sleep } from '../../../common/runtime/wait.ts';

@@ -3,12 +3,12 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import { type Authority, digestOf } from '../../../access/credentials/authority.ts';
-import { exchange } from '../../../access/credentials/join-exchange.ts';
-import type { MachineDisk } from '../../../access/credentials/machine-disk.ts';
-import { newKey, pemOf } from '../../../access/credentials/machine-files.ts';
 import { isDue } from '../../../access/identity/host-machine.ts';
 import { HostIdentity } from '../../../access/join/host-identity.ts';
+import { type Authority, digestOf } from '../../../access/trust/authority.ts';
+import { exchange } from '../../../access/trust/join-exchange.ts';
+import type { MachineDisk } from '../../../access/trust/machine-disk.ts';
+import { newKey, pemOf } from '../../../access/trust/machine-files.ts';
 import { clientOptions } from '../../../common/config/client-options.ts';
 import { defaultValues } from '../../../common/config/load-options.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';

@@ -2,7 +2,7 @@
 // API, but none of a host's keys: what a host reads, writes and watches comes from the recording.
 // A script is plain data, so that it can be sent to other processes.
 
-import { joinPaths } from '../../../access/credentials/join-routes.ts';
+import { joinPaths } from '../../../access/trust/join-routes.ts';
 import { isRead } from '../../../common/client/retry-policy.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import type { HeaderField } from '../../../common/wire/http2/header-field.ts';

@@ -2,9 +2,9 @@
 
 import test from 'ava';
 import { lastUseKey } from '../../../access/acl/acl-use.ts';
-import { exchange } from '../../../access/credentials/join-exchange.ts';
-import { hostRecordKey } from '../../../access/credentials/join-records.ts';
 import { HostIdentity, type JoinedHostOptions } from '../../../access/join/host-identity.ts';
+import { exchange } from '../../../access/trust/join-exchange.ts';
+import { hostRecordKey } from '../../../access/trust/join-records.ts';
 import { mayWrite } from '../../../common/client/may-write.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';

@@ -3,8 +3,8 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
-import { pemOf } from '../../../access/credentials/machine-files.ts';
-import { keyOfLink } from '../../../access/credentials/shared-key.ts';
+import { pemOf } from '../../../access/trust/machine-files.ts';
+import { keyOfLink } from '../../../access/trust/shared-key.ts';
 import { fetchText } from '../../../common/http/send-request.ts';
 import { pemTls } from '../../../common/tls/client-tls.ts';
 import { AlarmRequest, AlarmRequestAlarmAction, AlarmType } from '../../../common/wire/api/generated/messages.ts';

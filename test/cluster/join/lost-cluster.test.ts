@@ -2,7 +2,7 @@
 
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import test from 'ava';
-import { hasLimits } from '../../../access/credentials/authority.ts';
+import { hasLimits } from '../../../access/trust/authority.ts';
 import { always } from '../../../common/x509/issue-certificate.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
 import { coreNode, foundCluster, hostNode } from '../../harness/joined-cluster.ts';

@@ -2,7 +2,7 @@
 
 import { connect } from 'node:http2';
 import test from 'ava';
-import { remoteAccess } from '../../../access/credentials/remote-access.ts';
+import { remoteAccess } from '../../../access/trust/remote-access.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { fetchText } from '../../../common/http/send-request.ts';
 import { silentLogger } from '../../../common/log.ts';

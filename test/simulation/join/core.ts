@@ -1,11 +1,11 @@
 // A core node of the join simulator: the real node with the real duties of one that has joined. Only the order
 // of its start is written again here, without the ports of server/join/enter-cluster.ts.
 
-import { JoinRefused } from '../../../access/credentials/join-routes.ts';
-import type { JoinToken } from '../../../access/credentials/join-token.ts';
-import type { MachineEnvironment } from '../../../access/credentials/machine-files.ts';
-import { endpointsOf, endpointUrl, MachineFiles } from '../../../access/credentials/machine-files.ts';
 import type { CoreState } from '../../../access/identity/core-machine.ts';
+import { JoinRefused } from '../../../access/trust/join-routes.ts';
+import type { JoinToken } from '../../../access/trust/join-token.ts';
+import type { MachineEnvironment } from '../../../access/trust/machine-files.ts';
+import { endpointsOf, endpointUrl, MachineFiles } from '../../../access/trust/machine-files.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { RoleOver } from '../../../common/runtime/role.ts';

@@ -2,8 +2,8 @@
 // is in progress. The operator keeps to the manual only in this: it replaces one core node at a time.
 
 import { createPublicKey } from 'node:crypto';
-import { digestsIn, keyDigest } from '../../../access/credentials/authority.ts';
-import type { TokenRecord } from '../../../access/credentials/join-records.ts';
+import { digestsIn, keyDigest } from '../../../access/trust/authority.ts';
+import type { TokenRecord } from '../../../access/trust/join-records.ts';
 import type { Random } from '../../../common/runtime/random.ts';
 import { always } from '../../../common/x509/issue-certificate.ts';
 import { rotationKey } from '../../../registry/model/key-kinds.ts';

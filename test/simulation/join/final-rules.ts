@@ -1,13 +1,13 @@
 // The rules that must hold once the faults have ended. Each function returns what is still wrong. excuses.ts
 // lists their exceptions.
 
-import type { TokenRecord } from '../../../access/credentials/join-records.ts';
-import { parseJoinRecord, removalKey, tokenRecordKey } from '../../../access/credentials/join-records.ts';
-import { endpointsOf } from '../../../access/credentials/machine-files.ts';
 import { agentUser } from '../../../access/etcd-roles/wanted-access.ts';
 import type { HostState } from '../../../access/identity/host-machine.ts';
 import type { KnownRecords } from '../../../access/identity/known-records.ts';
 import { rotationReport } from '../../../access/identity/rotation-report.ts';
+import type { TokenRecord } from '../../../access/trust/join-records.ts';
+import { parseJoinRecord, removalKey, tokenRecordKey } from '../../../access/trust/join-records.ts';
+import { endpointsOf } from '../../../access/trust/machine-files.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { objectIn } from '../../../common/runtime/json-in.ts';

@@ -4,7 +4,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import test from 'ava';
-import { newGeneration } from '../../../access/credentials/authority.ts';
+import { newGeneration } from '../../../access/trust/authority.ts';
 import type { Random } from '../../../common/runtime/random.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { pemTls } from '../../../common/tls/client-tls.ts';

@@ -2,7 +2,7 @@
 // handshake.test.ts compares it with real handshakes, so it cannot excuse anything.
 
 import { X509Certificate } from 'node:crypto';
-import { keyDigest } from '../../../access/credentials/authority.ts';
+import { keyDigest } from '../../../access/trust/authority.ts';
 import { isIssuedTo } from '../../../common/tls/certificate-rules.ts';
 import { validityOf } from '../../../common/tls/validity.ts';
 import { extensionsOf, oid } from '../../../common/x509/certificate-fields.ts';

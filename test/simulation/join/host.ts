@@ -1,13 +1,13 @@
 // A host of the join simulator: the real identity, upkeep and rights of a joined host, below a small agent that
 // keeps a node record and one instance of each service under a lease.
 
-import { joinedEndpoints } from '../../../access/credentials/join-records.ts';
-import { formatToken } from '../../../access/credentials/join-token.ts';
-import type { MachineEnvironment } from '../../../access/credentials/machine-files.ts';
-import { endpointsOf, endpointUrl } from '../../../access/credentials/machine-files.ts';
 import type { JoinedHostOptions } from '../../../access/join/host-identity.ts';
 import type { FollowedClient } from '../../../access/join/host-upkeep.ts';
 import { JoinedHost } from '../../../access/join/joined-host.ts';
+import { joinedEndpoints } from '../../../access/trust/join-records.ts';
+import { formatToken } from '../../../access/trust/join-token.ts';
+import type { MachineEnvironment } from '../../../access/trust/machine-files.ts';
+import { endpointsOf, endpointUrl } from '../../../access/trust/machine-files.ts';
 import { isDenied } from '../../../common/client/is-denied.ts';
 import { mayWrite } from '../../../common/client/may-write.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';

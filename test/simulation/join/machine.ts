@@ -2,10 +2,10 @@
 // other, which may die between any two of its writes.
 
 import { createPublicKey } from 'node:crypto';
-import { keyDigest } from '../../../access/credentials/authority.ts';
-import type { Exchange, Reply } from '../../../access/credentials/join-exchange.ts';
-import type { MachineDisk } from '../../../access/credentials/machine-disk.ts';
-import type { MachineEnvironment } from '../../../access/credentials/machine-files.ts';
+import { keyDigest } from '../../../access/trust/authority.ts';
+import type { Exchange, Reply } from '../../../access/trust/join-exchange.ts';
+import type { MachineDisk } from '../../../access/trust/machine-disk.ts';
+import type { MachineEnvironment } from '../../../access/trust/machine-files.ts';
 import { HttpTimeout } from '../../../common/http/http-error.ts';
 import type { Timer } from '../../../common/runtime/clock.ts';
 import type { Random } from '../../../common/runtime/random.ts';

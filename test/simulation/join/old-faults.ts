@@ -25,34 +25,34 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
   'ca-keeps-its-dates': {
     rule: /rule 1/,
     seed: 10,
-    edits: [['access/credentials/authority', 'startMs > always.fromMs || endMs < always.toMs || ', '']],
+    edits: [['access/trust/authority', 'startMs > always.fromMs || endMs < always.toMs || ', '']],
   },
   'ca-keeps-its-path-length': {
     rule: /rule 1/,
     seed: 8,
     edits: [
-      ['access/credentials/authority', ' || limitsPaths(parsed)', ''],
-      ['access/credentials/join-client', 'isUnverified(error) ?', 'false ?'],
-      ['access/credentials/authority', 'lineage.slice(0, start + 1)', 'lineage.slice(start, start + 1)'],
+      ['access/trust/authority', ' || limitsPaths(parsed)', ''],
+      ['access/trust/join-client', 'isUnverified(error) ?', 'false ?'],
+      ['access/trust/authority', 'lineage.slice(0, start + 1)', 'lineage.slice(start, start + 1)'],
       ['test/simulation/join/faults', 'signerKey === undefined', 'true'],
     ],
   },
   'host-trusts-only-its-copy': {
     rule: /rule 1/,
     seed: 18,
-    edits: [['access/credentials/join-client', 'isUnverified(error) ?', 'false ?']],
+    edits: [['access/trust/join-client', 'isUnverified(error) ?', 'false ?']],
   },
   'unsaved-certificate-is-dropped': {
     rule: /rule [15]/,
     seed: 13,
     edits: [
       [
-        'access/credentials/machine-files',
+        'access/trust/machine-files',
         'this.#disk.use(files);',
         "if (this.#kind === 'core' || this.#saved.size === 0) this.#disk.use(files);",
       ],
       [
-        'access/credentials/machine-files',
+        'access/trust/machine-files',
         'this.#saved.set(path, text);',
         'this.#saved.set(path, text), this.#disk.use(this.#wanted);',
       ],
@@ -125,7 +125,7 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
   'raw-service-names': {
     rule: /rule 4: .* has billing-/,
     seed: 3,
-    edits: [['registry/model/join-records', 'label = labelOfService(service)', 'label = service']],
+    edits: [['access/trust/join-records', 'label = labelOfService(service)', 'label = service']],
   },
   'known-key-skips-the-token': {
     rule: /rule 4: the token/,

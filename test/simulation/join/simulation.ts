@@ -1,7 +1,7 @@
 // One run of the join simulator: a cluster is founded and joined, suffers faults while its operator works, and
 // is then healed in three stages. After each, the rules of server/join/DESIGN.md must hold within a time.
 
-import { newGeneration } from '../../../access/credentials/authority.ts';
+import { newGeneration } from '../../../access/trust/authority.ts';
 import type { Random } from '../../../common/runtime/random.ts';
 import { randomMark, seededRandom } from '../../../common/runtime/random.ts';
 import { always } from '../../../common/x509/issue-certificate.ts';

@@ -1,22 +1,17 @@
 // One cluster of the join simulator: its machines, and the commands of its operator, which use the code of the
 // real commands. A command may be interrupted after any write, and is then repeated.
 
-import { digestOf, lineageIn } from '../../../access/credentials/authority.ts';
-import type { HostRights, TokenRecord } from '../../../access/credentials/join-records.ts';
-import {
-  hostRecordKey,
-  joinedEndpoints,
-  tokenDigest,
-  tokenRecordKey,
-} from '../../../access/credentials/join-records.ts';
-import type { JoinToken } from '../../../access/credentials/join-token.ts';
-import { tokenIdOf } from '../../../access/credentials/join-token.ts';
 import { joinedHostAccess, rootName } from '../../../access/etcd-roles/wanted-access.ts';
 import type { KnownRecords } from '../../../access/identity/known-records.ts';
 import { addLink } from '../../../access/join/add-link.ts';
 import { forgetHosts, revokeToken } from '../../../access/join/end-access.ts';
 import { JoinStore } from '../../../access/join/join-store.ts';
 import { noteGrant } from '../../../access/join/note-grant.ts';
+import { digestOf, lineageIn } from '../../../access/trust/authority.ts';
+import type { HostRights, TokenRecord } from '../../../access/trust/join-records.ts';
+import { hostRecordKey, joinedEndpoints, tokenDigest, tokenRecordKey } from '../../../access/trust/join-records.ts';
+import type { JoinToken } from '../../../access/trust/join-token.ts';
+import { tokenIdOf } from '../../../access/trust/join-token.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { silentLogger } from '../../../common/log.ts';

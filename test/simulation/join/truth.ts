@@ -1,17 +1,17 @@
 // What has really happened in a cluster, from the events of its store, and the rules that must hold at each of
 // them. It uses none of the product's decisions. final-rules.ts has those that must hold after the faults.
 
-import type { Authority } from '../../../access/credentials/authority.ts';
-import { digestOf } from '../../../access/credentials/authority.ts';
-import type { CoreRecord, HostRecord, RemovalRecord, TokenRecord } from '../../../access/credentials/join-records.ts';
+import { rootName } from '../../../access/etcd-roles/wanted-access.ts';
+import type { Authority } from '../../../access/trust/authority.ts';
+import { digestOf } from '../../../access/trust/authority.ts';
+import type { CoreRecord, HostRecord, RemovalRecord, TokenRecord } from '../../../access/trust/join-records.ts';
 import {
   coreRecordKey,
   hostRecordKey,
   parseJoinRecord,
   removalKey,
   tokenRecordKey,
-} from '../../../access/credentials/join-records.ts';
-import { rootName } from '../../../access/etcd-roles/wanted-access.ts';
+} from '../../../access/trust/join-records.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';

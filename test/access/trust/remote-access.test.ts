@@ -1,5 +1,5 @@
 import test from 'ava';
-import { remoteAccess } from '../../../access/credentials/remote-access.ts';
+import { remoteAccess } from '../../../access/trust/remote-access.ts';
 
 function access(urls: string[], file?: string) {
   const readFile = (path: string): string => {

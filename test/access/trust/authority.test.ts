@@ -13,7 +13,7 @@ import {
   provedBy,
   signerOf,
   unlimited,
-} from '../../../access/credentials/authority.ts';
+} from '../../../access/trust/authority.ts';
 import { always, issueCertificate } from '../../../common/x509/issue-certificate.ts';
 import { withLimits } from '../../harness/limited-authority.ts';
 

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import test from 'ava';
-import { readJoinToken } from '../../../access/credentials/join-options.ts';
-import { allowsService } from '../../../access/credentials/join-records.ts';
-import { formatToken, type JoinToken, parseToken, withoutJoinTokens } from '../../../access/credentials/join-token.ts';
+import { readJoinToken } from '../../../access/trust/join-options.ts';
+import { allowsService } from '../../../access/trust/join-records.ts';
+import { formatToken, type JoinToken, parseToken, withoutJoinTokens } from '../../../access/trust/join-token.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
 
