@@ -238,7 +238,7 @@ test('a core node whose route has another source probes from the address that gu
   await apply({ ...planOf({ ports: [5432, 5433] }), probers: ['10.1.0.130'] });
   const from = (path) => `from '${new URL(`../../${path}.js`, import.meta.url)}';`;
   const program = `import { probePort, reachOf } ${from('registry/keeper/tcp-reach')}
-    import { asCoreNode } ${from('server/join/core-probe')} import { leftPortReach } ${from('server/join/left-port-probe')}
+    import { asCoreNode } ${from('server/join/core-probe')} import { leftPortReach } ${from('network/intentions/left-port-probe')}
     import { hostNetwork as network } ${from('common/host/host-network')} import { realClock as clock } ${from('common/runtime/real-clock')}
     const ask = (probe, own, port) => asCoreNode(probe, { clock, network, advertisedUrl: 'https://10.1.0.' + own })('${db.host}', port);
     const all = [ask(probePort, 130, 5432), ask(probePort, 130, 5433), ask(probePort, 99, 5432), ask(leftPortReach, 130, 5433)];

@@ -442,7 +442,7 @@ test('a gRPC service that speaks only HTTP/2 gets plain requests too', async (t)
   await world.rollcall('service', 'rules', 'set', 'rpc', '--response-timeout=1s');
   t.regex(await ask('virtual', '--request-target /slow'), /^rollcall: .*no response within 1s.*\n 504$/);
   await server.end('SIGKILL');
-  t.is(await ask('virtual', '-G -d token=secret'), ' 502');
+  t.regex(await ask('virtual', '-G -d token=secret'), /^rollcall: cannot reach any instance of rpc: .*\n 502$/);
   await world.host.process.waitFor('"path":"/slow","status":504');
   await world.host.process.waitFor('"path":"/?token=***","status":502');
 
