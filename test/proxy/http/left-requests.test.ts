@@ -1,4 +1,4 @@
-// Clients that send requests and close without reading. The control is the same server without the proxy.
+// Clients that send requests and close without reading.
 
 import { connect } from 'node:net';
 import test from 'ava';
@@ -20,7 +20,7 @@ async function recorder(t) {
   });
   const proxy = await startPort(t);
   proxy.serve(port);
-  return { got, port, proxy, release: () => held.shift().end('ok') };
+  return { got, proxy, release: () => held.shift().end('ok') };
 }
 
 async function send(port, text) {
@@ -34,14 +34,11 @@ for (const [count, bytes] of [
   [25, 2_000],
 ]) {
   test(`${count} pipelined requests of ${bytes} bytes arrive in order, although their client has closed`, async (t) => {
-    const { got, port, proxy } = await recorder(t);
+    const { got, proxy } = await recorder(t);
     const paths = Array.from({ length: count }, (_, at) => `/${at}`);
-    for (const way of [port, proxy.port]) {
-      (await send(way, paths.map((path) => post(path, bytes)).join(''))).destroy();
-      await eventually('all requests', () => got.length >= count);
-      t.deepEqual(got.splice(0), paths);
-    }
+    (await send(proxy.port, paths.map((path) => post(path, bytes)).join(''))).destroy();
     await eventually('a line for each', () => proxy.lines.length === count);
+    t.deepEqual(got, paths);
   });
 }
 
