@@ -28,7 +28,7 @@ export interface PlanEnvironment extends BootstrapEnvironment {
   readonly connect: (endpoints: readonly string[]) => { readonly service: Service; close(): Promise<void> };
   /** HTTP through --discovery-proxy; an empty string for a direct connection. */
   readonly httpThrough: (proxy: string) => HttpExchange;
-  /** --discovery-request-timeout. */
+  /** --discovery-request-timeout, which applies to the v3 protocol. */
   readonly discoveryRequestTimeoutMs?: number;
   /** How long --discovery-srv retries. */
   readonly srvSearchMs?: number;
@@ -61,7 +61,7 @@ export async function planBootstrap(
     case 'v3-discovery': {
       const id = memberId(local.advertisePeerUrls, config.clusterToken).toString(16);
       const self = new Map([[local.name, [...local.advertisePeerUrls].sort()]]);
-      const outcome = await discoverThrough(source, { id, self }, environment, environment.discoveryRequestTimeoutMs);
+      const outcome = await discoverThrough(source, { id, self }, environment);
       return planDiscovered(config, local, outcome, environment);
     }
     default:
@@ -123,18 +123,18 @@ async function planFounding(
   };
 }
 
-/** `own`: registers this node, if it is to be a member. `requestTimeoutMs` applies to the v3 protocol. */
+/** `own`: registers this node, if it is to be a member. */
 export async function discoverThrough(
   source: BootstrapConfig['source'] & { readonly kind: 'v2-discovery' | 'v3-discovery' },
   own: OwnRegistration | undefined,
   environment: PlanEnvironment,
-  requestTimeoutMs?: number,
 ): Promise<DiscoveryOutcome> {
   if (source.kind === 'v2-discovery') {
     return discoverByV2({ url: source.url, http: environment.httpThrough(source.proxy) }, own, environment);
   }
   const { token, endpoints } = source;
   const { service, close } = environment.connect(endpoints);
+  const requestTimeoutMs = environment.discoveryRequestTimeoutMs;
   try {
     return await discoverByV3({ service, endpoints: endpoints.join(','), token, requestTimeoutMs }, own, environment);
   } finally {

@@ -3,6 +3,7 @@ import { type BootstrapValues, bootstrapConfig } from '../../../server/bootstrap
 import { type PlanEnvironment, planBootstrap } from '../../../server/bootstrap/plan-bootstrap.ts';
 import type { BootstrapPlan } from '../../../server/bootstrap/planned-members.ts';
 import { membersJson } from '../../../server/peer/peer-port.ts';
+import { findPeers } from '../../../server/proxy-mode/find-peers.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { v2OverModel } from './v2-over-model.ts';
 import { noBootstrap, record, refusal, World } from './world.ts';
@@ -160,3 +161,19 @@ for (const protocol of ['v2', 'v3'] as const) {
     t.regex(await refusal(() => join(1)), refused);
   });
 }
+
+test('a node that only looks for the members uses --discovery-request-timeout too', async (t) => {
+  const [world, model, timeouts] = [new World(), new ModelEtcd(), new Set()];
+  await model.put('/_etcd/registry/abc/_config/size', '1');
+  await model.put('/_etcd/registry/abc/members/11', 'infra1=http://10.0.0.1:2380');
+  const range = (request, call) => {
+    timeouts.add(call.timeoutMs);
+    return model.service.range(request, call);
+  };
+  const connect = () => ({ service: { ...model.service, range }, close: async () => {} });
+  const { clock, log, random } = world;
+  const source = { kind: 'v3-discovery', token: 'abc', endpoints: ['http://10.0.0.9:2379'] };
+  const peers = await findPeers(source, { clock, log, random, connect, discoveryRequestTimeoutMs: 1_234 });
+  t.deepEqual(peers, ['http://10.0.0.1:2380']);
+  t.deepEqual([...timeouts], [1_234]);
+});
