@@ -6,12 +6,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { seededRandom } from '../../common/runtime/random.ts';
+import { ecKey, nowSeconds, pemOf, rsaKey, sign, startIssuer, variable } from '../access/login/issuer.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { Kubernetes, missingKubernetes } from '../harness/kubernetes.ts';
 import { send, startRealConsul } from '../harness/real-consul.ts';
 import { execute, memoryDirectory, rollcallBin, type Scope, serverArgs, startRollcall } from '../harness/rollcall.ts';
 import { testUnless, withTools } from '../harness/tools.ts';
-import { ecKey, nowSeconds, pemOf, rsaKey, sign, startIssuer, variable } from '../registry/login/issuer.ts';
 import { comesTo, startBridgedSite } from '../sync/consul/bridged-site.ts';
 
 const recording = join(import.meta.dirname, '../../../test/compat/consul-logins.json');

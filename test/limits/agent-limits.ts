@@ -29,9 +29,9 @@ import { registryDefaults } from '../../registry/catalog/registry-options.ts';
 import { nodeSessionsPrefix } from '../../registry/model/kv-layout.ts';
 import { formatQuery, readPreparedQuery } from '../../registry/model/prepared-query.ts';
 import { ProblemList } from '../../registry/model/problem-list.ts';
+import { ecKey, pemOf, sign } from '../access/login/issuer.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
-import { ecKey, pemOf, sign } from '../registry/login/issuer.ts';
 import { never, type SharedLimit, served, silentServer, type Who } from './shared-limit.ts';
 
 /** That of a program on loopback. */

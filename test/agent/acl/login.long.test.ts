@@ -3,10 +3,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { ecKey, nowSeconds, sign, startIssuer, variable } from '../../access/login/issuer.ts';
 import { foundCluster, hostNode, type Machine } from '../../harness/joined-cluster.ts';
 import { send } from '../../harness/real-consul.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
-import { ecKey, nowSeconds, sign, startIssuer, variable } from '../../registry/login/issuer.ts';
 import { comesTo } from '../../sync/consul/bridged-site.ts';
 
 const key = ecKey();

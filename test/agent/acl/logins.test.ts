@@ -13,11 +13,11 @@ import { seededRandom } from '../../../common/runtime/random.ts';
 import { realDisk } from '../../../common/runtime/real-disk.ts';
 import { ProblemList } from '../../../registry/model/problem-list.ts';
 import { modeRow, tokenRow } from '../../access/acl/records.ts';
+import { pemOf, rsaKey, sign } from '../../access/login/issuer.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { noNetwork } from '../../harness/no-network.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
-import { pemOf, rsaKey, sign } from '../../registry/login/issuer.ts';
 import { DistantCluster } from '../publish/distant-cluster.ts';
 
 test('a full disk refuses a login, and is a problem of the host until a login is saved', async (t) => {

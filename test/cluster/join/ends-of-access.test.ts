@@ -17,11 +17,11 @@ import {
   joinPrefix,
   signInsPrefix,
 } from '../../../registry/model/key-kinds.ts';
+import * as issuer from '../../access/login/issuer.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { call, coreNode, foundCluster, hostNode, type Machine } from '../../harness/joined-cluster.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
-import * as issuer from '../../registry/login/issuer.ts';
 
 function post(core: Machine, path: string, body: object, { pems = {}, headers = {} } = {}) {
   const tls = pemTls({ ca: core.file('tls/ca.pem'), ...pems });
