@@ -21,7 +21,19 @@ export interface CallerSetting {
   readonly address?: string;
 }
 
-/** A running container that has a network of its own. */
+/** A way to a service of this machine that no guard closes. */
+export interface Gap {
+  /** A DNS label. */
+  readonly service: string;
+  /** One sentence with the cause and the remedy. */
+  readonly text: string;
+  /** The instance that does not count as guarded, as it is registered. An empty host stands for that of the machine. */
+  readonly instance?: { readonly host: string; readonly port: number };
+  /** The gap does not count while this service has an intention. */
+  readonly unless?: string;
+}
+
+/** A container that has processes, and a network of its own. */
 export interface GuardedContainer {
   readonly addresses: readonly string[];
   /** Other machines see these addresses, instead of that of the host. */
@@ -30,6 +42,7 @@ export interface GuardedContainer {
   readonly callers: readonly string[];
   /** The ports that lead to its services, besides the registered ones. */
   readonly offers: readonly Offer[];
+  readonly gaps?: readonly Gap[];
 }
 
 /** Throws a UsageError. */

@@ -1,7 +1,6 @@
 // What hosts store for intentions: the callers that they have, the places that they guard, and their
 // reports. Services and callers are DNS labels here. A value that cannot be read admits nobody. Pure.
 
-import { isIPv4 } from 'node:net';
 import { canonicalAddress } from '../../common/host/network.ts';
 import { isWholeIn } from '../../common/runtime/parsed-values.ts';
 import { defaultPrefix, guardCallersPrefix, guardPlacesPrefix } from './key-kinds.ts';
@@ -9,6 +8,8 @@ import { countOf, type Fields, fieldsOf, listOf, parseFields, textOf } from './s
 
 /** The segment size that the SYN of a probe announces. No link has it, and firewalls take only smaller ones for attacks. */
 export const probeSegmentBytes = 537;
+/** The segment size of a probe that tests a guard. The guard judges it as any caller, also if it comes from a core node. */
+export const testSegmentBytes = 538;
 
 export interface Place {
   readonly address: string;
@@ -17,7 +18,7 @@ export interface Place {
 
 /** One caller on one machine. */
 export interface CallerRecord {
-  /** The IPv4 addresses from which it calls. */
+  /** The addresses from which it calls. */
   readonly addresses: readonly string[];
   /** Every program of the machine is this caller. */
   readonly isWhole: boolean;
@@ -74,6 +75,10 @@ export interface Confirmation {
   readonly callersCount?: number;
   /** Why ports of its instances are not guarded, one sentence each. */
   readonly gaps: readonly string[];
+  /** The registered places that have a gap, as `HOST PORT`. Their instances may report a guard nevertheless. */
+  readonly exposed?: readonly string[];
+  /** Why the host does not confirm a later revision. */
+  readonly obstacle?: string | undefined;
 }
 
 /** `away`: the guard does not answer, and the kernel keeps its last plan. `open`: after `rollcall guard open`. */
@@ -118,7 +123,7 @@ export function isAdmittedAt({ filters, isWhole }: CallerRecord, service: string
 export function parseCallerRecord(value: Buffer | string): CallerRecord {
   const { addresses, filters, isWhole } = parseFields(value);
   return {
-    addresses: textsOf(addresses).filter((address) => isIPv4(address)),
+    addresses: textsOf(addresses).filter((address) => canonicalAddress(address) === address),
     isWhole: isWhole === true,
     filters: rowsOf(filters).map(({ revision, service }) => ({
       service: textOf(service),
@@ -138,13 +143,17 @@ export function parseGuardReport(value: Buffer | string | undefined): GuardRepor
       users: listOf(users, listMax).map(countOf),
       containers: textsOf(containers),
     })),
-    confirmed: rowsOf(confirmed).map(({ callersCount, callersRevision, gaps, revision, service }) => ({
-      service: textOf(service),
-      revision: countOf(revision),
-      callersRevision: countOf(callersRevision),
-      callersCount: countOf(callersCount),
-      gaps: textsOf(gaps),
-    })),
+    confirmed: rowsOf(confirmed).map(
+      ({ callersCount, callersRevision, exposed, gaps, obstacle, revision, service }) => ({
+        service: textOf(service),
+        revision: countOf(revision),
+        callersRevision: countOf(callersRevision),
+        callersCount: countOf(callersCount),
+        gaps: textsOf(gaps),
+        exposed: textsOf(exposed),
+        obstacle: textOf(obstacle) || undefined,
+      }),
+    ),
     seen: rowsOf(seen).map(sightingOf),
     owns: textsOf(owns),
   };

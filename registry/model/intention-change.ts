@@ -24,3 +24,11 @@ export function intentionChangeText({ after, before }: IntentionChange): string 
     ...was.filter((entry) => !is.includes(entry)).map((entry) => `revoked ${entry}`),
   ].join(', ');
 }
+
+/** `mode log (was enforce)`, `allowed billing` or `removed`; empty unless the change admits somebody who was refused. */
+export function weakeningText({ after, before }: IntentionChange): string {
+  if (before?.mode !== 'enforce') return '';
+  if (after?.mode !== 'enforce') return after === undefined ? 'removed' : `mode ${after.mode} (was enforce)`;
+  const added = entriesOf(after).filter((entry) => !entriesOf(before).includes(entry));
+  return added.map((entry) => `allowed ${entry}`).join(', ');
+}
