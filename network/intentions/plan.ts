@@ -13,6 +13,9 @@ export const defaultGuardSocket = '/run/rollcall-guard/guard.sock';
 export const openMark = 'open';
 export const sshPort = 22;
 export const userIdMax = 2 ** 32 - 2;
+/** Completes "the guard" or "its guard". */
+export const cannotClose =
+  'cannot close a denied connection, because the kernel lacks CONFIG_INET_DIAG_DESTROY; it ends at its next packet';
 export const messageBytesMax = 16 * 1024 * 1024;
 
 export interface Door {
@@ -30,6 +33,18 @@ export interface Door {
   readonly kept: readonly string[];
   /** The users of this machine whose packets pass. Undefined admits all. */
   readonly users: readonly number[] | undefined;
+  /** For the doors of this machine. A plan of 0.5.0 lacks it, and is judged only before NAT. */
+  readonly detour?: Detour;
+}
+
+/** What a door does with a packet that NAT has led to it. */
+export interface Detour {
+  /** The doors of one service share it. A packet that has passed one of them is not judged again. */
+  readonly token: number;
+  /** They filter only the places of the service, so they are refused on any other way, whatever `sources` has. */
+  readonly machines: readonly string[];
+  /** They are reported under this number. */
+  readonly id: number;
 }
 
 export interface Plan {
@@ -59,6 +74,13 @@ export interface Knock {
   readonly ageMs: number;
 }
 
+/** A port of this machine that has no door, and to which NAT leads packets that have passed one. */
+export interface Lead {
+  /** The id of the door's `detour`. */
+  readonly door: number;
+  readonly port: number;
+}
+
 export interface GuardStatus {
   /** The digest of the plan that the kernel has, or would have if the machine were not open. Empty if it has none. */
   readonly digest: string;
@@ -66,8 +88,12 @@ export interface GuardStatus {
   readonly sshPorts: readonly number[];
   /** The `filtersOf` that plan. */
   readonly filters?: readonly number[];
-  /** Why the latest plan is not applied, not saved, or has left denied connections open. */
+  /** Why the latest plan is not applied or not saved. */
   readonly problem?: string | undefined;
+  /** The ids of the doors that deny a connection which the kernel cannot close. A guard of 0.5.0 lacks this field. */
+  readonly unclosed?: readonly number[];
+  /** Those of the last hour. */
+  readonly leads?: readonly Lead[];
   /** What it cannot do on this machine. Unlike a problem, that does not keep the host from confirming intentions. */
   readonly limitation?: string | undefined;
   /** Those since the last status, and perhaps earlier ones. */
@@ -111,8 +137,10 @@ const areNetworks = listOf(
   (value) => typeof value === 'string' && (isIPv4(value) || parseNetwork(value)?.text === value),
 );
 const arePlaces = listOf(recordOf<Place>({ address: isAddress, port: isPort }));
+const isId: Test = (value) => isWholeIn(value, 0, 2 ** 32 - 1);
+const isDetour = recordOf<Detour>({ token: (value) => value !== 0 && isId(value), machines: areNetworks, id: isId });
 const isDoor = recordOf<Door>({
-  id: (value) => isWholeIn(value, 0, 2 ** 32 - 1),
+  id: isId,
   isEnforced: isFlag,
   isRemote: isFlag,
   places: arePlaces,
@@ -120,6 +148,7 @@ const isDoor = recordOf<Door>({
   sources: areNetworks,
   kept: areNetworks,
   users: (value) => value === undefined || areUsers(value),
+  detour: (value) => value === undefined || isDetour(value),
 });
 const isPlan = recordOf<Plan>({
   doors: listOf(isDoor),

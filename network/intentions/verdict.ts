@@ -46,11 +46,19 @@ export class Verdicts {
     return this.#sources.get(door)!(sender);
   }
 
-  /** The door that keeps the sender from this place, or would if it were enforced. */
-  refusal(sender: Sender, place: Place): Door | undefined {
-    const door = this.doorAt(place);
-    const isTrusted = typeof sender === 'number' && this.#plan.trusted.includes(sender);
-    return door === undefined || isTrusted || this.admits(door, sender) ? undefined : door;
+  /** The door that keeps the sender out, or would if it were enforced. NAT leads from `dialed` to `reached`. */
+  refusal(sender: Sender, dialed: Place, reached = dialed): Door | undefined {
+    if (typeof sender === 'number' && this.#plan.trusted.includes(sender)) return undefined;
+    const first = this.doorAt(dialed);
+    const before = first && !this.admits(first, sender) ? first : undefined;
+    if (reached === dialed || before?.isEnforced) return before;
+    const door = this.doorAt(reached);
+    if (door === undefined) return before;
+    if (typeof sender === 'string' && !door.isRemote) {
+      if (door.detour === undefined || door.detour.token === first?.detour?.token) return before;
+      if (door.detour.machines.includes(sender)) return { ...door, id: door.detour.id };
+    }
+    return this.admits(door, sender) ? before : door;
   }
 }
 

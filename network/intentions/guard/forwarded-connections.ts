@@ -1,5 +1,5 @@
-// Adapter: ends the denied connections of containers, whose sockets `ss` cannot reach without the rights
-// of root. An end that gets a SYN from its peer answers with an ACK (RFC 5961 section 4). The rules answer that
+// Adapter: reads where NAT has led the open connections, and ends the denied ones of containers, whose sockets `ss` cannot
+// reach without the rights of root. An end that gets a SYN from its peer answers with an ACK (RFC 5961 section 4). The rules answer that
 // of the client with a reset, and the client then resets the server. A connection that the rules admit would survive.
 
 import { existsSync } from 'node:fs';
@@ -13,47 +13,64 @@ import { codeOf } from '../../../common/runtime/error-text.ts';
 import type { Place } from '../../../registry/model/guard-records.ts';
 import { loadScript } from '../../nft/nft.ts';
 import { deleteTable } from '../../nft/script.ts';
-import type { Door, Plan } from '../plan.ts';
+import { type Door, type Plan, placeText } from '../plan.ts';
 import { ownAddressTest, Verdicts } from '../verdict.ts';
 
 const trackedFile = '/proc/self/net/nf_conntrack';
 const table = 'inet rollcall_reset';
 /** Further connections end at their next packet, or at the next call. */
 const connectionsMax = 2_000;
+/** Further connections that NAT leads to or from a socket of this machine are judged as if it did not. */
+const translatedMax = 100_000;
 const synsPerRound = 500;
 /** Linux gives outgoing connections no port from here on. */
 const firstPort = 61_000;
 
 /** One end, and the address and port under which it knows the other. */
-interface End {
+export interface End {
   readonly place: Place;
   readonly peer: Place;
 }
 
-export interface Forwarded {
-  readonly door: Door;
-  readonly sender: string;
+export interface Tracked {
   readonly client: End;
   readonly server: End;
 }
 
-/** Those that the plan does not admit. NAT tracks them, whatever our rules do. Undefined if nothing can list them. */
-export async function findForwarded(plan: Plan): Promise<Forwarded[] | undefined> {
+export interface Forwarded extends Tracked {
+  readonly door: Door;
+  readonly sender: string;
+}
+
+interface TrackedConnections {
+  /** Those that the plan does not admit. */
+  readonly forwarded: Forwarded[];
+  /** Those with a socket on this machine that NAT has led from or to a guarded port. */
+  readonly translated: Tracked[];
+}
+
+/** NAT tracks its connections, whatever our rules do. Undefined if the machine forwards, and nothing can list them. */
+export async function readTracked(plan: Plan): Promise<TrackedConnections | undefined> {
   const lines = plan.doors.length === 0 ? [] : await trackedLines();
   if (lines === undefined) return undefined;
   const addresses = hostNetwork.addresses();
   const [verdicts, isOwn] = [new Verdicts(plan, addresses), ownAddressTest(addresses)];
-  const found: Forwarded[] = [];
+  const { forwarded, translated }: TrackedConnections = { forwarded: [], translated: [] };
   for await (const line of lines) {
-    if (!line.includes(' ESTABLISHED ') || !verdicts.hasPort(Number(/ dport=(\d+)/.exec(line)?.[1]))) continue;
+    const [, dialedPort, reachedPort] = / ESTABLISHED .*? dport=(\d+).*? sport=(\d+)/.exec(line) ?? [];
+    if (!verdicts.hasPort(Number(dialedPort)) && !verdicts.hasPort(Number(reachedPort))) continue;
     const [client, server] = endsOf(line);
-    if (client === undefined || server === undefined || isOwn(client.place.address) || isOwn(server.place.address))
+    if (client === undefined || server === undefined) continue;
+    if (isOwn(client.place.address) || isOwn(server.place.address)) {
+      const isTranslated = placeText(client.peer) !== placeText(server.place);
+      if (isTranslated && translated.length < translatedMax) translated.push({ client, server });
       continue;
-    const door = verdicts.refusal(client.place.address, client.peer);
-    if (door !== undefined && found.length < connectionsMax)
-      found.push({ door, sender: client.place.address, client, server });
+    }
+    const door = verdicts.refusal(client.place.address, client.peer, server.place);
+    if (door !== undefined && forwarded.length < connectionsMax)
+      forwarded.push({ door, sender: client.place.address, client, server });
   }
-  return found;
+  return { forwarded, translated };
 }
 
 export async function resetForwarded(connections: readonly Forwarded[]): Promise<void> {
@@ -85,11 +102,11 @@ async function provoke(all: readonly End[]): Promise<void> {
 
 /** Some kernels lack the file, and then need the program `conntrack`. */
 async function trackedLines(): Promise<AsyncIterable<string> | readonly string[] | undefined> {
-  if ((await readFile('/proc/sys/net/ipv4/ip_forward', 'latin1')).startsWith('0')) return [];
   if (existsSync(trackedFile)) return (await open(trackedFile)).readLines();
+  const forwards = !(await readFile('/proc/sys/net/ipv4/ip_forward', 'latin1')).startsWith('0');
   return runTool({ argv: ['conntrack', '--dump', '--proto', 'tcp', '--state', 'ESTABLISHED'] }).then(
     (output) => output.split('\n'),
-    (error: unknown) => (codeOf(error) === 'ENOENT' ? undefined : Promise.reject(error)),
+    (error: unknown) => (!forwards ? [] : codeOf(error) === 'ENOENT' ? undefined : Promise.reject(error)),
   );
 }
 

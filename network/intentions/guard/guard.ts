@@ -4,14 +4,25 @@
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { Task, type TaskEnvironment } from '../../../common/runtime/task.ts';
 import { tableWatch } from '../../nft/nft.ts';
-import { digestOf, emptyPlan, filtersOf, type GuardStatus, type Knock, type Plan, sshPort } from '../plan.ts';
+import {
+  digestOf,
+  emptyPlan,
+  filtersOf,
+  type GuardStatus,
+  type Knock,
+  type Lead,
+  type Plan,
+  sshPort,
+} from '../plan.ts';
 import { type GuardFiles, readSshPorts } from './guard-files.ts';
-import { ensureRuleset, readKnocks } from './kernel-table.ts';
+import { ensureRuleset, readNotes } from './kernel-table.ts';
 import { closeDenied } from './open-connections.ts';
 import { rulesetOf, table } from './ruleset.ts';
 
 /** For a change that `nft monitor` does not report, and for idle connections in the mode log. */
 const auditMs = 30_000;
+/** While a denied connection stays open. */
+const unclosedMs = 2_000;
 const retry = { minMs: 50, maxMs: 2_000 } as const;
 const knocksMax = 20_000;
 
@@ -41,6 +52,8 @@ export class Guard {
   #saved: Plan | undefined;
   #status: Omit<GuardStatus, 'knocks'> = { digest: '', isOpen: false, sshPorts: [] };
   #limitation: string | undefined;
+  #unclosed: readonly number[] = [];
+  #leads: readonly Lead[] = [];
   #knocks: Knock[] = [];
   #knocksReadMs = Number.NEGATIVE_INFINITY;
   #sweptMs = Number.NEGATIVE_INFINITY;
@@ -68,15 +81,15 @@ export class Guard {
   async ask(plan: Plan | undefined, isFirst: boolean): Promise<GuardStatus> {
     const nowMs = this.#environment.clock.monotonicMs();
     // Before the change, which may remove the doors with their notes.
-    const hasDoors = !this.#status.isOpen && (this.#plan?.doors.length ?? 0) > 0;
-    const noted = hasDoors
-      ? await readKnocks(this.#plan!.doors, isFirst ? Number.POSITIVE_INFINITY : nowMs - this.#knocksReadMs + 1_000)
-      : [];
-    this.#knocksReadMs = nowMs;
+    const doors = this.#status.isOpen ? [] : (this.#plan?.doors ?? []);
+    const withinMs = isFirst ? Number.POSITIVE_INFINITY : nowMs - this.#knocksReadMs + 1_000;
+    const { knocks: noted = [], leads = [] } =
+      doors.length > 0 ? await readNotes(doors, { withinMs, hadLeads: this.#leads.length > 0 }) : {};
+    [this.#knocksReadMs, this.#leads] = [nowMs, leads];
     this.#offered = plan;
     if (plan !== undefined || this.#files.isOpen !== this.#status.isOpen) await this.#keeping.runNow();
     const knocks = [...noted, ...this.#knocks.splice(0)].slice(0, knocksMax);
-    return { ...this.#status, limitation: this.#limitation, knocks };
+    return { ...this.#status, limitation: this.#limitation, unclosed: this.#unclosed, leads, knocks };
   }
 
   /** The kernel keeps the plan. */
@@ -120,18 +133,16 @@ export class Guard {
     const isLost = plan === undefined || (!isLoaded && (before.digest === '' || before.problem === problem));
     this.#status = { ...facts, digest: isLost ? '' : digestOf(plan), filters: filtersOf(plan), problem };
     if (problem !== undefined) throw new Error(problem);
-    return auditMs;
+    return this.#unclosed.length > 0 ? unclosedMs : auditMs;
   }
 
   async #sweep(plan: Plan): Promise<void> {
     const { clock, log } = this.#environment;
-    const { closed, knocks, left, limitation } = await closeDenied(plan);
+    const { closed, knocks, limitation, unclosed } = await closeDenied(plan);
     if (limitation !== undefined && limitation !== this.#limitation) log.warn(limitation);
-    this.#limitation = limitation;
+    [this.#limitation, this.#unclosed] = [limitation, unclosed];
     this.#knocks = [...knocks, ...this.#knocks].slice(0, knocksMax);
     if (closed > 0) log.warn('closed connections that an intention denies', { connections: closed });
-    if (left > 0)
-      throw new Error(`${left} stay open until their next packet; the kernel needs CONFIG_INET_DIAG_DESTROY`);
-    this.#sweptMs = clock.monotonicMs();
+    if (unclosed.length === 0) this.#sweptMs = clock.monotonicMs();
   }
 }

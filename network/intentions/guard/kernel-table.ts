@@ -4,8 +4,8 @@
 import { canonicalAddress } from '../../../common/host/network.ts';
 import { grouped } from '../../../common/runtime/grouped.ts';
 import { type ListedTable, listSet, listTable, loadScript } from '../../nft/nft.ts';
-import type { Door, Knock, Sender } from '../plan.ts';
-import { notedSeconds, notesOf, portsOf, type Ruleset, scriptOf, sendersMax, table } from './ruleset.ts';
+import type { Door, Knock, Lead, Sender } from '../plan.ts';
+import { leadsOf, notedSeconds, notesOf, portsOf, type Ruleset, scriptOf, sendersMax, table } from './ruleset.ts';
 
 /** The objects of libnftables-json(5), as far as they are used. */
 interface Listed {
@@ -39,12 +39,16 @@ function isSame({ chains }: Ruleset, listed: ListedTable | undefined): boolean {
   return rules.includes(chains.get('plan_digest')![0]!) && rules.length === [...chains.values()].flat().length;
 }
 
-/** The refused senders at the doors whose ports have had one within `withinMs`. */
-export async function readKnocks(doors: readonly Door[], withinMs: number): Promise<Knock[]> {
+/** The refused senders at the doors whose ports have had one within `withinMs`, and the leads. */
+export async function readNotes(
+  doors: readonly Door[],
+  { hadLeads, withinMs }: { readonly hadLeads: boolean; readonly withinMs: number },
+): Promise<{ knocks: Knock[]; leads: Lead[] }> {
   const ageOf = ({ expires = 0 }: Element): number => Math.max(0, notedSeconds - expires - 1) * 1_000;
-  const knocks: Knock[] = [];
+  const [knocks, leads]: [Knock[], Lead[]] = [[], []];
   const ages = new Map((await elementsOf('knocked')).map((each) => [each.val, ageOf(each)]));
-  for (const [door, same] of grouped(doors, ({ id }) => id)) {
+  const detours = doors.flatMap((door) => (door.detour?.machines.length ? { ...door, id: door.detour.id } : []));
+  for (const [door, same] of grouped([...doors, ...detours], ({ id }) => id)) {
     const ageMs = Math.min(...portsOf(same).flatMap((port) => ages.get(port) ?? []));
     for (const name of ageMs < withinMs ? notesOf(door) : []) {
       const senders = await elementsOf(name);
@@ -52,7 +56,13 @@ export async function readKnocks(doors: readonly Door[], withinMs: number): Prom
       if (senders.length >= sendersMax) knocks.push({ door, ageMs });
     }
   }
-  return knocks;
+  // A lead knocks at a port without a door, so most machines read no further set.
+  for (const port of portsOf(doors.filter(({ isRemote }) => !isRemote))) ages.delete(port);
+  const mayHaveLeads = hadLeads || [...ages.values()].some((ageMs) => ageMs < withinMs);
+  for (const door of new Set(mayHaveLeads ? doors.flatMap(({ detour }) => detour?.id ?? []) : [])) {
+    for (const { val } of await elementsOf(leadsOf(door))) if (ages.has(val)) leads.push({ door, port: Number(val) });
+  }
+  return { knocks, leads };
 }
 
 /** The connections whose guarded port is that of their client, each as `SERVER SERVER_PORT CLIENT_PORT`. */

@@ -5,9 +5,9 @@ import { hostNetwork } from '../../../common/host/host-network.ts';
 import { canonicalAddress } from '../../../common/host/network.ts';
 import { runTool } from '../../../common/host/run-tool.ts';
 import type { Place } from '../../../registry/model/guard-records.ts';
-import type { Door, Knock, Plan, Sender } from '../plan.ts';
+import { cannotClose, type Door, type Knock, type Plan, placeText, type Sender } from '../plan.ts';
 import { ownAddressTest, Verdicts } from '../verdict.ts';
-import { findForwarded, resetForwarded } from './forwarded-connections.ts';
+import { type End, readTracked, resetForwarded, type Tracked } from './forwarded-connections.ts';
 import { readAnswered } from './kernel-table.ts';
 import { portsOf, sendersMax } from './ruleset.ts';
 
@@ -35,24 +35,23 @@ interface Denied {
 interface Sweep {
   readonly knocks: Knock[];
   readonly closed: number;
-  /** Counts those that an enforced door denies, and that are still open. */
-  readonly left: number;
-  /** As in `GuardStatus`. */
+  /** These two are as in `GuardStatus`. */
+  readonly unclosed: readonly number[];
   readonly limitation: string | undefined;
 }
 
 export async function closeDenied(given: Plan): Promise<Sweep> {
   const plan = { ...given, doors: given.doors.map((door) => ({ ...door, sources: [...door.sources, ...door.kept] })) };
-  const denied = await findDenied(plan);
+  const tracked = await readTracked(plan);
+  const { forwarded = [], translated = [] } = tracked ?? {};
+  const denied = await findDenied(plan, translated);
   const due = denied.filter(({ door }) => door.isEnforced);
   await runSs(
     '--kill',
     due.map(({ filter }) => filter),
   );
   // `ss` says nothing if the kernel cannot close sockets.
-  const left = due.length === 0 ? 0 : (await findDenied(plan)).filter(({ door }) => door.isEnforced).length;
-  const tracked = await findForwarded(plan);
-  const forwarded = tracked ?? [];
+  const left = due.length === 0 ? [] : (await findDenied(plan, translated)).filter(({ door }) => door.isEnforced);
   await resetForwarded(forwarded.filter(({ door }) => door.isEnforced));
   const senders = new Map<number, Set<Sender>>();
   for (const { door, sender } of [...denied, ...forwarded])
@@ -60,25 +59,35 @@ export async function closeDenied(given: Plan): Promise<Sweep> {
   const knocks = [...senders].flatMap(([door, all]) =>
     [...all].slice(0, sendersMax).map((sender) => ({ door, sender, ageMs: 0 })),
   );
-  return { knocks, closed: due.length - left, left, limitation: tracked === undefined ? withoutConntrack : undefined };
+  const unclosed = [...new Set(left.map(({ door }) => door.id))];
+  const limitation = left.length > 0 ? cannotClose : tracked === undefined ? withoutConntrack : undefined;
+  return { knocks, closed: due.length - left.length, unclosed, limitation };
 }
 
-async function findDenied(plan: Plan): Promise<Denied[]> {
+async function findDenied(plan: Plan, translated: readonly Tracked[]): Promise<Denied[]> {
+  const ports = [...portsOf(plan.doors), ...translated.map(({ client }) => client.peer.port)];
   const lines = await runSs(
     '--extended',
-    portsOf(plan.doors).map((port) => `sport = :${port} or dport = :${port}`),
+    ports.map((port) => `sport = :${port} or dport = :${port}`),
   );
+  const keyOf = ({ peer, place }: End): string => `${placeText(place)} ${placeText(peer)}`;
+  const byEnd = new Map(translated.flatMap((it) => [it.client, it.server].map((end) => [keyOf(end), it] as const)));
   const sockets = lines.flatMap((line) => parseSocket(line) ?? []);
   const addresses = [...hostNetwork.addresses(), ...new Set(sockets.map(({ local }) => local.address))];
   const [verdicts, isOwn] = [new Verdicts(plan, addresses), ownAddressTest(addresses)];
   const denied = sockets.flatMap(({ local, peer, user }): Denied | Denied[] => {
     const filter = `src ${textOf(local)}:${local.port} and dst ${textOf(peer)}`;
+    const way = byEnd.get(keyOf({ place: local, peer }));
+    const isServer = way === undefined ? undefined : placeText(way.server.place) === placeText(local);
     // A connection within the machine is judged at its client, where the user is known.
-    const incoming = isOwn(peer.address) ? undefined : verdicts.refusal(peer.address, local);
+    const incoming = isOwn(peer.address)
+      ? undefined
+      : verdicts.refusal(peer.address, isServer ? way!.client.peer : local, local);
     if (incoming !== undefined) {
       return { door: incoming, sender: peer.address, tuple: `${peer.address} ${peer.port} ${local.port}`, filter };
     }
-    const [door, tuple] = [verdicts.refusal(user, peer), `${local.address} ${local.port} ${peer.port}`];
+    const door = verdicts.refusal(user, peer, isServer === false ? way!.server.place : peer);
+    const tuple = `${local.address} ${local.port} ${peer.port}`;
     return door === undefined ? [] : { door, sender: user, tuple, filter: `${filter}:${peer.port}` };
   });
   const answered = denied.length === 0 ? new Set() : await readAnswered();

@@ -3,9 +3,9 @@
 // so use only what nft can print and read again. Pure.
 
 import { contains, memberTest, parseNetwork } from '../../../common/host/network.ts';
-import { type Place, probeSegmentBytes } from '../../../registry/model/guard-records.ts';
+import { type Place, probeSegmentBytes, testSegmentBytes } from '../../../registry/model/guard-records.ts';
 import { deleteTable, flushTable } from '../../nft/script.ts';
-import { type Door, digestOf, type Plan } from '../plan.ts';
+import { type Detour, type Door, digestOf, type Plan } from '../plan.ts';
 
 export const table = 'inet rollcall_guard';
 /** The kernel notes this many senders of each kind at a door, for this long. */
@@ -23,13 +23,22 @@ const families = [
   { ip: 'ip6', type: 'ipv6_addr', has: (address: string): boolean => address.includes(':') },
 ] as const;
 
-/** -300 is before connection tracking and NAT, and 300 after them. */
-const hooks: Readonly<Record<string, number>> = { prerouting: -300, output: -300, postrouting: 300 };
+/** -300 is before connection tracking and NAT, -99 right after the NAT of destinations, and 300 after all of them. */
+const hooks: Readonly<Record<string, string>> = {
+  prerouting: 'prerouting priority -300',
+  translated: 'prerouting priority -99',
+  output: 'output priority -300',
+  translated_output: 'output priority -99',
+  postrouting: 'postrouting priority 300',
+};
 const transports = 'meta l4proto { tcp, udp }';
 const syn = 'tcp flags & (syn | ack) == syn';
 const reset = 'meta l4proto tcp reject with tcp reset';
 /** With TCP Fast Open, a SYN can carry data. */
 const bareSyn = `${syn} tcp option 34 missing`;
+const rst = 'tcp flags & rst == rst';
+const probeSyn = `${syn} tcp option maxseg size { ${probeSegmentBytes}, ${testSegmentBytes} }`;
+const knock = 'update @knocked { th dport }';
 /** Linux forgets an unfinished handshake within two minutes, also with SYN cookies. */
 const probeSeconds = 180;
 /** Linux takes the ports of outgoing connections from here on. */
@@ -40,12 +49,16 @@ export function notesOf(id: number): readonly string[] {
   return ['ip', 'ip6', 'user'].map((kind) => `seen_${kind}_${id}`);
 }
 
+/** The set in which the kernel notes the ports to which NAT leads from the doors with this `Detour`. */
+export function leadsOf(id: number): string {
+  return `leads_${id}`;
+}
+
 export function rulesetOf(plan: Plan): Ruleset {
   const rules = new Rules();
   if (plan.doors.length > 0) {
     addCommon(rules, plan);
-    addDispatch(rules, plan, { hook: 'prerouting', chain: 'machines', condition: 'iif != "lo" ' });
-    addDispatch(rules, plan, { hook: 'output', chain: 'programs', condition: '' });
+    addHooks(rules, plan);
     for (const [at, door] of plan.doors.entries()) addDoor(rules, plan, door, at);
   }
   addStamp(rules, plan.stamped);
@@ -59,7 +72,7 @@ export function rulesetOf(plan: Plan): Ruleset {
  */
 export function scriptOf({ chains, sets }: Ruleset, present?: Record<'chains' | 'sets', readonly string[]>): string {
   if (chains.size === 0) return deleteTable(table);
-  const head = (name: string): string[] => (name in hooks ? [`type filter hook ${name} priority ${hooks[name]}`] : []);
+  const head = (name: string): string[] => (name in hooks ? [`type filter hook ${hooks[name]}`] : []);
   return [
     `${present === undefined ? deleteTable(table) : flushTable(table)}table ${table} {`,
     ...Array.from(sets, ([name, definition]) => `set ${name} { ${definition} }`),
@@ -103,7 +116,6 @@ class Rules implements Ruleset {
 function addCommon(rules: Rules, plan: Plan): void {
   rules.notes('knocked', 'inet_service', { size: 65_535 });
   const high = portsOf(plan.doors.filter(({ isRemote }) => !isRemote)).filter((port) => port >= ephemeralPortMin);
-  rules.add('harmless', 'tcp flags & rst == rst accept');
   for (const { ip, type } of families) {
     const [pair, answer] = [`${type} . inet_service . inet_service`, `${ip} saddr . tcp sport . tcp dport`];
     rules.notes(`answers_${ip}`, pair, { seconds: 86_400, size: 4_096 });
@@ -126,50 +138,119 @@ function addCommon(rules: Rules, plan: Plan): void {
   rules.add('refuse', `${syn} drop`, reset, 'drop');
 }
 
-/** Sends each packet to the chain of its door. Other ports cost one lookup. */
-function addDispatch(rules: Rules, { doors, spared }: Plan, way: Record<'chain' | 'condition' | 'hook', string>): void {
-  const { chain, condition, hook } = way;
-  rules.add(hook, `${transports} th dport ${listOf(portsOf(doors))} ${condition}jump ${chain}`);
-  rules.add(chain, ...atPlaces(spared).map((match) => `${match} accept`));
-  for (const [at, { places }] of doors.entries()) {
-    rules.add(chain, ...atPlaces(places).map((match) => `${match} goto ${chain}_${at}`));
+/** Sends each packet to the chain of its door, before and after NAT. Other ports cost one lookup each time. */
+function addHooks(rules: Rules, plan: Plan): void {
+  const [guarded, outer] = [`${transports} th dport ${listOf(portsOf(plan.doors))}`, 'iif != "lo"'];
+  rules.add('prerouting', `${guarded} ${outer} jump machines`);
+  rules.add('translated', `${guarded} ${outer} jump arrivals`, 'meta priority != none jump doorless');
+  for (const hook of ['output', 'translated_output']) rules.add(hook, `${guarded} jump programs`);
+  addDispatch(rules, plan, 'programs', (_, at) => `goto programs_${at}`);
+  addDispatch(rules, plan, 'machines', ({ detour }, at) =>
+    detour ? `meta priority set ${detour.token} goto machines_${at}` : `goto machines_${at}`,
+  );
+  addDispatch(rules, plan, 'arrivals', ({ detour, isRemote }, at) =>
+    detour ? `goto arrivals_${at}` : isRemote ? `goto machines_${at}` : 'accept',
+  );
+  const detours = new Map(plan.doors.flatMap(({ detour }) => (detour ? [[detour.token, detour.id] as const] : [])));
+  for (const [token, id] of detours) {
+    rules.notes(leadsOf(id), 'inet_service');
+    rules.add(
+      'doorless',
+      `meta priority ${token} ${syn} fib daddr type local update @${leadsOf(id)} { th dport } ${knock}`,
+      `meta priority ${token} meta priority set none`,
+    );
   }
-  for (const [at, { ports }] of doors.entries()) {
+  rules.add('doorless', 'accept');
+}
+
+function addDispatch(rules: Rules, plan: Plan, chain: string, verdictOf: (door: Door, at: number) => string): void {
+  rules.add(chain, ...atPlaces(plan.spared).map((match) => `${match} accept`));
+  for (const [at, door] of plan.doors.entries()) {
+    rules.add(chain, ...atPlaces(door.places).map((match) => `${match} ${verdictOf(door, at)}`));
+  }
+  for (const [at, door] of plan.doors.entries()) {
     const own = 'fib daddr type { local, broadcast, multicast, anycast }';
-    if (ports.length > 0) rules.add(chain, `th dport ${listOf(ports)} ${own} goto ${chain}_${at}`);
+    if (door.ports.length > 0) rules.add(chain, `th dport ${listOf(door.ports)} ${own} ${verdictOf(door, at)}`);
   }
 }
 
-function addDoor(rules: Rules, { probers, tcpOnly, trusted }: Plan, door: Door, at: number): void {
-  const { id, isEnforced, isRemote, sources, users } = door;
-  const notes = notesOf(id);
-  for (const [index, type] of ['ipv4_addr', 'ipv6_addr', 'uid'].entries()) rules.notes(notes[index]!, type);
-  // A SYN alone is no caller: it may be a probe, or one that the firewall stops. Nor is a datagram that nobody takes.
-  const idle = [syn, ...(isRemote || tcpOnly.length === 0 ? [] : [`udp dport ${listOf(tcpOnly)}`])];
-  const exceptions = ['jump harmless', ...(isEnforced ? [] : idle.map((match) => `${match} accept`))];
-  const knock = 'update @knocked { th dport }';
-  const [isKept, probing] = [memberTest(door.kept), isRemote || !isEnforced ? [] : probers];
-  const [keptProbers, otherProbers] = [probing.filter(isKept), probing.filter((address) => !isKept(address))];
+function addDoor(rules: Rules, plan: Plan, door: Door, at: number): void {
+  const { detour, id, isEnforced, isRemote, sources, users } = door;
+  // Nobody takes these datagrams, so `enforce` would cut nothing.
+  const idle = isEnforced || isRemote || plan.tcpOnly.length === 0 ? [] : [`udp dport ${listOf(plan.tcpOnly)} accept`];
+  const [isKept, probers] = [memberTest(door.kept), isRemote ? [] : plan.probers];
   rules.add(
     `machines_${at}`,
     ...rules.matches('saddr', sources).map((match) => `${match} accept`),
-    ...probesOfKept(rules, keptProbers),
+    ...(isEnforced ? probesOfKept(rules, probers.filter(isKept)) : []),
     ...rules.matches('saddr', door.kept).map((match) => `${match} tcp flags & syn == 0 accept`),
-    ...exceptions,
-    ...rules.matches('saddr', otherProbers).map((match) => `${match} ${bareSyn} accept`),
-    ...families.map(({ ip }, index) => `update @${notes[index]} { ${ip} saddr }`),
-    knock,
+    'jump harmless',
+    ...idle,
+    ...(isEnforced ? refusedHandshakes(rules, probers, isKept) : loggedHandshakes(rules, probers)),
+    ...senderNotes(rules, id),
     isEnforced ? 'goto refuse' : 'accept',
   );
+  if (detour !== undefined) addDetour(rules, detour, { at, idle, verdict: isEnforced ? 'drop' : 'accept' });
   // A packet without a user matches no comparison. It ends a closed connection, or is the kernel's own.
   rules.add(
     `programs_${at}`,
-    users === undefined ? 'accept' : `meta skuid != ${listOf([0, ...trusted, ...users])} goto user_${at}`,
+    users === undefined ? 'accept' : `meta skuid != ${listOf([0, ...plan.trusted, ...users])} goto user_${at}`,
   );
   if (users === undefined) return;
   // An open connection is left to the guard, which resets both of its ends.
-  const verdict = isEnforced ? [`${syn} reject with tcp reset`, 'drop'] : ['accept'];
-  rules.add(`user_${at}`, ...exceptions, `update @${notes[2]} { meta skuid }`, knock, ...verdict);
+  const ofSyn = isEnforced ? 'reject with tcp reset' : 'accept';
+  const notes = [`update @${notesOf(id)[2]} { meta skuid }`, knock];
+  const verdict = isEnforced ? [`${syn} ${ofSyn}`, 'drop'] : ['accept'];
+  rules.add(`user_${at}`, 'jump harmless', `${rst} accept`, ...idle, `${probeSyn} ${ofSyn}`, ...notes, ...verdict);
+}
+
+/**
+ * A packet that is between the two hooks while the rules change may lack its token. So a packet of an open
+ * connection is neither noted nor answered here. The guard finds and ends the connections that have made a detour.
+ */
+function addDetour(rules: Rules, detour: Detour, door: { at: number; idle: readonly string[]; verdict: string }): void {
+  const { at, idle, verdict } = door;
+  const refused = rules.matches('saddr', detour.machines).map((match) => `${match} goto detour_${at}`);
+  const passed = `meta priority ${detour.token} meta priority set none accept`;
+  rules.add(`arrivals_${at}`, passed, ...refused, `goto machines_${at}`);
+  const unnoted = ['tcp flags & syn == 0', probeSyn].map((match) => `${match} ${verdict}`);
+  const rest = ['jump harmless', `${rst} accept`, ...idle, ...unnoted, ...senderNotes(rules, detour.id), verdict];
+  if (refused.length > 0) rules.add(`detour_${at}`, ...rest);
+}
+
+function senderNotes(rules: Rules, id: number): string[] {
+  const notes = notesOf(id);
+  for (const [index, type] of ['ipv4_addr', 'ipv6_addr', 'uid'].entries()) rules.notes(notes[index]!, type);
+  return [...families.map(({ ip }, index) => `update @${notes[index]} { ${ip} saddr }`), knock];
+}
+
+/** The SYN of a core node passes, unless it tests the guard. No probe is noted. */
+function refusedHandshakes(rules: Rules, probers: readonly string[], isKept: (address: string) => boolean): string[] {
+  const others = probers.filter((address) => !isKept(address));
+  return [
+    `${rst} accept`,
+    `${syn} tcp option maxseg size ${testSegmentBytes} drop`,
+    ...rules.matches('saddr', others).map((match) => `${match} ${bareSyn} accept`),
+    `${probeSyn} drop`,
+  ];
+}
+
+/**
+ * A SYN alone is no caller, because the firewall may stop it. Whatever follows it is one, also the reset with which a
+ * load balancer ends its check. Probes are the exception, and so are core nodes, whose SYN `enforce` lets pass.
+ */
+function loggedHandshakes(rules: Rules, probers: readonly string[]): string[] {
+  const ofProbes = families.flatMap((family) => {
+    const { ends, set } = probeNotes(rules, family);
+    return [`${probeSyn} update @${set} { ${ends} }`, `tcp flags & psh == 0 ${ends} @${set} accept`];
+  });
+  return [...ofProbes, `${syn} accept`, ...rules.matches('saddr', probers).map((match) => `${match} ${rst} accept`)];
+}
+
+function probeNotes(rules: Rules, { ip, type }: (typeof families)[number]): Record<'ends' | 'set', string> {
+  const set = `probes_${ip}`;
+  rules.notes(set, `${type} . inet_service . ${type} . inet_service`, { seconds: probeSeconds, size: 65_535 });
+  return { set, ends: `${ip} saddr . tcp sport . ${ip} daddr . tcp dport` };
 }
 
 /**
@@ -177,10 +258,9 @@ function addDoor(rules: Rules, { probers, tcpOnly, trusted }: Plan, door: Door, 
  * passes therefore. Any program can set the mark, so nothing may follow it but a reset.
  */
 function probesOfKept(rules: Rules, addresses: readonly string[]): string[] {
-  return families.flatMap(({ has, ip, type }) =>
-    rules.matches('saddr', addresses.filter(has)).flatMap((match) => {
-      const [set, ends] = [`probes_${ip}`, `${ip} saddr . tcp sport . ${ip} daddr . tcp dport`];
-      rules.notes(set, `${type} . inet_service . ${type} . inet_service`, { seconds: probeSeconds, size: 65_535 });
+  return families.flatMap((family) =>
+    rules.matches('saddr', addresses.filter(family.has)).flatMap((match) => {
+      const { ends, set } = probeNotes(rules, family);
       return [
         `${match} ${bareSyn} tcp option maxseg size ${probeSegmentBytes} update @${set} { ${ends} } accept`,
         `${match} tcp flags & (syn | rst) == 0 ${ends} @${set} goto refuse`,
