@@ -30,7 +30,7 @@ export class GuardedServices {
     this.#intentions = intentions;
     this.#table = table;
     this.#hostAddress = hostAddress;
-    intentions.onGuarded = () => table.guardsChanged();
+    intentions.reported.onChange = () => table.guardsChanged();
     hostAddress.onChange(() => intentions.changed());
   }
 

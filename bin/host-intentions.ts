@@ -4,9 +4,10 @@ import type { JoinedHost } from '../access/join/joined-host.ts';
 import { realDisk } from '../common/runtime/real-disk.ts';
 import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
 import type { EdgeProcess } from '../edge/start-roles.ts';
+import { parseCallers } from '../network/intentions/callers.ts';
 import { GuardClient } from '../network/intentions/guard-socket.ts';
 import { HostIntentions } from '../network/intentions/host-intentions.ts';
-import { RealMachine } from '../network/intentions/real-machine.ts';
+import { RealMachine, resolveCallers } from '../network/intentions/real-machine.ts';
 import type { DeclaredCaller } from '../registry/model/guard-records.ts';
 import type { HostValues } from './host-options.ts';
 
@@ -25,12 +26,14 @@ export function intentionsOpener(values: HostValues, { joined, ...parts }: HostP
   }
   if (joined === undefined || !values.agent) return undefined;
   return async (service, registry) => {
-    const machine = await RealMachine.open();
+    const [machine, settings] = [await RealMachine.open(), parseCallers(values.callers)];
+    const hasNames = settings.some(({ user = '' }) => /\D/.test(user));
     return HostIntentions.open({
       ...parts,
       service,
       registry,
       machine,
+      resolveCallers: hasNames ? (last) => resolveCallers(settings, last) : undefined,
       guard: new GuardClient(values.guardSocket),
       dataDir: values.dataDir,
       disk: realDisk,

@@ -19,13 +19,14 @@ const silentMsMax = 600_000;
 /** For the puts of a transaction, and for the probes that run at once. */
 const batchMax = 32;
 
-type StoredPlace = Place & { readonly key: string; readonly node: string; readonly service: string };
+/** The value of a place that was left is the name of its former node. */
+type StoredPlace = Place & Readonly<Record<'key' | 'node' | 'service' | 'value', string>>;
 
 /** Call this before the places of the node are deleted. */
 export async function leavePlaces(store: JoinStore, node: string, services: readonly string[]): Promise<void> {
   const places: StoredPlace[] = [];
   for (const name of new Set(services)) places.push(...(await readPlaces(store, `${name}/${node}~`)));
-  const puts = places.map((place) => put(placeKey(place.service, noNode, place), ''));
+  const puts = places.map((place) => put(placeKey(place.service, noNode, place), node));
   for (let at = 0; at < puts.length; at += batchMax)
     await store.service.txn(TxnRequest.create({ success: puts.slice(at, at + batchMax) }), store.call());
 }
@@ -57,9 +58,17 @@ export async function dropLeftPlaces(
     const parsed = parseNodeValue(value, String(key).slice(nodesPrefix().length));
     if ('node' in parsed && !isRemoved(parsed.node.name)) taken.add(parsed.node.address);
   });
-  const review = async ({ address, key, port, service }: StoredPlace): Promise<void> => {
+  // The core nodes may reach only one of the addresses at which a machine has a port.
+  const portOf = ({ key, port, value }: StoredPlace): string => (value === '' ? key : `${value} ${port}`);
+  const inUse = new Set<string>();
+  const probe = async (place: StoredPlace): Promise<void> => {
+    if (!taken.has(place.address) && (await reach(place.address, place.port)) !== 'dead') inUse.add(portOf(place));
+  };
+  for (let at = 0; at < left.length; at += batchMax) await Promise.all(left.slice(at, at + batchMax).map(probe));
+  const review = async (place: StoredPlace): Promise<void> => {
+    const { address, key, port, service } = place;
     if (!taken.has(address)) {
-      if ((await reach(address, port)) === 'dead') silences.set(key, before.get(key) ?? nowMs);
+      if (!inUse.has(portOf(place))) silences.set(key, before.get(key) ?? nowMs);
       if (nowMs - (silences.get(key) ?? nowMs) < silentMsMax) return;
     }
     await store.deleteAll([{ key: Buffer.from(key), rangeEnd: Buffer.alloc(0) }]);
@@ -75,7 +84,7 @@ async function readPlaces(store: JoinStore, start: string): Promise<StoredPlace[
     const key = String(kv.key);
     const [service = '', name = ''] = key.slice(guardPlacesPrefix.length).split('/');
     const place = parsePlaceName(name);
-    if (place !== undefined) places.push({ ...place, key, service });
+    if (place !== undefined) places.push({ ...place, key, service, value: String(kv.value) });
   });
   return places;
 }

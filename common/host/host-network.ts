@@ -25,7 +25,7 @@ export interface HostNetwork {
 export const virtualBridge = 'rollcall-v';
 
 /** The names that Docker, Podman, CNI, libvirt, LXC, LXD and Incus give their bridges. */
-const guestBridge =
+export const guestBridge =
   /^(?:(?:docker|podman|cni-podman|cni|virbr|lxcbr|lxdbr|incusbr)\d+|docker_gwbridge|br-[\da-f]{12})$/;
 
 /** Connecting a UDP socket sends nothing but requires a port; this is the discard port. */

@@ -10,23 +10,23 @@ import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Confirmation, GuardReport } from '../../registry/model/guard-records.ts';
 import { guardPlacesPrefix } from '../../registry/model/key-kinds.ts';
 import type { ProblemList } from '../../registry/model/problem-list.ts';
+import { firstFooting, nextFooting } from './footing.ts';
 import { Gate, type Refused } from './gate.ts';
 import { type Applied, HostMemory, type Memory, type MemoryOptions } from './host-memory.ts';
-import { problemsOf, recordsOf } from './host-records.ts';
+import { confirmationsOf, problemsOf, recordsOf } from './host-records.ts';
 import { type Gathered, Knowledge, type KnowledgeOptions, type LocalFacts, noKnowledge } from './knowledge.ts';
 import { type DoorKind, doorId, doorKinds, makePlan } from './make-plan.ts';
-import { Outage } from './outage.ts';
 import { OwnRecords, type WantedRecords } from './own-records.ts';
 import { digestOf, type GuardStatus, type Knock, type Plan } from './plan.ts';
 import { type Offer, offerText } from './port-claims.ts';
+import { ReportedGuards } from './reported-guards.ts';
 import { callersOf } from './review.ts';
 import { Sightings } from './sightings.ts';
 import type { SurveyedMachine } from './survey.ts';
+import { weakenedTexts } from './weakened.ts';
 
 const pollMs = 2_000;
 const restMs = 50;
-/** In this time, an agent recovers its registrations from the cluster, and the engine lists its containers. */
-const catchUpMs = 4_000;
 
 export interface GuardLink {
   /** Has the guard apply the plan, if there is one. Resolves with undefined if no guard runs. */
@@ -43,7 +43,9 @@ export interface IntentionsMachine extends SurveyedMachine {
   nameOfUser(id: number): string;
 }
 
-export interface HostIntentionsOptions extends Omit<KnowledgeOptions, 'isReady' | 'onChange'>, MemoryOptions {
+export interface HostIntentionsOptions
+  extends Omit<KnowledgeOptions, 'isReady' | 'onChange' | 'onOwner'>,
+    MemoryOptions {
   readonly machine: IntentionsMachine;
   readonly guard: GuardLink;
   readonly registry: {
@@ -63,14 +65,13 @@ interface Planned extends Gathered {
 
 export class HostIntentions {
   readonly gate: Gate;
-  /** Called when `isGuarded` may have other results. */
-  onGuarded: () => void = () => {};
+  /** Its `onChange` is called when `isGuarded` may have other results. */
+  readonly reported = new ReportedGuards();
   readonly #options: HostIntentionsOptions;
   readonly #memory: HostMemory;
   readonly #knowledge: Knowledge;
   readonly #sightings: Sightings;
   readonly #records: OwnRecords;
-  readonly #outage = new Outage();
   readonly #task: Task;
   readonly #unfollow: () => void;
   #local: (() => LocalFacts) | undefined;
@@ -85,13 +86,9 @@ export class HostIntentions {
   #isOutdated = true;
   /** The plan that the knowledge is at least as new as. It may be that of an earlier boot. */
   #applied: Applied | undefined;
-  /** This process has seen its own plan in the kernel, so it knows at least as much as the last one. */
-  #isInCharge = false;
-  /** When this process had first read all that it needs, on the monotonic clock. */
-  #freshSinceMs: number | undefined;
+  #footing = firstFooting;
   /** Those of the guard's first answer, until the knowledge has taken them over. */
   #formerFilters: GuardStatus['filters'];
-  #guarded: ReadonlySet<string> = new Set();
   #confirmed: readonly Confirmation[] = [];
   /** The version of the table of intentions; undefined while the registry is not in sync. */
   #version: number | undefined;
@@ -106,9 +103,11 @@ export class HostIntentions {
     this.#options = options;
     this.#memory = memory;
     const isReady = (): boolean => this.#isStarted && this.#local !== undefined;
+    const onOwner = (service: string, user: number): void =>
+      this.#sightings.forget({ service, kind: 'user', who: String(user) });
     this.#knowledge = new Knowledge(
-      { ...options, isReady, onChange: () => this.changed() },
-      last?.knowledge ?? noKnowledge,
+      { ...options, isReady, onChange: () => this.changed(), onOwner },
+      { tolerated: last?.applied?.guarded ?? [], ...(last?.knowledge ?? noKnowledge) },
     );
     this.#sightings = new Sightings(options);
     for (const sighting of last?.seen ?? []) this.#sightings.recall(sighting);
@@ -151,7 +150,9 @@ export class HostIntentions {
 
   /** Whether the instance with this name, registered address and default port reports its guard. */
   isGuarded(service: string, host: string, port: number): boolean {
-    return this.#guarded.size > 0 && this.#guarded.has(offerText({ service: labelOfService(service), host, port }));
+    return (
+      this.#applied !== undefined && this.reported.has(offerText({ service: labelOfService(service), host, port }))
+    );
   }
 
   /** For a port that is offered. `unsure`: the cluster may have a new intention. `done`: nothing more will happen. */
@@ -185,10 +186,19 @@ export class HostIntentions {
     return this.#options.guard.isOpen() ? 'open' : 'away';
   }
 
+  /** The one place where the footing changes. */
+  #observe({ hasOwnPlan = false, reads = this.#planned?.reads ?? 'none' } = {}): void {
+    const { freshness, isLoading, problem } = this.#options.registry.home;
+    const ofLive = isLoading ? 'loading' : 'live';
+    const registry = freshness === 'live' ? ofLive : problem === undefined ? 'loading' : 'failed';
+    const [last, nowMs] = [this.#footing, this.#options.clock.monotonicMs()];
+    this.#footing = nextFooting(last, { registry, reads, hasOwnPlan, nowMs });
+    if (this.#footing.view !== last.view) this.changed();
+  }
+
   #readRegistry(): void {
-    const { catalog, freshness, isLoading, problem } = this.#options.registry.home;
-    const hasFailed = freshness !== 'live' && problem !== undefined;
-    if (this.#outage.update(hasFailed, this.#options.clock.monotonicMs())) this.changed();
+    const { catalog, freshness, isLoading } = this.#options.registry.home;
+    this.#observe();
     const version = freshness === 'live' && !isLoading ? catalog.routing.intentions.version : undefined;
     if (version === this.#version) return;
     if (this.#version === undefined) this.#records.audit();
@@ -206,9 +216,12 @@ export class HostIntentions {
     const takesPart = this.#guard.state !== 'none' || callers.length > 0 || this.#memory.exists;
     if (!takesPart && this.#knowledge.intentions.size === 0 && last === undefined) return pollMs;
     registry.read();
-    if (this.#guard.state !== 'none' && (await this.#knowledge.readListeners(this.#local!()))) this.#isOutdated = true;
-    const planned =
-      last === undefined || this.#isOutdated || this.#knowledge.isOutdated(last.machine) ? this.#plan() : last;
+    this.#knowledge.readInterfaces();
+    const doubted = new Set(this.#sightings.all.flatMap(({ kind, service }) => (kind === 'user' ? service : [])));
+    if (this.#guard.state !== 'none' && (await this.#knowledge.readListeners(this.#local!(), doubted)))
+      this.#isOutdated = true;
+    const isDue = this.#isOutdated || clock.monotonicMs() >= this.reported.dueAtMs;
+    const planned = last === undefined || isDue || this.#knowledge.isOutdated(last.machine) ? this.#plan() : last;
     knocks.push(...(await this.#apply(planned)));
     for (const knock of knocks) this.#seeKnock(knock, planned);
     if (this.#version !== undefined) this.#sightings.sweep(clock.wallMs(), (it) => this.#knowledge.intentions.has(it));
@@ -220,36 +233,40 @@ export class HostIntentions {
         })
       : undefined;
     const troubles = [this.#guard.problem, unsaved].filter((problem) => problem !== undefined);
-    if (troubles.length === 0) this.#confirmed = this.#inKernel?.confirmed ?? [];
-    const limitation = this.#guard.status?.limitation;
+    const { limitation, unclosed = [] } = this.#guard.status ?? {};
+    const blocked = unclosed.map((door) => planned.doors.get(door)?.service);
+    if (troubles.length === 0) this.#confirmed = confirmationsOf(this.#inKernel, this.#confirmed, blocked);
     registry.status.problems.set('intentions', [
       ...troubles,
       ...(limitation === undefined ? [] : [`the guard ${limitation}`]),
       ...problemsOf(planned, this.#guard.state, this.#inKernel),
+      ...weakenedTexts(this.#knowledge.saved.weakened ?? [], clock.wallMs()),
     ]);
     if (takesPart || this.#sightings.all.length > 0) this.#records.changed();
     this.#task.rest(restMs);
-    return Math.max(0, Math.min(pollMs, this.#outage.dueAtMs - clock.monotonicMs()));
+    const dueAtMs = Math.min(this.#footing.overdueAtMs, this.reported.dueAtMs);
+    return Math.max(0, Math.min(pollMs, dueAtMs - clock.monotonicMs()));
   }
 
   #plan(): Planned {
     const { state, status } = this.#guard;
     const hasGuard = state !== 'none';
-    const sshPorts = hasGuard ? (status?.sshPorts ?? []) : undefined;
-    const gathered = this.#knowledge.gather(this.#local!(), sshPorts, {
-      isAway: this.#outage.isOn,
-      isLagging: this.#version === undefined,
+    const [local, guard] = [this.#local!(), hasGuard ? (status ?? { sshPorts: [] }) : undefined];
+    const gathered = this.#knowledge.gather(local, guard, {
+      view: this.#footing.view,
       formerFilters: this.#formerFilters,
     });
-    if (gathered.isFresh) this.#formerFilters &&= [];
-    const reads = { isInSync: this.#version !== undefined, isReading: gathered.isReading };
-    this.#outage.notePlan(reads, this.#options.clock.monotonicMs());
+    this.#isOutdated = false;
+    this.#observe({ reads: gathered.reads });
     const { intentions, saved } = this.#knowledge;
     const { effects, plan } = makePlan(gathered.machine, saved.services);
+    if (this.#footing.view === 'current') {
+      this.#formerFilters &&= [];
+      this.#knowledge.stopTolerating(effects.sound ?? [], local);
+    }
     const result = {
       ...effects,
-      // Saved knowledge may have a place that the cluster has lost, and no command would wait for this host then.
-      guarded: effects.guarded.filter((text) => gathered.isFresh || this.#guarded.has(text)),
+      guarded: this.reported.choose(effects, this.#footing.view, this.#options.clock.monotonicMs()),
       digest: digestOf(plan),
       kernelId: this.#options.machine.kernelId,
       revision: saved.revision,
@@ -260,7 +277,6 @@ export class HostIntentions {
     const doors = new Map(meanings.map((it) => [doorId(it.service, it.kind, it.wasRefused), it]));
     this.#sightings.setContainers(saved.containers, this.#options.clock.wallMs());
     this.#planned = { ...gathered, plan, result, doors };
-    this.#isOutdated = false;
     const machine = { ...gathered.machine, callers: gathered.machine.callers.filter((it) => hasGuard || it.isWhole) };
     const view = { plan: hasGuard ? plan : { ...plan, doors: [] }, machine, intentions };
     const isOff = state === 'open' || intentions.size === 0;
@@ -268,12 +284,13 @@ export class HostIntentions {
     return this.#planned;
   }
 
-  async #apply({ isFresh, plan, result }: Planned): Promise<readonly Knock[]> {
+  async #apply({ plan, result }: Planned): Promise<readonly Knock[]> {
     const before = this.#guard.status?.digest;
     if (before === undefined) return [];
-    if (!(isFresh && before === result.digest) && !this.mayReplace(before, isFresh)) {
+    const isCurrent = this.#footing.view === 'current';
+    if (!(isCurrent && before === result.digest) && !this.mayReplace(before)) {
       // The guard's plan may lack a port that the saved one had. It has those whose places are in the cluster.
-      this.#setGuarded(isFresh ? result.guarded.filter((text) => this.#inKernel?.guarded.includes(text)) : []);
+      this.reported.set(isCurrent ? result.guarded.filter((text) => this.#inKernel?.guarded.includes(text)) : []);
       return [];
     }
     // A confirmation must have all that the guard has seen until the intention arrived.
@@ -286,22 +303,21 @@ export class HostIntentions {
     else if (after === '') this.#setApplied(undefined);
     // A guard that rejects the plan may still have the one that it loaded at boot.
     else if (after !== undefined && after === this.#applied?.digest)
-      this.#setApplied({ ...this.#applied, guarded: [...this.#guarded], kernelId: result.kernelId });
-    this.#isInCharge ||= after === (this.#applied?.digest ?? '');
+      this.#setApplied({ ...this.#applied, guarded: this.reported.all, kernelId: result.kernelId });
+    this.#observe({ hasOwnPlan: after === (this.#applied?.digest ?? '') });
     return knocks;
   }
 
   /** Saved knowledge may be older than the guard's plan, and would then undo a revocation or cut a new caller. */
-  private mayReplace(digest: string, isFresh: boolean): boolean {
-    if (this.#isInCharge || digest === '' || digest === this.#applied?.digest) return true;
-    if (!isFresh) return false;
-    const nowMs = this.#options.clock.monotonicMs();
-    this.#freshSinceMs ??= nowMs;
-    return nowMs - this.#freshSinceMs >= catchUpMs;
+  private mayReplace(digest: string): boolean {
+    const { charge, view } = this.#footing;
+    if (charge === 'own' || digest === '' || digest === this.#applied?.digest) return true;
+    return charge === 'caughtUp' && view === 'current';
   }
 
   async #ask(plan?: Plan): Promise<readonly Knock[]> {
-    const essence = (): string => `${this.#guard.state} ${this.#guard.status?.sshPorts}`;
+    const essence = (): string =>
+      JSON.stringify([this.#guard.state, this.#guard.status?.sshPorts, this.#guard.status?.leads]);
     const before = essence();
     try {
       const status = await this.#options.guard.ask(plan);
@@ -317,13 +333,7 @@ export class HostIntentions {
 
   #setApplied(applied: Applied | undefined): void {
     this.#applied = applied;
-    this.#setGuarded(this.#inKernel?.guarded ?? []);
-  }
-
-  #setGuarded(guarded: readonly string[]): void {
-    if (guarded.join() === [...this.#guarded].join()) return;
-    this.#guarded = new Set(guarded);
-    this.onGuarded();
+    this.reported.set(this.#inKernel?.guarded ?? []);
   }
 
   #seeKnock({ ageMs, door, sender }: Knock, { doors, machine, plan }: Planned): void {
@@ -349,7 +359,7 @@ export class HostIntentions {
   #wanted(): WantedRecords | undefined {
     const { problem, state, status } = this.#guard;
     const hasGuard = status !== undefined || (problem !== undefined && state !== 'none');
-    if ((hasGuard && !this.#isInCharge) || this.#local!().advertised === undefined) return undefined;
+    if ((hasGuard && this.#footing.charge !== 'own') || this.#local!().advertised === undefined) return undefined;
     const [{ machine }, { intentions, saved }] = [this.#planned!, this.#knowledge];
     // A restored cluster uses its revisions a second time.
     const confirmed = this.#confirmed.filter((it) => it.revision <= (intentions.get(it.service)?.revision ?? 0));

@@ -1,31 +1,61 @@
 // What a host tells the cluster and its operators about intentions. Pure.
 
-import { isIPv4 } from 'node:net';
-import { type CallerRecord, callerKey, type GuardReport } from '../../registry/model/guard-records.ts';
+import {
+  type CallerRecord,
+  type Confirmation,
+  callerKey,
+  type GuardReport,
+  standbyValue,
+} from '../../registry/model/guard-records.ts';
 import { distinct, type GuardedContainer } from './callers.ts';
 import type { Applied } from './host-memory.ts';
 import type { Gathered } from './knowledge.ts';
 import type { MachineFacts } from './make-plan.ts';
 import type { WantedRecord } from './own-records.ts';
+import { cannotClose } from './plan.ts';
 
 /** Places and filters follow from the plan that the kernel has, not from the one that it should have. */
 export function recordsOf(
-  { callers, node, published }: MachineFacts,
+  { callers, node, outward }: MachineFacts,
   containers: readonly GuardedContainer[],
   applied: Applied | undefined,
 ): WantedRecord[] {
   const ofCallers = callers.map(({ name, ...declared }) => {
     // Without a filter to take its place, the end of the whole machine's admission would cut the programs that stay.
     const isWhole = declared.isWhole || applied?.wholeCallers?.includes(name) === true;
-    const routed = containers.filter(
-      (container) => container.isRouted && (isWhole || container.callers.includes(name)),
+    const routed = distinct(
+      containers.flatMap((it) => (it.isRouted && (isWhole || it.callers.includes(name)) ? it.addresses : [])),
     );
-    const addresses = distinct([...published, ...routed.flatMap((it) => it.addresses)]).filter((it) => isIPv4(it));
+    const addresses = distinct([...outward, ...routed]);
     const filters = (applied?.filters ?? []).flatMap(({ caller, ...filter }) => (caller === name ? filter : []));
-    const value = JSON.stringify({ addresses, isWhole, filters } satisfies CallerRecord);
+    const value = JSON.stringify({
+      addresses,
+      ...(routed.length > 0 && { routed }),
+      isWhole,
+      filters,
+    } satisfies CallerRecord);
     return { key: callerKey(name, node), value, asOf: filters.length > 0 ? applied?.revision : undefined };
   });
-  return [...ofCallers, ...(applied?.placeKeys.map((key) => ({ key, value: '', asOf: applied.revision })) ?? [])];
+  const standby = new Set(applied?.standbyKeys);
+  const ofPlaces = applied?.placeKeys.map((key) => ({
+    key,
+    value: standby.has(key) ? standbyValue : '',
+    asOf: applied.revision,
+  }));
+  return [...ofCallers, ...(ofPlaces ?? [])];
+}
+
+/** The services in `unclosed` have a denied connection that is still open, and keep their `last` revisions. */
+export function confirmationsOf(
+  applied: Applied | undefined,
+  last: readonly Confirmation[],
+  unclosed: readonly (string | undefined)[],
+): Confirmation[] {
+  return (applied?.confirmed ?? []).map((it) => {
+    if (!unclosed.includes(it.service)) return it;
+    const { callersRevision = 0, revision = 0 } = last.find(({ service }) => service === it.service) ?? {};
+    return { ...it, revision, callersRevision, obstacle: `its guard ${cannotClose}` };
+  });
 }
 
 export function problemsOf(

@@ -2,7 +2,6 @@
 // machine. Whatever cannot be read now keeps its last value, also from the last process.
 
 import { canonicalAddress } from '../../common/host/network.ts';
-import type { DeclaredCaller } from '../../registry/model/guard-records.ts';
 import type { StoredIntention } from '../../registry/model/intention.ts';
 import type { IntentionTable } from '../../registry/model/intention-table.ts';
 import {
@@ -13,13 +12,17 @@ import {
   distinct,
   type GuardedContainer,
 } from './callers.ts';
+import type { Reads } from './footing.ts';
+import { heldTest, isHeldElsewhere } from './gaps.ts';
 import { type Circumstances, KnownServices } from './known-services.ts';
 import type { Listener } from './listeners.ts';
 import type { KnownPlace, KnownService, MachineFacts } from './make-plan.ts';
-import { sshPort } from './plan.ts';
+import { type Lead, sshPort } from './plan.ts';
 import { type Claim, hasExpired, nextClaims, type Offer } from './port-claims.ts';
+import { PortOwners } from './port-owners.ts';
 import { noSurvey, Survey, type SurveyFacts, type SurveyOptions } from './survey.ts';
 import { ownAddressTest } from './verdict.ts';
+import { nextWeakened, type Weakened } from './weakened.ts';
 
 /** Later releases read this form, so fields may only be added. */
 export interface SavedKnowledge {
@@ -33,6 +36,11 @@ export interface SavedKnowledge {
   readonly departed: readonly DepartedCaller[];
   readonly listeners: readonly Listener[];
   readonly survey: SurveyFacts;
+  /** See `MachineFacts`. The knowledge of 0.5.0 lacks it. */
+  readonly tolerated?: readonly string[];
+  /** The cluster from which the intentions were read. */
+  readonly clusterId?: string | undefined;
+  readonly weakened?: readonly Weakened[];
 }
 
 export const noKnowledge: SavedKnowledge = {
@@ -55,8 +63,9 @@ export interface LocalFacts {
 }
 
 export interface KnowledgeOptions extends SurveyOptions, Pick<MachineFacts, 'node' | 'stamped' | 'trusted'> {
-  /** From `--callers`. */
-  readonly callers: readonly DeclaredCaller[];
+  readonly service: SurveyOptions['service'] & { readonly clusterId?: bigint | undefined };
+  /** Called when this user has turned out to serve a port of the service. */
+  readonly onOwner: (service: string, user: number) => void;
   /** See `MachineFacts`. */
   readonly isOut: () => boolean;
   /** Whether the join token allows this name. */
@@ -65,12 +74,15 @@ export interface KnowledgeOptions extends SurveyOptions, Pick<MachineFacts, 'nod
 
 export interface Gathered {
   readonly machine: MachineFacts;
-  /** Everything was read from the cluster by this process. */
-  readonly isFresh: boolean;
-  /** Some intentions, callers or places have not been read yet. */
-  readonly isReading: boolean;
+  readonly reads: Reads;
   /** The callers whose names this host may not use. */
   readonly refused: readonly string[];
+}
+
+/** What the guard has said about the machine. */
+export interface GuardFacts {
+  readonly sshPorts: readonly number[];
+  readonly leads?: readonly Lead[] | undefined;
 }
 
 export class Knowledge {
@@ -78,6 +90,7 @@ export class Knowledge {
   readonly #options: KnowledgeOptions;
   readonly #survey: Survey;
   readonly #services: KnownServices;
+  readonly #owners: PortOwners;
   #intentions: ReadonlyMap<string, StoredIntention>;
   /** The latest revision of any intention; undefined until they have been read. */
   #revision: number | undefined;
@@ -87,6 +100,10 @@ export class Knowledge {
     this.#options = options;
     this.#survey = new Survey(options, saved.survey);
     this.#services = new KnownServices(options);
+    this.#owners = new PortOwners({
+      serverAt: async (place) => options.machine.serverAt?.(place),
+      onFound: () => options.onChange(),
+    });
     this.#intentions = new Map([
       ...(saved.others ?? []),
       ...saved.services.map((it) => [it.service, it.intention] as const),
@@ -113,30 +130,52 @@ export class Knowledge {
       return intention === undefined ? [] : [[service, intention] as const];
     });
     const intentions = new Map(rows);
-    // Nothing else tells of it if the cluster was restored from an older backup.
     for (const { service } of this.saved.services) {
       const [was, is] = [this.#intentions, intentions].map((all) => all.get(service)?.mode === 'enforce');
       if (was && !is)
         this.#options.log.warn('the cluster no longer enforces an intention: admitting everybody', { service });
     }
+    const { clusterId: last = this.saved.services[0]?.clusterId, services, weakened: former = [] } = this.saved;
+    const clusterId = this.#options.service.clusterId?.toString(16) ?? last;
+    const here = new Set(services.flatMap(({ callers, service }) => (callers === undefined ? [] : service)));
+    const before = [...this.#intentions].filter(([service]) => here.has(service));
+    const read = { before, after: intentions, isOtherCluster: (last ?? clusterId) !== clusterId };
+    this.saved = { ...this.saved, clusterId, weakened: nextWeakened(former, read, this.#options.clock.wallMs()) };
     this.#intentions = intentions;
     this.#revision = [...revisions.values()].reduce((a, b) => Math.max(a, b), 0);
   }
 
-  /** Resolves with whether the sockets at the guarded ports have changed. */
-  async readListeners(local: LocalFacts): Promise<boolean> {
+  readInterfaces(): void {
+    this.#survey.readInterfaces();
+  }
+
+  /** Resolves with whether the sockets at the guarded ports have changed. `doubted`: the services that have refused a user. */
+  async readListeners(local: LocalFacts, doubted: ReadonlySet<string>): Promise<boolean> {
     const offers = this.#intentions.size === 0 ? [] : [...local.offers(), ...this.saved.claims];
-    const ports = new Set(offers.flatMap(({ port, service }) => (this.#intentions.has(service) ? port : [])));
-    const before = this.saved.listeners;
-    const listeners = ports.size === 0 ? [] : await this.#options.machine.listeners(ports).catch(() => before);
+    const portsOf = (services: Pick<ReadonlySet<string>, 'has'>): Set<number> =>
+      new Set(offers.flatMap(({ port, service }) => (services.has(service) ? port : [])));
+    const [before, ports] = [this.saved.listeners, portsOf(this.#intentions)];
+    const found = ports.size === 0 ? [] : await this.#options.machine.listeners(ports).catch(() => before);
+    const listeners = this.#owners.complete(found, before, portsOf(doubted));
+    for (const { port, server } of listeners.filter((it) => it.served !== undefined && !before.includes(it))) {
+      for (const offer of offers) if (offer.port === port) this.#options.onOwner(offer.service, server!);
+    }
     this.saved = { ...this.saved, listeners };
     return JSON.stringify(listeners) !== JSON.stringify(before);
   }
 
-  /** `sshPorts` is undefined on a machine without a guard, which has only the callers of its settings. */
-  gather(local: LocalFacts, sshPorts: readonly number[] | undefined, circumstances: Circumstances = {}): Gathered {
-    const { allows, callers: settings, node, stamped, trusted } = this.#options;
-    const hasGuard = sshPorts !== undefined;
+  /** Ends the tolerance for the ports that need none. Saved containers may lack their gaps. */
+  stopTolerating(sound: readonly string[], { containers }: LocalFacts): void {
+    if (containers === undefined && this.saved.containers.length > 0) return;
+    const isNeeded = (text: string): boolean =>
+      !sound.includes(text) && this.#intentions.get(text.split(' ')[0]!)?.mode === 'enforce';
+    this.saved = { ...this.saved, tolerated: this.saved.tolerated?.filter(isNeeded) ?? [] };
+  }
+
+  /** `guard` is undefined on a machine without one, which has only the callers of its settings. */
+  gather(local: LocalFacts, guard: GuardFacts | undefined, circumstances: Circumstances): Gathered {
+    const { allows, node, stamped, trusted } = this.#options;
+    const hasGuard = guard !== undefined;
     const containers = hasGuard ? (local.containers ?? this.saved.containers) : [];
     const change = { before: this.saved.containers, after: containers };
     const departed = hasGuard ? departedCallers(this.saved.departed, change, this.#options.clock.wallMs()) : [];
@@ -145,7 +184,7 @@ export class Knowledge {
         ? { name, isWhole: false, users: [], containers: [] }
         : [],
     );
-    const declared = declaredCallers([...settings, ...idle], containers);
+    const declared = declaredCallers([...this.#survey.callers, ...idle], containers);
     const all = hasGuard ? [...local.offers(), ...containers.flatMap(({ offers }) => offers)] : [];
     const wanted = [...all, ...(hasGuard ? this.saved.claims : [])].filter((it) => this.#intentions.has(it.service));
     const names = distinct([...declared.map(({ name }) => name), ...wanted.map(({ service }) => service)]);
@@ -164,7 +203,11 @@ export class Knowledge {
     const claims = hasGuard ? this.#claimsOf(all, innerAddresses) : this.saved.claims;
     const isOwn = ownAddressTest([...survey.addresses, ...survey.published]);
     const cores = (survey.cores ?? []).map(({ host, port }) => ({ addresses: this.#survey.addressesOf(host), port }));
-    const ports = [sshPort, ...(sshPorts ?? []), ...cores.flatMap((it) => (it.addresses.some(isOwn) ? it.port : []))];
+    const ports = [
+      sshPort,
+      ...(guard?.sshPorts ?? []),
+      ...cores.flatMap((it) => (it.addresses.some(isOwn) ? it.port : [])),
+    ];
     const machine: MachineFacts = {
       node,
       isOut: this.#options.isOut(),
@@ -172,6 +215,8 @@ export class Knowledge {
       trusted,
       addresses: survey.addresses,
       published: survey.published,
+      outward: survey.outward ?? survey.published,
+      shared: survey.shared ?? [],
       innerAddresses,
       listeners: this.saved.listeners,
       probers: distinct(cores.flatMap(({ addresses }) => addresses)),
@@ -179,11 +224,21 @@ export class Knowledge {
       offers: all.filter(isPermitted),
       claims: claims.filter(isPermitted),
       reserved: [...ports.map((port) => ({ address: '', port })), ...survey.ownPlaces],
+      gaps: containers.flatMap(({ gaps = [] }) => gaps).filter(({ unless = '' }) => !this.#intentions.has(unless)),
+      leads: guard?.leads ?? [],
+      tolerated: this.saved.tolerated ?? [],
     };
     this.saved = { ...this.saved, claims, containers, departed, survey };
-    const isReading = hasGuard && !this.#follow(machine, circumstances);
-    const isFresh = hasGuard && !isReading && (wanted.length === 0 || survey.cores !== undefined);
-    return { machine, isFresh, isReading, refused: declared.flatMap(({ name }) => (refused.has(name) ? name : [])) };
+    const isRead = hasGuard && this.#follow(machine, circumstances);
+    // The places that were just read may show that an address floats.
+    if (isRead && this.#claimsOf(all, innerAddresses).length > claims.length)
+      return this.gather(local, guard, circumstances);
+    const reads = !hasGuard
+      ? 'none'
+      : isRead && (wanted.length === 0 || survey.cores !== undefined)
+        ? 'complete'
+        : 'pending';
+    return { machine, reads, refused: declared.flatMap(({ name }) => (refused.has(name) ? name : [])) };
   }
 
   close(): void {
@@ -212,11 +267,18 @@ export class Knowledge {
 
   #claimsOf(offers: readonly Offer[], inner: readonly string[]): Claim[] {
     const { addresses, published } = this.#survey.facts;
-    const [isLocal, isLoopback] = [ownAddressTest([...addresses, ...published, ...inner]), ownAddressTest([])];
-    const localAddressesOf = (host: string): readonly string[] => {
+    const [isHeld, isLoopback] = [
+      heldTest({ addresses, outward: published, innerAddresses: inner }),
+      ownAddressTest([]),
+    ];
+    const placesOf = new Map(this.saved.services.map(({ places, service }) => [service, places]));
+    const localAddressesOf = (host: string, { port, service }: Offer): readonly string[] => {
       // After a start without the cluster, the host does not know its address, but its ports are open.
       if (host === '') return published;
-      const found = this.#survey.addressesOf(host).filter(isLocal);
+      const floats = (address: string): boolean =>
+        isHeldElsewhere(placesOf.get(service) ?? [], this.#options.node, { address, port });
+      const all = this.#survey.addressesOf(host);
+      const found = all.filter(all.some(isHeld) ? isHeld : floats);
       // Other machines know the name of this one by another address.
       return canonicalAddress(host) === undefined && found.some(isLoopback) ? [...found, ...published] : found;
     };

@@ -6,9 +6,11 @@ import { WatchStream } from '../../common/client/watch-stream.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { noNode, parseCallerRecord, parsePlaceName } from '../../registry/model/guard-records.ts';
+import { noNode, parseCallerRecord, parsePlaceName, standbyValue } from '../../registry/model/guard-records.ts';
 import type { StoredIntention } from '../../registry/model/intention.ts';
 import { guardCallersPrefix, guardPlacesPrefix } from '../../registry/model/key-kinds.ts';
+import type { View } from './footing.ts';
+import { heldTest } from './gaps.ts';
 import { lostPlaces, withdrawnPlaces } from './lost-places.ts';
 import {
   allowedIn,
@@ -18,18 +20,15 @@ import {
   type KnownService,
   type MachineFacts,
 } from './make-plan.ts';
+import { offerText } from './port-claims.ts';
 
 export interface KnownServicesOptions extends TaskEnvironment {
   readonly service: Service;
   readonly onChange: () => void;
 }
 
-/** How far the host can rely on what it knows. */
 export interface Circumstances {
-  /** Reads fail or are overdue. */
-  readonly isAway?: boolean;
-  /** The intentions may be older than the places. */
-  readonly isLagging?: boolean;
+  readonly view: View;
   /** The `filtersOf` a plan that an earlier process has left in the kernel. */
   readonly formerFilters?: readonly number[] | undefined;
 }
@@ -50,9 +49,15 @@ export class KnownServices {
     machine: MachineFacts,
     intentions: ReadonlyMap<string, StoredIntention>,
     last: readonly KnownService[],
-    { formerFilters = [], isAway = false, isLagging = false }: Circumstances = {},
+    { formerFilters = [], view }: Circumstances,
   ): { readonly services: readonly KnownService[]; readonly isComplete: boolean } {
-    const here = new Set([...machine.offers, ...machine.claims].map(({ service }) => service));
+    const here = new Set([...machine.offers, ...machine.claims, ...machine.gaps].map(({ service }) => service));
+    const isHeld = heldTest(machine);
+    const held = new Set(machine.claims.flatMap((claim) => (isHeld(claim.address) ? offerText(claim) : [])));
+    // Only the places of other machines say whether one of them has the address of such an instance.
+    const mayFloat = new Set(
+      machine.offers.flatMap((it) => (it.host === '' || held.has(offerText(it)) ? [] : it.service)),
+    );
     const before = new Map(last.map((known) => [known.service, known]));
     let isComplete = true;
     this.#needed.clear();
@@ -65,7 +70,8 @@ export class KnownServices {
         [true, false].some((isEnforced) => formerFilters.includes(doorId(service, 'container', isEnforced)));
       const calledBy = wasFiltered || allowed.some(({ isWhole }) => !isWhole) ? 'programs' : asWhole;
       if (calledBy === undefined && !here.has(service)) return [];
-      const placesPrefix = `${guardPlacesPrefix}${service}/${calledBy ? '' : `${machine.node}~`}`;
+      const scope = calledBy !== undefined || mayFloat.has(service) ? 'all' : 'own';
+      const placesPrefix = `${guardPlacesPrefix}${service}/${scope === 'all' ? '' : `${machine.node}~`}`;
       const places = this.#read(placesPrefix, placeOf);
       const names = here.has(service) ? [...new Set(intention.callers)] : undefined;
       const lists = names?.map((name) => this.#read(`${guardCallersPrefix}${name}/`, callerOf));
@@ -74,8 +80,8 @@ export class KnownServices {
         const callers = lists?.flatMap((list, at) => list!.map((it) => afterDenial(it, denials.get(names![at]!))));
         const clusterId = this.#followed.get(placesPrefix)!.clusterId?.toString(16);
         places.push(...lostPlaces(known, { clusterId, places }, this.#options.clock.wallMs()));
-        if (isLagging) places.push(...withdrawnPlaces(known, places));
-        return { service, intention, callers, denials: [...denials], calledBy, places, clusterId };
+        if (view === 'behind' || view === 'away') places.push(...withdrawnPlaces(known, places));
+        return { service, intention, callers, denials: [...denials], calledBy, places, scope, clusterId };
       }
       isComplete = false;
       // A caller that was the whole machine until this start needs its filter at once, or receivers would cut it.
@@ -83,7 +89,7 @@ export class KnownServices {
       const isFirstHere = here.has(service) && kept?.callers === undefined;
       const first = { service, intention, places: [], ...kept, callers: [], isUnread: intention.callers.length > 0 };
       // No client is sent to an instance before it is guarded, so its port can be closed until its callers are known.
-      return isAway && isFirstHere && first.intention.mode === 'enforce' ? first : (kept ?? []);
+      return view === 'away' && isFirstHere && first.intention.mode === 'enforce' ? first : (kept ?? []);
     });
     this.#dropUnneeded();
     return { services, isComplete };
@@ -131,8 +137,9 @@ function callerOf({ modRevision, value }: KeyValue, node: string): KnownCaller {
   return { ...parseCallerRecord(value), node, revision: modRevision };
 }
 
-function placeOf({ createRevision, key }: KeyValue): KnownPlace | undefined {
+function placeOf({ createRevision, key, value }: KeyValue): KnownPlace | undefined {
   const place = parsePlaceName(key.toString().split('/').at(-1)!);
   // No receiver waits for the filter of a place that was left, and any other place replaces it.
-  return place && { ...place, revision: place.node === noNode ? 0 : createRevision };
+  const revision = place?.node === noNode ? 0 : createRevision;
+  return place && { ...place, revision, ...(String(value) === standbyValue && { isStandby: true }) };
 }

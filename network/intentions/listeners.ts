@@ -5,13 +5,19 @@ import type { Place } from '../../registry/model/guard-records.ts';
 export interface Listener extends Place {
   readonly user: number;
   readonly isUdp: boolean;
+  /** The inode of a socket of root. */
+  readonly socket?: number;
+  /** The user who has accepted a connection at the socket `served`, which may be an earlier one (port-owners.ts). */
+  readonly server?: number;
+  readonly served?: number;
 }
 
 /** The user whose socket gets the TCP connections to this place. */
 export function ownerAt(listeners: readonly Listener[], { address, port }: Place): number | undefined {
   const candidates = listeners.filter((it) => it.port === port && !it.isUdp);
   const order = address.includes(':') ? [address, '::'] : [address, '0.0.0.0', '::'];
-  return order.flatMap((bound) => candidates.filter((it) => it.address === bound))[0]?.user;
+  const [first] = order.flatMap((bound) => candidates.filter((it) => it.address === bound));
+  return first?.server ?? first?.user;
 }
 
 /** Without any socket, NAT may lead both protocols to a container. */

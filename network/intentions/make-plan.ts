@@ -6,19 +6,24 @@ import { grouped } from '../../common/runtime/grouped.ts';
 import type { CallerRecord, Confirmation, DeclaredCaller, Place } from '../../registry/model/guard-records.ts';
 import { isAdmittedAt, placeKey } from '../../registry/model/guard-records.ts';
 import type { StoredIntention } from '../../registry/model/intention.ts';
-import { distinct } from './callers.ts';
+import { distinct, type Gap } from './callers.ts';
+import { type Gaps, gapsOf, heldTest } from './gaps.ts';
 import { isTcpOnly, type Listener, ownerAt } from './listeners.ts';
-import { type Door, digestOf, type Plan, placeText } from './plan.ts';
+import { type Door, digestOf, type Lead, type Plan, placeText, tokenOf } from './plan.ts';
 import { type Claim, type Holders, holdersOf, type Offer, offerText } from './port-claims.ts';
 import { latestOf } from './review.ts';
 import { ownAddressTest } from './verdict.ts';
 
-const gapsMax = 10;
 const everybody = ['0.0.0.0/0', '::/0'];
 
 export type KnownCaller = CallerRecord & { readonly node: string; readonly revision: number };
 /** With `goneMs`, a restore has lost it (lost-places.ts). */
-export type KnownPlace = Place & Pick<Claim, 'goneMs'> & { readonly node: string; readonly revision: number };
+export interface KnownPlace extends Place, Pick<Claim, 'goneMs'> {
+  readonly node: string;
+  readonly revision: number;
+  /** Its machine lacks the address. */
+  readonly isStandby?: true;
+}
 
 /** All that a plan needs of the cluster for one service. */
 export interface KnownService {
@@ -32,8 +37,9 @@ export interface KnownService {
   readonly denials?: readonly (readonly [caller: string, revision: number])[] | undefined;
   /** Present once the intention has allowed a caller of this machine; `programs` once that was not the whole machine. */
   readonly calledBy?: 'machine' | 'programs' | undefined;
-  /** Without `calledBy`, only those of this machine. */
   readonly places: readonly KnownPlace[];
+  /** Whether `places` has only those of this machine. */
+  readonly scope?: 'own' | 'all';
   /** The cluster from which they were read. */
   readonly clusterId?: string | undefined;
 }
@@ -43,8 +49,10 @@ export interface MachineFacts extends Pick<Plan, 'probers' | 'stamped' | 'truste
   /** The cluster has removed its host, or is about to, and deletes its places. */
   readonly isOut: boolean;
   readonly addresses: readonly string[];
-  /** The addresses from which it calls other machines. */
+  /** These three are as in `MachineAddresses`. */
   readonly published: readonly string[];
+  readonly outward: readonly string[];
+  readonly shared: readonly string[];
   readonly innerAddresses: readonly string[];
   readonly callers: readonly DeclaredCaller[];
   readonly offers: readonly Offer[];
@@ -52,13 +60,24 @@ export interface MachineFacts extends Pick<Plan, 'probers' | 'stamped' | 'truste
   readonly listeners: readonly Listener[];
   /** Where SSH and Rollcall listen. An empty address stands for all. */
   readonly reserved: readonly Place[];
+  /** Those of its containers. */
+  readonly gaps: readonly Gap[];
+  readonly leads: readonly Lead[];
+  /** The `offerText` of the ports that have reported their guard under 0.5.0. A gap does not end that. */
+  readonly tolerated: readonly string[];
 }
 
 /** What is true of a machine whose kernel has the plan. */
 export interface Effects {
   readonly placeKeys: readonly string[];
+  /** Those of them whose address the machine lacks. */
+  readonly standbyKeys?: readonly string[];
   /** The `offerText` of each port whose instance reports its guard. */
   readonly guarded: readonly string[];
+  /** Those of them that an admitted machine does not filter yet. */
+  readonly awaited?: readonly string[];
+  /** The `offerText` of each registered port without a gap. */
+  readonly sound?: readonly string[];
   /** `intention` is a revision that nobody reads. It makes the host write its record again after each change. */
   readonly filters: readonly (CallerRecord['filters'][number] & {
     readonly caller: string;
@@ -83,7 +102,10 @@ export function makePlan(machine: MachineFacts, services: readonly KnownService[
     machine.claims.filter((claim) => !isReserved(machine, claim)),
     new Set(services.map(({ service }) => service)),
   );
-  const received = services.flatMap((known) => (known.callers === undefined ? [] : receiving(machine, known, holders)));
+  const gaps = new Map(services.map((known) => [known.service, gapsOf(machine, known, holders)]));
+  const received = services.flatMap((known) =>
+    known.callers === undefined ? [] : receiving(machine, known, { holders, gaps: gaps.get(known.service)! }),
+  );
   const called = services.filter(({ calledBy }) => calledBy !== undefined);
   const doors = [...received.flatMap((each) => each.doors), ...remoteDoors(machine, called)];
   const [ports, taken] = [new Set(doors.flatMap((door) => door.ports)), new Set(received.map((it) => it.service))];
@@ -103,25 +125,42 @@ export function makePlan(machine: MachineFacts, services: readonly KnownService[
     revision,
     callersRevision: latestOf(callers),
     callersCount: callers.length,
-    gaps: gapsOf(machine, service, holders),
+    gaps: gaps.get(service)!.texts,
+    exposed: distinct(gaps.get(service)!.exposed.map(({ host, port }) => placeText({ address: host, port }))),
   }));
-  const [placeKeys, guarded] = [received.flatMap((it) => it.placeKeys), received.flatMap((it) => it.guarded)];
+  const all = (list: keyof Omit<Receiving, 'doors' | 'service'>): string[] =>
+    distinct(received.flatMap((it) => it[list]));
+  const ofPorts = { guarded: all('guarded'), awaited: all('awaited'), sound: all('sound') };
   return {
     plan: { doors, spared, tcpOnly, probers, trusted, stamped },
-    effects: { placeKeys: distinct(placeKeys), guarded: distinct(guarded), filters, wholeCallers, confirmed },
+    effects: {
+      placeKeys: all('placeKeys'),
+      standbyKeys: all('standbyKeys'),
+      ...ofPorts,
+      filters,
+      wholeCallers,
+      confirmed,
+    },
   };
 }
 
-interface Receiving extends Pick<Plan, 'doors'>, Pick<Effects, 'guarded' | 'placeKeys'> {
+interface Receiving extends Pick<Plan, 'doors'>, Required<Omit<Effects, 'confirmed' | 'filters' | 'wholeCallers'>> {
   readonly service: string;
 }
 
 /** The doors of the instances that a service has on this machine. */
-function receiving(machine: MachineFacts, known: KnownService, holders: Holders): Receiving {
+function receiving(
+  machine: MachineFacts,
+  known: KnownService,
+  { gaps, holders }: { gaps: Gaps; holders: Holders },
+): Receiving {
   const { callers = [], intention, places, service } = known;
   const { containers, users } = programsOf(machine, intention, [...machine.published, '127.0.0.1']);
   const near = [...intention.networks, ...containers, ...(users === undefined ? machine.innerAddresses : [])];
-  const others = callers.filter(({ node }) => node !== machine.node);
+  const [isShared, isHeld] = [memberTest(machine.shared), heldTest(machine)];
+  const others = callers
+    .filter(({ node }) => node !== machine.node)
+    .map((it) => ({ ...it, addresses: it.addresses.filter((each) => !(it.routed?.includes(each) && isShared(each))) }));
   const admittedAt = (revision: number): KnownCaller[] => others.filter((it) => isAdmittedAt(it, service, revision));
   const sourcesAt = (revision: number): string[] =>
     distinct([...near, ...admittedAt(revision).flatMap((it) => it.addresses)]);
@@ -134,11 +173,25 @@ function receiving(machine: MachineFacts, known: KnownService, holders: Holders)
   );
   const revisionOf = (place: Place): number => own.get(placeText(place)) ?? Number.POSITIVE_INFINITY;
 
-  const held = machine.claims.filter((claim) => claim.service === service && holders.ofClaims.get(claim) === service);
+  // Another machine may have the former address of an instance by now.
+  const held = machine.claims.filter(
+    (it) =>
+      it.service === service && holders.ofClaims.get(it) === service && (it.goneMs === undefined || isHeld(it.address)),
+  );
+  const ofService = [...holders.ofPorts.values()].filter((claim) => claim.service === service);
   const registered = held.filter(({ isAside }) => !isAside);
+  const placed = [...registered, ...atOtherAddresses(machine, ofService)];
   const isEnforced = intention.mode === 'enforce';
+  const isAdmittedAnywhere = memberTest(sourcesAt(Number.POSITIVE_INFINITY));
+  const detour = {
+    token: tokenOf(service),
+    machines: keptAt(Number.POSITIVE_INFINITY).filter((address) => !isAdmittedAnywhere(address)),
+    id: doorId(service, 'aside', isEnforced),
+  };
   // The user who runs an instance has all that it serves anyway, and may check its health.
   const ownerOf = (claim: Claim): number | undefined => (claim.isInner ? undefined : ownerAt(machine.listeners, claim));
+  // At a standby, the place leads to the instance of another machine.
+  const ownerHere = (claim: Claim): number | undefined => (isHeld(claim.address) ? ownerOf(claim) : undefined);
   const door = (kind: DoorKind, first: Claim, destinations: Partial<Pick<Door, 'places' | 'ports'>>): Door => ({
     id: doorId(service, kind, isEnforced),
     isEnforced,
@@ -146,36 +199,57 @@ function receiving(machine: MachineFacts, known: KnownService, holders: Holders)
     places: placesOf(destinations.places ?? []),
     ports: distinct(destinations.ports ?? []),
     sources: sourcesAt(kind === 'address' ? revisionOf(first) : Number.POSITIVE_INFINITY),
-    kept: known.isUnread ? ['0.0.0.0/0'] : kind === 'address' ? keptAt(revisionOf(first)) : [],
+    kept: known.isUnread ? everybody : kind === 'address' ? keptAt(revisionOf(first)) : [],
     // Root passes every door in the kernel, and must not pass the proxy for that.
-    users: users && distinct([users, ownerOf(first) || []].flat()),
+    users: users && distinct([users, (destinations.ports ? ownerOf : ownerHere)(first) || []].flat()),
+    detour,
   });
   const alike = (claims: readonly Claim[], keyOf: (claim: Claim) => unknown): Claim[][] => [
     ...grouped(claims, keyOf).values(),
   ];
   // A machine that filters one place filters all older ones, so places with as many machines have the same.
   const ofPlaces = alike(
-    registered,
-    (claim) => `${ownerOf(claim)} ${own.has(placeText(claim))} ${admittedAt(revisionOf(claim)).length}`,
+    placed,
+    (claim) => `${ownerHere(claim)} ${own.has(placeText(claim))} ${admittedAt(revisionOf(claim)).length}`,
   );
-  const ofPorts = alike(
-    [...holders.ofPorts.values()].filter((claim) => claim.service === service),
-    ownerOf,
-  );
+  const ofPorts = alike(ofService, ownerOf);
   const doors = [
     ...ofPlaces.map((claims) => door('address', claims[0]!, { places: claims })),
     ...alike(
       held.filter(({ isAside }) => isAside),
-      ownerOf,
+      ownerHere,
     ).map((claims) => door('aside', claims[0]!, { places: claims })),
     ...ofPorts.map((claims) => door('aside', claims[0]!, { ports: claims.map(({ port }) => port) })),
   ];
+  const keyOf = (claim: Claim): string => placeKey(service, machine.node, claim);
+  const isSound = isMissingIn(gaps.exposed.map(offerText));
+  const guarded = registered.filter(
+    (it) =>
+      own.has(placeText(it)) && (isSound(offerText(it)) || (isEnforced && machine.tolerated.includes(offerText(it)))),
+  );
+  const unfiltered = new Set(placed.flatMap((it) => (isEnforced && keptAt(revisionOf(it)).length > 0 ? it.port : [])));
   return {
     service,
     doors,
-    placeKeys: registered.map((claim) => placeKey(service, machine.node, claim)),
-    guarded: registered.filter((claim) => own.has(placeText(claim))).map(offerText),
+    placeKeys: placed.map(keyOf),
+    standbyKeys: placed.filter(({ address }) => !isHeld(address)).map(keyOf),
+    guarded: guarded.map(offerText),
+    awaited: guarded.filter(({ port }) => unfiltered.has(port)).map(offerText),
+    sound: machine.offers.flatMap((it) => (it.service === service ? offerText(it) : [])).filter(isSound),
   };
+}
+
+/** The registered ports at the addresses of the machine for which nobody has a claim. */
+function atOtherAddresses(machine: MachineFacts, claims: readonly Claim[]): Claim[] {
+  const isFree = isMissingIn(machine.claims.map(placeText));
+  return claims
+    .flatMap((claim) => (claim.isAside ? [] : machine.outward.map((address) => ({ ...claim, address }))))
+    .filter((claim) => isFree(placeText(claim)) && !isReserved(machine, claim));
+}
+
+function isMissingIn(texts: readonly string[]): (text: string) => boolean {
+  const present = new Set(texts);
+  return (text) => !present.has(text);
 }
 
 function remoteDoors(machine: MachineFacts, called: readonly KnownService[]): Door[] {
@@ -212,19 +286,6 @@ export function programsOf(
 
 export function allowedIn({ callers }: Pick<MachineFacts, 'callers'>, intention: StoredIntention): DeclaredCaller[] {
   return callers.filter(({ name }) => intention.callers.includes(name));
-}
-
-function gapsOf(machine: MachineFacts, service: string, { ofClaims }: Holders): string[] {
-  const isOwn = (offer: Offer): boolean => offer.service === service;
-  const claims = grouped(machine.claims.filter(isOwn), offerText);
-  const gaps = machine.offers.filter(isOwn).flatMap((offer) => {
-    if (offer.host === '') return [];
-    const own = claims.get(offerText(offer));
-    if (own === undefined) return `${offer.host} is not an address of this machine or of its containers`;
-    const holders = own.map((claim) => ofClaims.get(claim) ?? 'SSH or Rollcall');
-    return holders.flatMap((holder) => (holder === service ? [] : `port ${offer.port} belongs to ${holder}`));
-  });
-  return distinct(gaps).slice(0, gapsMax);
 }
 
 function isReserved({ reserved }: MachineFacts, claim: Claim): boolean {

@@ -76,8 +76,8 @@ export interface Knock {
 
 /** A port of this machine that has no door, and to which NAT leads packets that have passed one. */
 export interface Lead {
-  /** The id of the door's `detour`. */
-  readonly door: number;
+  /** That of the door's `detour`. */
+  readonly token: number;
   readonly port: number;
 }
 
@@ -107,6 +107,10 @@ export function filtersOf({ doors }: Plan = emptyPlan): number[] {
 
 export function digestOf(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 24);
+}
+
+export function tokenOf(service: string): number {
+  return Number.parseInt(digestOf(service).slice(0, 7), 16) + 1;
 }
 
 export function placeText({ address, port }: Place): string {

@@ -33,8 +33,8 @@ export interface Claim extends Offer, Place {
 export interface ClaimFacts {
   /** The oldest first. */
   readonly offers: readonly Offer[];
-  /** The addresses of this machine and its containers that a registered address stands for. */
-  readonly localAddressesOf: (host: string) => readonly string[];
+  /** The addresses that a registered address stands for, if this machine or its containers have them, or may get them. */
+  readonly localAddressesOf: (host: string, offer: Offer) => readonly string[];
   readonly innerAddresses: ReadonlySet<string>;
   readonly hasIntention: (service: string) => boolean;
   readonly nowMs: number;
@@ -71,7 +71,7 @@ export function nextClaims(before: readonly Claim[], facts: ClaimFacts): Claim[]
   );
   // An offer without an address needs no claim of its own if an earlier one stands for it.
   for (const offer of offers.filter((it) => !standing.has(idOf(it)))) {
-    for (const address of localAddressesOf(offer.host)) {
+    for (const address of localAddressesOf(offer.host, offer)) {
       const id = `${idOf(offer)} ${address}`;
       if (!claims.has(id)) claims.set(id, { ...offer, address, isInner: innerAddresses.has(address) });
     }

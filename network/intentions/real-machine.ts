@@ -1,16 +1,19 @@
 // Adapter: the machine of a host, as intentions see it.
 
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { socketTablePlace } from '../../common/host/address-octets.ts';
-import { hostNetwork } from '../../common/host/host-network.ts';
-import { canonicalAddress } from '../../common/host/network.ts';
+import { guestBridge, hostNetwork } from '../../common/host/host-network.ts';
+import { canonicalAddress, type Network, parseNetwork } from '../../common/host/network.ts';
+import { runTool } from '../../common/host/run-tool.ts';
 import { loadKernelTcp, peerUser } from '../../common/port/listener/kernel-tcp.ts';
 import { isMarkedHere, markName } from '../../common/port/listener/port-marks.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
+import { grouped } from '../../common/runtime/grouped.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import type { DeclaredCaller, Place } from '../../registry/model/guard-records.ts';
@@ -26,6 +29,9 @@ const coreUser = 'rollcall-server';
 const waitingStates = { tcp: '0A', udp: '07' } as const;
 const namesMax = 200;
 const marksMax = 1_000;
+/** A server with TCP_DEFER_ACCEPT, such as Apache, gets a silent connection only after half a minute. */
+const acceptPausesMs = [10, 50, 200, 700, 2_000, 5_000, 10_000, 10_000, 5_000, 5_000];
+const noArp = 0x80;
 
 export class RealMachine implements IntentionsMachine {
   readonly kernelId = readKernelId();
@@ -51,9 +57,45 @@ export class RealMachine implements IntentionsMachine {
   }
 
   interfaces(): string[][] {
-    // This process may lack the permission, or have too many open files.
-    const lists = Object.values(attempt(networkInterfaces) ?? {});
-    return lists.map((list = []) => list.flatMap((it) => canonicalAddress(it.address) ?? []));
+    return [...readInterfaces().values()].map((list) => list.map(({ address }) => address));
+  }
+
+  sharedNetworks(): string[] {
+    return [...readInterfaces()].flatMap(([name, list]) => {
+      const fact = (file: string): string =>
+        attempt(() => readFileSync(`/sys/class/net/${name}/${file}`, 'latin1')) ?? '';
+      // Each container has an interface here with only a link-local address.
+      if (list.every(({ address }) => address.startsWith('fe80:'))) return [];
+      const isDummy = Number(fact('type')) === 1 && (Number(fact('flags')) & noArp) !== 0;
+      if (name === 'lo' || name.startsWith('rollcall') || isDummy) return list.map(({ address }) => address);
+      // An engine or a hypervisor takes the first address of its bridge.
+      const isGateway = list.some(({ address, network }) => parseNetwork(address)!.first === network.first + 1n);
+      const isOfGuests = guestBridge.test(name) || (isGateway && fact('uevent').includes('DEVTYPE=bridge'));
+      return isOfGuests ? list.map(({ network }) => network.text) : [];
+    });
+  }
+
+  async serverAt({ address, port }: Place): Promise<number | undefined> {
+    const host = { '0.0.0.0': '127.0.0.1', '::': '::1' }[address] ?? address;
+    const socket = connect({ host, port })
+      .on('error', () => {})
+      .resume()
+      .unref();
+    try {
+      await once(socket, 'connect', { signal: AbortSignal.timeout(acceptPausesMs.at(-1)!) });
+      const argv = `ss --tcp --numeric --extended sport = :${port} and dport = :${socket.localPort}`.split(' ');
+      for (const pauseMs of acceptPausesMs) {
+        // Until it is accepted, a connection has no inode. That of root has no `uid`.
+        const accepted = / (?:uid:(\d+) )?ino:[1-9]/.exec(await runTool({ argv }));
+        if (accepted !== null || socket.destroyed) return Number(accepted?.[1] ?? 0);
+        await sleep(pauseMs, undefined, { ref: false });
+      }
+    } catch {
+      // The server has ended.
+    } finally {
+      socket.destroy();
+    }
+    return undefined;
   }
 
   nameOfUser(id: number): string {
@@ -70,13 +112,18 @@ export class RealMachine implements IntentionsMachine {
       const [file, isUdp] = [await open(path), path.includes('udp')];
       try {
         for await (const line of file.readLines()) {
-          const [, local = '', , state, , , , user] = line.trim().split(/\s+/);
+          const [, local = '', , state, , , , user, , inode] = line.trim().split(/\s+/);
           const [, digits] = local.split(':');
           const isWaiting = state === waitingStates[isUdp ? 'udp' : 'tcp'];
           // The listeners come first, and a busy server has very many connections.
           if (digits !== undefined && !isWaiting && !isUdp) break;
           if (isWaiting && ports.has(Number(`0x${digits}`)))
-            found.set(`${path} ${local}`, { ...socketTablePlace(local), user: Number(user), isUdp });
+            found.set(`${path} ${local}`, {
+              ...socketTablePlace(local),
+              user: Number(user),
+              isUdp,
+              ...(user === '0' && { socket: Number(inode) }),
+            });
         }
       } finally {
         await file.close();
@@ -115,14 +162,33 @@ export class RealMachine implements IntentionsMachine {
   }
 }
 
-/** Rejects with a UsageError for a user that this machine does not have. */
-export async function resolveCallers(settings: readonly CallerSetting[]): Promise<DeclaredCaller[]> {
+/** By the name of the interface, without the label of `eth0:1`. Empty if this process may not list them. */
+function readInterfaces(): ReadonlyMap<string, { name: string; address: string; network: Network }[]> {
+  const all = Object.entries(attempt(networkInterfaces) ?? {}).flatMap(([label, list = []]) =>
+    list.flatMap(({ address: text, cidr }) => {
+      const [address, network] = [canonicalAddress(text), parseNetwork(cidr ?? text)];
+      return address && network ? { name: label.split(':')[0]!, address, network } : [];
+    }),
+  );
+  return grouped(all, ({ name }) => name);
+}
+
+/**
+ * Without `last`, it rejects with a UsageError for a user that this machine does not have. A directory service may
+ * be away later, so such a user then keeps its last id, unless another user has that.
+ */
+export async function resolveCallers(
+  settings: readonly CallerSetting[],
+  last?: readonly DeclaredCaller[],
+): Promise<DeclaredCaller[]> {
   const callers: DeclaredCaller[] = [];
-  for (const { address, name, user } of settings) {
+  for (const [at, { address, name, user }] of settings.entries()) {
     const id = user === undefined ? undefined : await userIdOf(user);
-    if (user !== undefined && id === undefined)
+    if (user !== undefined && id === undefined && last === undefined)
       throw new UsageError(`--callers: this machine has no user ${quoted(user)}`);
-    const [users, containers] = [id === undefined ? [] : [id], address === undefined ? [] : [address]];
+    const [former] = id === undefined ? (last?.[at]?.users ?? []) : [];
+    const kept = former !== undefined && (await findAccount(String(former))) === undefined ? [former] : [];
+    const [users, containers] = [id === undefined ? kept : [id], address === undefined ? [] : [address]];
     callers.push({ name, isWhole: (user ?? address) === undefined, users, containers });
   }
   return callers;

@@ -31,10 +31,13 @@ export interface Refusal extends Stranger {
 }
 
 export function nodesByAddress(
-  { reports }: GuardRecords,
+  { callers, reports }: GuardRecords,
   nodes: readonly Pick<Node, 'address' | 'name'>[],
 ): Map<string, string> {
   return new Map([
+    ...callers.flatMap(({ addresses, node, routed = [] }) =>
+      addresses.filter((it) => !routed.includes(it)).map((it) => [it, node] as const),
+    ),
     ...[...reports].flatMap(([node, { addresses }]) => addresses.map((address) => [address, node] as const)),
     ...nodes.map(({ address, name }) => [address, name] as const),
   ]);
@@ -100,7 +103,7 @@ function machineAt(reviewed: ReviewedIntention, { kind, who: address }: Visitor)
   const who = `${address} (${node})`;
   const declared = reviewed.records.callers.filter((it) => it.node === node);
   const usable = declared.filter(({ addresses }) => addresses.includes(address));
-  if (address.includes(':') || (declared.length > 0 && usable.length === 0)) return { who, advice: byAddress };
+  if (declared.length > 0 && usable.length === 0) return { who, advice: byAddress };
   const whole = usable.find(({ isWhole }) => isWhole)?.name;
   const caller = whole ?? (usable.find(({ name }) => reviewed.intention.callers.includes(name)) ?? usable[0])?.name;
   if (caller === undefined)
@@ -111,7 +114,7 @@ function machineAt(reviewed: ReviewedIntention, { kind, who: address }: Visitor)
   if (kind === 'address') return { who, advice: `if it is ${caller}, ${advice}; ${otherwise}` };
   return {
     who: `${who}, at an address that is not registered`,
-    advice: `let it call the registered address of the instance; ${otherwise}`,
+    advice: `let it call the registered address and port of the instance, or register those that it calls; ${otherwise}`,
   };
 }
 

@@ -72,6 +72,10 @@ export class Sightings {
     return known?.wasRefused !== sighting.wasRefused;
   }
 
+  forget(sighting: Pick<Sighting, 'kind' | 'service' | 'who'>): void {
+    if (this.#byService.get(sighting.service)?.delete(idOf(sighting))) this.#total--;
+  }
+
   /** Forgets old entries, and those of services that have lost their intention. */
   sweep(nowMs: number, hasIntention: (service: string) => boolean): void {
     for (const [service, seen] of this.#byService) {
@@ -92,6 +96,6 @@ export class Sightings {
   }
 }
 
-function idOf({ kind, who }: Sighting): string {
+function idOf({ kind, who }: Pick<Sighting, 'kind' | 'who'>): string {
   return `${kind} ${who}`;
 }

@@ -1,38 +1,39 @@
 // Finds the facts about a machine that take time or can fail: its addresses, what host names mean, where
-// the core nodes are, and which names an operator has granted. A plan never waits for them, and a fact
+// the core nodes are, which ids its callers have, and which names an operator has granted. A plan never waits for them, and a fact
 // that cannot be found keeps its last value.
 
-import { isIPv4 } from 'node:net';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { canonicalAddress } from '../../common/host/network.ts';
 import { withDeadline } from '../../common/runtime/at-most.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
 import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { Place } from '../../registry/model/guard-records.ts';
+import type { DeclaredCaller, Place } from '../../registry/model/guard-records.ts';
+import { type MachineAddresses, nextAddresses, type Sighted } from './addresses.ts';
 import { distinct } from './callers.ts';
 import type { Listener } from './listeners.ts';
-import { ownAddressTest } from './verdict.ts';
 
 const lookMs = 5_000;
 const askMs = 60_000;
+const usersMs = 20_000;
 const timeoutMs = 2_000;
 const namesMax = 100;
 
 export interface SurveyedMachine {
   /** The addresses of each network interface, in their one spelling. */
   interfaces(): readonly (readonly string[])[];
+  /** See `MachineAddresses.shared`. */
+  sharedNetworks?(): readonly string[];
   /** Resolves with no address if the name is unknown. */
   lookup(name: string): Promise<readonly string[]>;
   listeners(ports: ReadonlySet<number>): Promise<readonly Listener[]>;
+  /** See `PortOwnersOptions`. */
+  serverAt?(place: Place): Promise<number | undefined>;
   /** Where the processes of Rollcall listen. An empty address stands for all. */
   ownPlaces(): Promise<readonly Place[]>;
 }
 
-export interface SurveyFacts {
-  readonly addresses: readonly string[];
-  /** The advertised address, and the other IPv4 addresses of its interface. */
-  readonly published: readonly string[];
+export interface SurveyFacts extends MachineAddresses {
   readonly ownPlaces: readonly Place[];
   readonly resolved: readonly (readonly [name: string, addresses: readonly string[]])[];
   /** The client and peer ports of the core nodes. Undefined until they have been read. */
@@ -56,6 +57,10 @@ export interface SurveyNeeds {
 export interface SurveyOptions extends TaskEnvironment {
   readonly service: Service;
   readonly machine: SurveyedMachine;
+  /** From `--callers`. */
+  readonly callers: readonly DeclaredCaller[];
+  /** Finds the ids of their users again, if any is given by name. */
+  readonly resolveCallers?: ((last: readonly DeclaredCaller[]) => Promise<readonly DeclaredCaller[]>) | undefined;
   readonly askForRights: (names: readonly string[]) => Promise<{ readonly refused: readonly string[] }>;
   /** Whether all parts of this process listen. */
   readonly isReady: () => boolean;
@@ -64,25 +69,46 @@ export interface SurveyOptions extends TaskEnvironment {
 
 export class Survey {
   facts: SurveyFacts;
+  callers: readonly DeclaredCaller[];
   readonly #options: SurveyOptions;
   readonly #looking: Task;
   readonly #asking: Task;
+  readonly #resolving: Task;
   #needs: SurveyNeeds | undefined;
+  #sighted: Sighted = new Map();
 
   constructor(options: SurveyOptions, last: SurveyFacts) {
     this.facts = last;
+    this.callers = options.callers;
     this.#options = options;
     this.#looking = new Task(options, { name: 'find the addresses for intentions', run: () => this.#look() });
     this.#asking = new Task(options, { name: 'ask the core nodes about intentions', run: () => this.#ask() });
+    this.#resolving = new Task(options, { name: 'find the users of the callers', run: () => this.#resolve() });
+    if (options.resolveCallers !== undefined) this.#resolving.want();
   }
 
   /** Nothing is surveyed before the first call. */
   need(needs: SurveyNeeds): void {
-    if (JSON.stringify(needs) === JSON.stringify(this.#needs)) return;
+    const isNew = JSON.stringify(needs) !== JSON.stringify(this.#needs);
     this.#needs = needs;
-    this.#readInterfaces();
+    this.readInterfaces();
+    if (!isNew) return;
     this.#looking.want();
     this.#asking.want();
+  }
+
+  readInterfaces(): void {
+    if (this.#needs === undefined) return;
+    const [{ clock, machine }, { advertised: host = '' }] = [this.#options, this.#needs];
+    const [interfaces, shared] = [machine.interfaces(), machine.sharedNetworks?.() ?? []];
+    const reading = { interfaces, shared, advertised: { host, addresses: this.addressesOf(host) } };
+    const { sighted, ...facts } = nextAddresses(
+      { ...this.facts, sighted: this.#sighted },
+      reading,
+      clock.monotonicMs(),
+    );
+    this.#sighted = sighted;
+    this.#found(facts);
   }
 
   /** The addresses that a host name or an address stands for. */
@@ -95,6 +121,7 @@ export class Survey {
   close(): void {
     void this.#looking.stop();
     void this.#asking.stop();
+    void this.#resolving.stop();
   }
 
   async #look(cores = this.facts.cores): Promise<number> {
@@ -110,24 +137,15 @@ export class Survey {
       }),
     );
     this.#found({ resolved, ...(hasGuard && isReady() && { ownPlaces: await machine.ownPlaces() }) });
-    this.#readInterfaces();
+    this.readInterfaces();
     return lookMs;
   }
 
-  #readInterfaces(): void {
-    const interfaces = this.#options.machine.interfaces();
-    const { advertised = '' } = this.#needs!;
-    const isLoopback = ownAddressTest([]);
-    const isUsable = (address: string): boolean => isIPv4(address) && !isLoopback(address);
-    const own = this.addressesOf(advertised).filter((address) => !isLoopback(address));
-    // Debian gives the name of the machine a loopback address, so its first interface stands in.
-    const isOwnName = canonicalAddress(advertised) === undefined && this.addressesOf(advertised).some(isLoopback);
-    const beside = interfaces.find((list) => list.some((it) => (isOwnName ? isUsable(it) : own.includes(it))));
-    const isUnchanged = beside === undefined && own.every((address) => this.facts.published.includes(address));
-    this.#found({
-      ...(interfaces.length > 0 && { addresses: distinct(interfaces.flat().filter((it) => !isLoopback(it))) }),
-      ...(!isUnchanged && { published: distinct([...own, ...(beside ?? []).filter(isUsable)]) }),
-    });
+  async #resolve(): Promise<number> {
+    const [last, callers] = [this.callers, await this.#options.resolveCallers!(this.callers)];
+    this.callers = callers;
+    if (JSON.stringify(callers) !== JSON.stringify(last)) this.#options.onChange();
+    return usersMs;
   }
 
   async #ask(): Promise<number> {

@@ -20,6 +20,8 @@ export interface Place {
 export interface CallerRecord {
   /** The addresses from which it calls. */
   readonly addresses: readonly string[];
+  /** Those of them that are containers. Another machine may have containers with the same addresses. */
+  readonly routed?: readonly string[] | undefined;
   /** Every program of the machine is this caller. */
   readonly isWhole: boolean;
   /** Otherwise, the machine keeps other programs from these services' places that were created up to the revision. */
@@ -86,7 +88,7 @@ export const guardStates = ['none', 'running', 'away', 'open'] as const;
 
 export interface GuardReport {
   readonly guard: (typeof guardStates)[number];
-  /** As in `CallerRecord`. */
+  /** The advertised address, and the other IPv4 addresses of its interface. */
   readonly addresses: readonly string[];
   readonly callers: readonly DeclaredCaller[];
   readonly confirmed: readonly Confirmation[];
@@ -103,6 +105,9 @@ export function callerKey(caller: string, node: string): string {
 
 /** The node of a place that a removed host has left. */
 export const noNode = '';
+
+/** The value of a place whose machine lacks the address. That of any other place of a host is empty. */
+export const standbyValue = 'standby';
 
 export function placeKey(service: string, node: string, { address, port }: Place): string {
   return `${guardPlacesPrefix}${service}/${node}~${address}~${port}`;
@@ -121,9 +126,10 @@ export function isAdmittedAt({ filters, isWhole }: CallerRecord, service: string
 }
 
 export function parseCallerRecord(value: Buffer | string): CallerRecord {
-  const { addresses, filters, isWhole } = parseFields(value);
+  const { addresses, filters, isWhole, routed } = parseFields(value);
   return {
     addresses: textsOf(addresses).filter((address) => canonicalAddress(address) === address),
+    ...(routed !== undefined && { routed: textsOf(routed) }),
     isWhole: isWhole === true,
     filters: rowsOf(filters).map(({ revision, service }) => ({
       service: textOf(service),

@@ -5,7 +5,17 @@ import { canonicalAddress } from '../../../common/host/network.ts';
 import { grouped } from '../../../common/runtime/grouped.ts';
 import { type ListedTable, listSet, listTable, loadScript } from '../../nft/nft.ts';
 import type { Door, Knock, Lead, Sender } from '../plan.ts';
-import { leadsOf, notedSeconds, notesOf, portsOf, type Ruleset, scriptOf, sendersMax, table } from './ruleset.ts';
+import {
+  leadsOf,
+  notedSeconds,
+  notesOf,
+  portsOf,
+  type Ruleset,
+  scriptOf,
+  sendersMax,
+  table,
+  tokensOf,
+} from './ruleset.ts';
 
 /** The objects of libnftables-json(5), as far as they are used. */
 interface Listed {
@@ -59,8 +69,8 @@ export async function readNotes(
   // A lead knocks at a port without a door, so most machines read no further set.
   for (const port of portsOf(doors.filter(({ isRemote }) => !isRemote))) ages.delete(port);
   const mayHaveLeads = hadLeads || [...ages.values()].some((ageMs) => ageMs < withinMs);
-  for (const door of new Set(mayHaveLeads ? doors.flatMap(({ detour }) => detour?.id ?? []) : [])) {
-    for (const { val } of await elementsOf(leadsOf(door))) if (ages.has(val)) leads.push({ door, port: Number(val) });
+  for (const token of mayHaveLeads ? tokensOf(doors) : []) {
+    for (const { val } of await elementsOf(leadsOf(token))) if (ages.has(val)) leads.push({ token, port: Number(val) });
   }
   return { knocks, leads };
 }

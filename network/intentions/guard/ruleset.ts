@@ -49,9 +49,9 @@ export function notesOf(id: number): readonly string[] {
   return ['ip', 'ip6', 'user'].map((kind) => `seen_${kind}_${id}`);
 }
 
-/** The set in which the kernel notes the ports to which NAT leads from the doors with this `Detour`. */
-export function leadsOf(id: number): string {
-  return `leads_${id}`;
+/** The set in which the kernel notes the ports to which NAT leads from the doors with this token. */
+export function leadsOf(token: number): string {
+  return `leads_${token}`;
 }
 
 export function rulesetOf(plan: Plan): Ruleset {
@@ -151,12 +151,11 @@ function addHooks(rules: Rules, plan: Plan): void {
   addDispatch(rules, plan, 'arrivals', ({ detour, isRemote }, at) =>
     detour ? `goto arrivals_${at}` : isRemote ? `goto machines_${at}` : 'accept',
   );
-  const detours = new Map(plan.doors.flatMap(({ detour }) => (detour ? [[detour.token, detour.id] as const] : [])));
-  for (const [token, id] of detours) {
-    rules.notes(leadsOf(id), 'inet_service');
+  for (const token of tokensOf(plan.doors)) {
+    rules.notes(leadsOf(token), 'inet_service');
     rules.add(
       'doorless',
-      `meta priority ${token} ${syn} fib daddr type local update @${leadsOf(id)} { th dport } ${knock}`,
+      `meta priority ${token} ${syn} fib daddr type local update @${leadsOf(token)} { th dport } ${knock}`,
       `meta priority ${token} meta priority set none`,
     );
   }
@@ -287,6 +286,10 @@ function atPlaces(places: readonly Place[]): string[] {
 
 export function portsOf(doors: readonly Door[]): number[] {
   return [...new Set(doors.flatMap(({ places, ports }) => [...ports, ...places.map(({ port }) => port)]))];
+}
+
+export function tokensOf(doors: readonly Door[]): number[] {
+  return [...new Set(doors.flatMap(({ detour }) => detour?.token ?? []))];
 }
 
 function listOf(values: readonly (number | string)[]): string {

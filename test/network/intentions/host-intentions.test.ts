@@ -56,5 +56,5 @@ test('the first port of an enforced service is closed before the registry notice
   host.changed();
   await clock.runFor(400);
   t.like(plan.doors, [{ isEnforced: true, places: [{ address: '10.0.0.2', port: 5432 }], sources: [] }]);
-  t.deepEqual(plan.doors[0].kept, ['0.0.0.0/0'], 'nobody knows yet whose connections are allowed');
+  t.deepEqual(plan.doors[0].kept, ['0.0.0.0/0', '::/0'], 'nobody knows yet whose connections are allowed');
 });

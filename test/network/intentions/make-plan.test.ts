@@ -17,7 +17,7 @@ const offer = (more: Partial<Offer> = {}): Offer => ({
 });
 
 /** The intention of db allows billing, which is one user and one container of this machine. */
-function planned(offers: readonly Offer[], known: Partial<KnownService> = {}, listeners = []) {
+function planned(offers: readonly Offer[], known: Partial<KnownService> = {}, listeners = [], facts = {}) {
   const [addresses, innerAddresses] = [
     [own, second],
     [ofDb, ofBilling, ofNobody],
@@ -37,6 +37,11 @@ function planned(offers: readonly Offer[], known: Partial<KnownService> = {}, li
       claims,
       offers,
       published: [own],
+      outward: [own],
+      shared: ['172.17.0.0/16'],
+      gaps: [],
+      leads: [],
+      tolerated: [],
       probers: [],
       stamped: [],
       trusted: [0],
@@ -47,13 +52,14 @@ function planned(offers: readonly Offer[], known: Partial<KnownService> = {}, li
       { address: '', port: 22 },
       { address: '127.0.0.1', port: 8500 },
     ],
+    ...facts,
   };
   const intention = { mode: 'enforce', callers: ['billing'], networks: [], revision: 5 } as const;
   const { effects, plan } = makePlan(machine, [{ service: 'db', intention, callers: [], places: [], ...known }]);
   const verdicts = new Verdicts(checkedPlan(plan), addresses);
   const admitted = (address: string, port = 5432): Sender[] =>
     senders.filter((it) => !verdicts.refusal(it, { address, port }));
-  return { admitted, effects, plan };
+  return { admitted, effects, plan, verdicts };
 }
 
 test('a container is guarded at its published port and at its own address', (t) => {
@@ -94,7 +100,7 @@ test('a port that cannot be guarded gets no door, and the confirmation says why'
   const { effects, plan } = planned([offer({ service: 'web' }), offer(), offer({ port: 22 }), offer({ host: remote })]);
   t.deepEqual([plan.doors, effects.placeKeys, effects.guarded], [[], [], []]);
   t.deepEqual(effects.confirmed[0]!.gaps, [
-    '10.0.0.2 is not an address of this machine or of its containers',
+    '10.0.0.2 is not an address of this machine, of its containers, or of another guarded instance',
     'port 22 belongs to SSH or Rollcall',
     'port 5432 belongs to web',
   ]);

@@ -76,8 +76,8 @@ export const intentionMutations: readonly IntentionMutation[] = [
     target: Knowledge,
     member: 'gather',
     mutate: (original) =>
-      function (this: Inside, local: LocalFacts, sshPorts: never) {
-        return original.call(this, { ...local, containers: local.containers ?? [] } as never, sshPorts);
+      function (this: Inside, local: LocalFacts, ...rest: never[]) {
+        return original.call(this, { ...local, containers: local.containers ?? [] } as never, ...rest);
       },
   },
   {
