@@ -28,6 +28,8 @@ export interface ContainerRules {
 
 export interface ContainerServices {
   readonly services: readonly SourcedService[];
+  /** The ports whose services got the number as a suffix, with the name that they would have alone. */
+  readonly suffixed: ReadonlyMap<number, string>;
   /** One line each. */
   readonly problems: readonly string[];
 }
@@ -44,6 +46,7 @@ export function containerServices(container: InspectedContainer, rules: Containe
   const reader = new FieldReader(source);
   /** About settings of registered ports. */
   const notes = new Set<string>();
+  const suffixed = new Map<number, string>();
   const reachable = container.ports.flatMap((port) => {
     const place = placeOf(container, port, rules);
     return place === undefined ? [] : [{ port, place }];
@@ -61,12 +64,16 @@ export function containerServices(container: InspectedContainer, rules: Containe
       return [];
     }
     for (const note of settingNotes(settings)) notes.add(`${source}: ${note}`);
-    const facts = { container, port, place, settings, isGroup: reachable.length > 1, node: rules.node };
+    const name = settings.values.get('name') || imageName(container);
+    const hasSuffix = reachable.length > 1 && !settings.ofPort.has('name');
+    const service = hasSuffix ? `${name}-${port.port}` : name;
+    const facts = { container, port, place, settings, service, node: rules.node };
     const fields = { ...serviceFields(facts), protocol: protocolOf(facts, reader) };
     const origin = (path: FieldPath): FieldPath => [
       (writtenSetting(settings, path) ?? path.join('.')).slice(0, shownLengthMax),
     ];
     const definition = readService(fields, [], reader.translated(origin), { node: rules.node, lenientNames: true });
+    if (definition !== undefined && hasSuffix) suffixed.set(port.port, name);
     return definition === undefined ? [] : { source, definition };
   });
   const withoutEffect = [...container.variables.keys()]
@@ -78,7 +85,7 @@ export function containerServices(container: InspectedContainer, rules: Containe
   );
   const ofNoPort = services.length === 0 ? [] : settingsOfNoPort(container).map((note) => `${source}: ${note}`);
   const failures = new Set(reader.problems.map(formatProblem));
-  return { services, problems: [...failures, ...withoutEffect, ...withheld, ...notes, ...ofNoPort] };
+  return { services, suffixed, problems: [...failures, ...withoutEffect, ...withheld, ...notes, ...ofNoPort] };
 }
 
 /** What is left out of the settings of a port, and why. */
@@ -133,21 +140,19 @@ interface PortFacts {
   readonly port: ContainerPort;
   readonly place: Place;
   readonly settings: ServiceSettings;
-  /** The container has several ports, so the names get a suffix. */
-  readonly isGroup: boolean;
+  readonly service: string;
   readonly node: string;
 }
 
 /** In the format of a definition file. */
-function serviceFields({ container, port, place, settings, isGroup, node }: PortFacts): Record<string, unknown> {
-  const { values, ofPort } = settings;
+function serviceFields({ container, port, place, settings, service, node }: PortFacts): Record<string, unknown> {
+  const { values } = settings;
   const isUdp = port.protocol === 'udp';
   const host = node.length > nodeInIdCharsMax ? dnsLabel(node) : node;
   const id = values.get('id') || `${host}:${container.name}:${port.port}${isUdp ? ':udp' : ''}`;
-  const suffix = isGroup && !ofPort.has('name') ? `-${port.port}` : '';
   const check = checkFields(values, place);
   return {
-    service: `${values.get('name') || imageName(container)}${suffix}`,
+    service,
     id,
     address: place.address,
     port: place.port,

@@ -4,7 +4,7 @@
 //
 // A service is removed only on evidence: the engine reports that the container has ended, or its
 // process is gone. An engine that is away, restarts or answers nonsense removes nothing, also while
-// the agent restarts: it remembers the containers whose processes it sees.
+// the agent restarts: it remembers the containers. Intentions know one until its processes have ended.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
@@ -15,10 +15,11 @@ import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { GuardedContainer } from '../../network/intentions/callers.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import type { ContainerMemory } from './container-memory.ts';
+import { networkReader, withNetworks } from './container-networks.ts';
 import { type ContainerRules, type ContainerServices, containerServices } from './container-services.ts';
 import { directAccessSubject, directAccessWarning } from './direct-access.ts';
 import { containerEvent, type Engine, listedIds } from './engine.ts';
-import { guardedContainer } from './guarded-container.ts';
+import { guardedContainers } from './guarded-container.ts';
 import { type ContainerHealth, type InspectedContainer, inspectedContainer } from './inspected-container.ts';
 
 /** Further containers are not registered. */
@@ -51,7 +52,7 @@ export interface ContainersOptions extends TaskEnvironment {
   readonly onServices: (services: readonly ContainerService[]) => void;
   /** Receives the service of each address that only containers of this one service have. */
   readonly onAddresses?: (services: ReadonlyMap<string, string>) => void;
-  /** Receives all containers, once the engine has listed them. */
+  /** Receives all containers that have processes, once the engine has listed them. */
   readonly onGuarded?: ((containers: readonly GuardedContainer[]) => void) | undefined;
   /** Receives what an operator should correct: one line each, no line twice. */
   readonly onProblems?: (problems: readonly string[]) => void;
@@ -136,14 +137,14 @@ export class Containers {
 
   /** The engine may be away now. */
   async #recall(): Promise<void> {
-    const { engine, memory, rules } = this.#options;
+    const { engine, memory } = this.#options;
     for (const container of memory?.last ?? []) {
-      const { id, pid } = container;
-      if (!(await engine.runsContainer(pid, id))) continue;
-      this.#known.set(id, { ...containerServices(container, rules), container, isVisible: true });
+      const isVisible = await engine.runsContainer(container.pid, container.id);
+      // Without that evidence it is not registered, but the first listing asks about it.
+      this.#note(container.id, { container: { ...container, isRunning: container.isRunning && isVisible }, isVisible });
     }
     // The first publication of the agent does not wait for a slow engine.
-    if (this.#known.size > 0) this.#publish();
+    if ([...this.#known.values()].some(({ isVisible }) => isVisible)) this.#publish();
   }
 
   /** Ends with an error when the engine does. */
@@ -208,11 +209,12 @@ export class Containers {
       log.warn('too many containers; the rest is not registered', { containers: ids.length, containersMax });
     }
     const listed = new Set(ids.slice(0, containersMax));
-    for (const id of [...this.#known.keys()].filter((known) => !listed.has(known))) {
-      if (await this.#isAlive(id)) listed.add(id);
-      else this.#known.delete(id);
+    for (const [id, known] of [...this.#known].filter(([id]) => !listed.has(id))) {
+      // Podman does not list a container that is stopping, so only its process or its description shows its end.
+      if (!known.isVisible) this.#note(id, { ...known, container: { ...known.container, isRunning: false } });
+      else if (!(await this.#isAlive(id))) this.#known.delete(id);
     }
-    await this.#inspect([...listed]);
+    await this.#inspect([...new Set([...listed, ...this.#known.keys()])]);
     this.#hasListed = true;
     this.#publish();
   }
@@ -230,10 +232,11 @@ export class Containers {
   async #inspect(ids: readonly string[]): Promise<void> {
     for (const id of ids) this.#changed.delete(id);
     let failures = 0;
+    const readNetwork = networkReader(this.#options.engine);
     const inspect = async (id: string): Promise<void> => {
       if (this.#task.isStopped || failures >= failuresMax) return;
       try {
-        await this.#inspectOne(id);
+        await this.#inspectOne(id, readNetwork);
       } catch (error) {
         failures++;
         const fields = { container: id.slice(0, 12), error: messageOf(error) };
@@ -252,11 +255,12 @@ export class Containers {
     if (failures >= failuresMax) throw new Error(`cannot read the state of ${failures} containers`);
   }
 
-  async #inspectOne(id: string): Promise<void> {
+  async #inspectOne(id: string, readNetwork: Engine['network']): Promise<void> {
     const { engine, rules } = this.#options;
     const response = await engine.container(id);
-    const container = inspectedContainer(response);
-    if (response !== undefined && container === undefined) throw new Error(`the state of ${id} cannot be read`);
+    const described = inspectedContainer(response);
+    if (response !== undefined && described === undefined) throw new Error(`the state of ${id} cannot be read`);
+    const container = described && (await withNetworks(described, this.#known, readNetwork));
     const isVisible = container !== undefined && (await engine.runsContainer(container.pid, id));
     const networkId = rules.internal ? container?.networkId : undefined;
     // It only leads to a warning, so a failure must not cost the registration.
@@ -264,7 +268,7 @@ export class Containers {
     // An end in the meantime is newer than the response. After other events, the container is read
     // again, but even a steady stream of them must not keep it out of the registry.
     if (this.#changed.get(id) === true) return;
-    if (container === undefined || !container.isRunning) {
+    if (container === undefined || (!container.isRunning && container.pid === 0)) {
       // An engine that has just started may not know all its containers yet.
       if (container !== undefined || !(await this.#isAlive(id))) this.#known.delete(id);
       return;
@@ -293,7 +297,8 @@ export class Containers {
     const problems = new Set<string>();
     // Containers that fight for an id get the same result after a restart of the agent.
     const known = [...this.#known.values()].sort((a, b) => (a.container.name < b.container.name ? -1 : 1));
-    for (const { container, network, problems: own, services: offered } of known) {
+    const running = known.filter(({ container }) => container.isRunning);
+    for (const { container, network, problems: own, services: offered } of running) {
       const warning = directAccessWarning(container, offered, network);
       if (warning !== undefined) problems.add(warning);
       for (const problem of own) problems.add(problem);
@@ -313,11 +318,10 @@ export class Containers {
       else log.error('cannot register a container as it says', { problem });
     }
     this.#problems = problems;
-    memory?.save(known.filter(({ isVisible }) => isVisible).map(({ container }) => container));
+    memory?.save(known.map(({ container }) => container));
     onServices([...services.values()]);
-    if (this.#hasListed)
-      onGuarded?.(known.flatMap((it) => guardedContainer(it.container, it.services, rules.internal) ?? []));
-    onAddresses?.(servicesByAddress(known));
+    if (this.#hasListed) onGuarded?.(known.flatMap((it) => guardedContainers(it.container, it, rules)));
+    onAddresses?.(servicesByAddress(running));
     onProblems?.([...(this.#outage === undefined ? [] : [`container engine: ${this.#outage}`]), ...problems]);
   }
 

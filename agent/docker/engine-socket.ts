@@ -70,6 +70,7 @@ export function engineAt(socketPath: string, clock: Clock): Engine {
       if (image === undefined) return value;
       return withImagePorts(value, (await askOnce(`/images/${encodeURIComponent(image)}/json`)).value);
     },
+    network: async (id) => (await ask(`/networks/${encodeURIComponent(id)}`, listBytesMax)).value,
     filteredNetwork: async (id) =>
       dockerVersion >= 28 ? (await askOnce(`/networks/${encodeURIComponent(id)}`)).value : undefined,
     async events(onEvent, onEnd) {

@@ -13,6 +13,8 @@ export interface Engine {
   containers(): Promise<unknown>;
   /** Everything about one container; undefined if it does not exist. */
   container(id: string): Promise<unknown>;
+  /** Everything about a network as it is now; undefined if it does not exist. */
+  network(id: string): Promise<unknown>;
   /** Everything about a network, if the engine is Docker 28 or later, which filters direct access to it. */
   filteredNetwork(id: string): Promise<unknown>;
   /**

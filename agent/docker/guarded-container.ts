@@ -1,32 +1,48 @@
-// What intentions need to know of one container: which caller it is, and every port that leads to its
-// services. Neighbors can route to its own address, and a port can be published more than once. Pure.
+// What intentions need to know of one container: which caller it is, its gaps, and every port that leads
+// to its services. Neighbors can route to its own address, and a port can be published more than once. Pure.
 
 import { canonicalAddress } from '../../common/host/network.ts';
-import type { GuardedContainer } from '../../network/intentions/callers.ts';
+import type { Gap, GuardedContainer } from '../../network/intentions/callers.ts';
 import type { Offer } from '../../network/intentions/port-claims.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
-import type { SourcedService } from '../definitions/definition-files.ts';
+import { bypassOf } from './container-networks.ts';
+import type { ContainerRules, ContainerServices } from './container-services.ts';
 import type { InspectedContainer } from './inspected-container.ts';
 
-/** `isInternal`: see `ContainerRules`. Undefined for a container without an address of its own. */
-export function guardedContainer(
-  { address, otherAddresses = [], ports, variables }: InspectedContainer,
-  services: readonly SourcedService[],
-  isInternal: boolean,
-): GuardedContainer | undefined {
-  const addresses = [address, ...otherAddresses].flatMap((each) => canonicalAddress(each) ?? []);
-  if (addresses.length === 0) return undefined;
+/** The addresses behind docker_gwbridge are an entry of their own, because no other machine sees them. */
+export function guardedContainers(
+  container: InspectedContainer,
+  { services, suffixed }: ContainerServices,
+  { hostAddress, internal }: ContainerRules,
+): GuardedContainer[] {
+  const { address, gatewayAddresses = [], isRunning, name, otherAddresses = [], ports, variables } = container;
+  const canonical = (all: readonly string[]): string[] => all.flatMap((each) => canonicalAddress(each) ?? []);
+  const [addresses, hidden] = [canonical([address, ...otherAddresses]), canonical(gatewayAddresses)];
   const offers = services.flatMap(({ definition }) => {
     const service = labelOfService(definition.service);
     const isRegistered = ({ port }: { readonly port: number }): boolean => port === definition.port;
     const offer = (host: string, port: number): Offer => ({ service, host, port, isTrusted: false, isAside: true });
-    return ports
-      .filter((each) => (isInternal ? [each] : each.bindings).some(isRegistered))
+    const aside = ports
+      .filter((each) => (internal ? [each] : each.bindings).some(isRegistered))
       .flatMap(({ bindings, port }) => [
-        ...addresses.map((host) => offer(host, port)),
-        ...bindings.flatMap((it) => (isInternal || !isRegistered(it) ? offer(it.address || '0.0.0.0', it.port) : [])),
+        ...[...addresses, ...hidden].map((host) => offer(host, port)),
+        ...bindings.flatMap((it) => (internal || !isRegistered(it) ? offer(it.address || '0.0.0.0', it.port) : [])),
       ]);
+    // A container that is paused or stopping has no registration, but its port is still open.
+    return isRunning ? aside : [...aside, offer(definition.address || '0.0.0.0', definition.port)];
   });
-  const names = [...variables].flatMap(([name, value]) => (/^SERVICE_(\d+_)?NAME$/i.test(name) && value) || []);
-  return { addresses, isRouted: isInternal, callers: names.map(labelOfService), offers };
+  const bypass = bypassOf(container, hostAddress?.());
+  const gaps = services.flatMap(({ definition: { address: host, port, service } }): Gap[] =>
+    bypass ? [{ service: labelOfService(service), text: `container ${name} ${bypass}`, instance: { host, port } }] : [],
+  );
+  for (const [port, plain] of suffixed) {
+    const [service, unless] = [labelOfService(plain), labelOfService(`${plain}-${port}`)];
+    const text = `container ${name} registers port ${port} as ${unless}, which has no intention: set SERVICE_${port}_NAME`;
+    if (!services.some((it) => labelOfService(it.definition.service) === service)) gaps.push({ service, text, unless });
+  }
+  const names = [...variables].flatMap(([key, value]) => (/^SERVICE_(\d+_)?NAME$/i.test(key) && value) || []);
+  return [
+    { addresses, isRouted: internal, callers: addresses.length > 0 ? names.map(labelOfService) : [], offers, gaps },
+    { addresses: hidden, isRouted: false, callers: names.map(labelOfService), offers: [], gaps: [] },
+  ].filter((it) => it.addresses.length + it.offers.length + it.gaps.length > 0);
 }

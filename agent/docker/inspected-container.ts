@@ -2,6 +2,7 @@
 // decide how a container is registered. Fields of unexpected types count as absent, because the
 // engine's version is not ours to choose.
 
+import { canonicalAddress, parseNetwork } from '../../common/host/network.ts';
 import { isMapping } from '../definitions/field-reader.ts';
 import { isPrivate } from './private-variables.ts';
 
@@ -26,6 +27,16 @@ export interface ContainerHealth {
   readonly output: string;
 }
 
+export interface ContainerNetwork {
+  readonly name: string;
+  /** Podman gives the name, which a later network may have too. */
+  readonly id: string;
+  readonly subnets: readonly string[];
+  readonly gateways: readonly string[];
+  /** Added by `withNetworks`, if the engine tells it. */
+  readonly driver?: string | undefined;
+}
+
 export interface InspectedContainer {
   readonly id: string;
   readonly name: string;
@@ -33,7 +44,7 @@ export interface InspectedContainer {
   readonly image: string;
   /** Its processes can answer. */
   readonly isRunning: boolean;
-  /** Process id on the engine's host, or 0. */
+  /** Process id on the engine's host. A container that is paused or stopping has one; afterwards it is 0. */
   readonly pid: number;
   /**
    * Those of the environment and labels whose names begin with `SERVICE_`; labels take precedence,
@@ -52,6 +63,10 @@ export interface InspectedContainer {
   readonly otherAddresses?: readonly string[];
   /** The network that has `address`. */
   readonly networkId?: string;
+  /** Podman also reports those that it shares with another container. Absent in files of 0.5.0. */
+  readonly networks?: readonly ContainerNetwork[];
+  /** Its addresses behind docker_gwbridge. Added by `withNetworks`. */
+  readonly gatewayAddresses?: readonly string[];
   /** Ports that are published without a port of the host, as in Docker's routed mode. */
   readonly routedPorts?: readonly number[];
   /** Undefined without a HEALTHCHECK. */
@@ -98,6 +113,7 @@ export function inspectedContainer(value: unknown): InspectedContainer | undefin
     address,
     ...(otherAddresses.length > 0 && { otherAddresses }),
     ...(networkId !== '' && { networkId }),
+    networks: Object.entries(fields(network.Networks)).flatMap(([name, each]) => networkOf(name, fields(each)) ?? []),
     ...(routedPorts.length > 0 && { routedPorts }),
     health: healthOf(fields(state.Health)),
   };
@@ -164,6 +180,15 @@ function networkAddress(networks: Readonly<Record<string, unknown>>, mode: strin
   const names = [mode, ...Object.keys(networks).sort()];
   const addresses = names.map((name) => fields(networks[name]));
   return addresses.map((each) => text(each.IPAddress) || text(each.GlobalIPv6Address)).find((it) => it !== '') ?? '';
+}
+
+/** Undefined for the modes without a network on the machine, which engines list like networks. */
+function networkOf(name: string, it: Readonly<Record<string, unknown>>): ContainerNetwork | undefined {
+  if (/^(?:host|none|slirp4netns|pasta)$/.test(name) && !it.IPAddress && !it.GlobalIPv6Address) return undefined;
+  const own = [`${it.IPAddress}/${it.IPPrefixLen}`, `${it.GlobalIPv6Address}/${it.GlobalIPv6PrefixLen}`];
+  const subnets = own.flatMap((each) => parseNetwork(each)?.text ?? []);
+  const gateways = [it.Gateway, it.IPv6Gateway].flatMap((each) => canonicalAddress(text(each)) ?? []);
+  return { name, id: text(it.NetworkID) || name, subnets, gateways };
 }
 
 function healthOf(health: Readonly<Record<string, unknown>>): ContainerHealth | undefined {

@@ -149,7 +149,7 @@ test('responses of the wrong form are no containers, or containers without servi
     Config: { Env: [1, null, '='], Labels: [], ExposedPorts: { 'x/y': 1, '99999/tcp': {} } },
     NetworkSettings: { Ports: { '80/tcp': [null, { HostPort: -1 }] } },
   };
-  t.deepEqual(containerServices(inspectedContainer(odd)!, rules), { services: [], problems: [] });
+  t.deepEqual(containerServices(inspectedContainer(odd)!, rules), { services: [], suffixed: new Map(), problems: [] });
 });
 
 test('variables that may be secrets are left out and named, and do not cost the service', (t) => {

@@ -19,6 +19,10 @@ export interface FakeContainer {
   readonly pid?: number;
   readonly isPaused?: boolean;
   readonly health?: { readonly status: string; readonly output?: string };
+  /** Other fields of `State`. */
+  readonly state?: Readonly<Record<string, unknown>>;
+  /** Replaces `NetworkSettings.Networks`. */
+  readonly networks?: Readonly<Record<string, object>>;
   /** Other fields of `HostConfig`. */
   readonly host?: Readonly<Record<string, unknown>>;
   /** The program and its arguments. */
@@ -64,6 +68,7 @@ export function inspectResponse(container: FakeContainer): Record<string, unknow
       Paused: container.isPaused ?? false,
       Restarting: false,
       Pid: container.pid ?? 4_000_000,
+      ...container.state,
       ...(health === undefined
         ? {}
         : { Health: { Status: health.status, FailingStreak: 0, Log: [{ ExitCode: 0, Output: health.output ?? '' }] } }),
@@ -78,7 +83,7 @@ export function inspectResponse(container: FakeContainer): Record<string, unknow
     NetworkSettings: {
       Ports: isHost ? {} : Object.fromEntries(ports.map(([port, place]) => [port, binding(place)])),
       IPAddress: isHost ? '' : address,
-      Networks: { [networkMode]: { NetworkID: networkMode, IPAddress: isHost ? '' : address } },
+      Networks: container.networks ?? { [networkMode]: { NetworkID: networkMode, IPAddress: isHost ? '' : address } },
     },
   };
 }
