@@ -2,11 +2,12 @@
 //
 //     billing=alice,billing=1002,batch=172.17.0.2,report
 
-import { canonicalAddress } from '../../common/host/network.ts';
+import { canonicalAddress, memberTest } from '../../common/host/network.ts';
 import { grouped } from '../../common/runtime/grouped.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { labelOfService, quoted } from '../../registry/model/dns-label.ts';
 import { type DeclaredCaller, sightingKeptMs } from '../../registry/model/guard-records.ts';
+import type { Intention } from '../../registry/model/intention.ts';
 import type { Offer } from './port-claims.ts';
 
 const settingsMax = 256;
@@ -94,6 +95,25 @@ export function declaredCallers(
     }),
   );
   return merged.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** The programs of this machine that may call. All may if the intention lists one of `addresses`. */
+export function programsOf(
+  machine: { readonly callers: readonly DeclaredCaller[] },
+  intention: Intention,
+  addresses: readonly string[],
+): { readonly users: readonly number[] | undefined; readonly containers: readonly string[] } {
+  const allowed = allowedIn(machine, intention);
+  const isWhole = allowed.some((caller) => caller.isWhole) || addresses.some(memberTest(intention.networks));
+  const containers = allowed.flatMap((caller) => caller.containers);
+  return { containers, users: isWhole ? undefined : distinct(allowed.flatMap(({ users }) => users)) };
+}
+
+export function allowedIn(
+  { callers }: { readonly callers: readonly DeclaredCaller[] },
+  intention: Intention,
+): DeclaredCaller[] {
+  return callers.filter(({ name }) => intention.callers.includes(name));
 }
 
 /** Without repetitions, and in an order that depends only on the values. */

@@ -13,8 +13,10 @@ const gapsMax = 10;
 export interface Gaps {
   /** One sentence each. */
   readonly texts: readonly string[];
-  /** The registered ports that have one. */
+  /** The registered ports that do not count as guarded. */
   readonly exposed: readonly Offer[];
+  /** For `Confirmation.exposed`. A lead shows only when a client has taken it, so it withdraws no instance. */
+  readonly reported: readonly string[];
 }
 
 export function gapsOf(machine: MachineFacts, known: KnownService, { ofClaims }: Holders): Gaps {
@@ -48,10 +50,12 @@ export function gapsOf(machine: MachineFacts, known: KnownService, { ofClaims }:
       : [],
   );
   const texts = [...ofOffers.flatMap(([, own]) => own), ...ofContainers.map(({ text }) => text), ...ofLeads];
-  return {
-    texts: distinct(texts).slice(0, gapsMax),
-    exposed: ofOffers.flatMap(([offer, own]) => (own.length > 0 && !offer.isAside ? offer : [])),
-  };
+  const registered = ofOffers.filter(([offer]) => !offer.isAside);
+  const reported = registered.flatMap(([{ host, port }, own]) =>
+    own.length + ofLeads.length > 0 ? `${host} ${port}` : [],
+  );
+  const exposed = registered.flatMap(([offer, own]) => (own.length > 0 ? offer : []));
+  return { texts: distinct(texts).slice(0, gapsMax), exposed, reported: distinct(reported) };
 }
 
 /** Tests whether the machine or one of its containers has an address, or had it a moment ago. */

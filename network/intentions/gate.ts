@@ -10,7 +10,8 @@ import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Sighting } from '../../registry/model/guard-records.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { StoredIntention } from '../../registry/model/intention.ts';
-import { type MachineFacts, programsOf } from './make-plan.ts';
+import { programsOf } from './callers.ts';
+import type { MachineFacts } from './make-plan.ts';
 import type { Door, Plan, Sender } from './plan.ts';
 import { Verdicts } from './verdict.ts';
 

@@ -9,17 +9,12 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { noNode, parseCallerRecord, parsePlaceName, standbyValue } from '../../registry/model/guard-records.ts';
 import type { StoredIntention } from '../../registry/model/intention.ts';
 import { guardCallersPrefix, guardPlacesPrefix } from '../../registry/model/key-kinds.ts';
+import { allowedIn } from './callers.ts';
 import type { View } from './footing.ts';
 import { heldTest } from './gaps.ts';
 import { lostPlaces, withdrawnPlaces } from './lost-places.ts';
-import {
-  allowedIn,
-  doorId,
-  type KnownCaller,
-  type KnownPlace,
-  type KnownService,
-  type MachineFacts,
-} from './make-plan.ts';
+import type { KnownCaller, KnownPlace, KnownService, MachineFacts } from './make-plan.ts';
+import { doorId } from './plan.ts';
 import { offerText } from './port-claims.ts';
 
 export interface KnownServicesOptions extends TaskEnvironment {

@@ -1,20 +1,16 @@
 // Turns what a host knows into the plan for its kernel, and into what it may tell the cluster once the
 // kernel has that plan. DESIGN.md has the rules. Pure.
 
-import { memberTest } from '../../common/host/network.ts';
-import { grouped } from '../../common/runtime/grouped.ts';
 import type { CallerRecord, Confirmation, DeclaredCaller, Place } from '../../registry/model/guard-records.ts';
-import { isAdmittedAt, placeKey } from '../../registry/model/guard-records.ts';
 import type { StoredIntention } from '../../registry/model/intention.ts';
-import { distinct, type Gap } from './callers.ts';
-import { type Gaps, gapsOf, heldTest } from './gaps.ts';
-import { isTcpOnly, type Listener, ownerAt } from './listeners.ts';
-import { type Door, digestOf, type Lead, type Plan, placeText, tokenOf } from './plan.ts';
-import { type Claim, type Holders, holdersOf, type Offer, offerText } from './port-claims.ts';
+import { allowedIn, distinct, type Gap, programsOf } from './callers.ts';
+import { gapsOf } from './gaps.ts';
+import { isTcpOnly, type Listener } from './listeners.ts';
+import { type Door, doorId, everybody, type Lead, type Plan, placesOf, placeText } from './plan.ts';
+import { type Claim, holdersOf, type Offer } from './port-claims.ts';
+import { isReserved, type Receiving, receiving } from './receiving.ts';
 import { latestOf } from './review.ts';
 import { ownAddressTest } from './verdict.ts';
-
-const everybody = ['0.0.0.0/0', '::/0'];
 
 export type KnownCaller = CallerRecord & { readonly node: string; readonly revision: number };
 /** With `goneMs`, a restore has lost it (lost-places.ts). */
@@ -88,14 +84,6 @@ export interface Effects {
   readonly confirmed: readonly Confirmation[];
 }
 
-/** The kinds of sightings that the source address of a packet can be. Each kind has doors of its own. */
-export const doorKinds = ['address', 'aside', 'container'] as const;
-export type DoorKind = (typeof doorKinds)[number];
-
-export function doorId(service: string, kind: DoorKind, isEnforced: boolean): number {
-  return Number.parseInt(digestOf([service, kind, isEnforced]).slice(0, 8), 16);
-}
-
 export function makePlan(machine: MachineFacts, services: readonly KnownService[]): { plan: Plan; effects: Effects } {
   const { probers, stamped, trusted } = machine;
   const holders = holdersOf(
@@ -126,7 +114,7 @@ export function makePlan(machine: MachineFacts, services: readonly KnownService[
     callersRevision: latestOf(callers),
     callersCount: callers.length,
     gaps: gaps.get(service)!.texts,
-    exposed: distinct(gaps.get(service)!.exposed.map(({ host, port }) => placeText({ address: host, port }))),
+    exposed: gaps.get(service)!.reported,
   }));
   const all = (list: keyof Omit<Receiving, 'doors' | 'service'>): string[] =>
     distinct(received.flatMap((it) => it[list]));
@@ -142,114 +130,6 @@ export function makePlan(machine: MachineFacts, services: readonly KnownService[
       confirmed,
     },
   };
-}
-
-interface Receiving extends Pick<Plan, 'doors'>, Required<Omit<Effects, 'confirmed' | 'filters' | 'wholeCallers'>> {
-  readonly service: string;
-}
-
-/** The doors of the instances that a service has on this machine. */
-function receiving(
-  machine: MachineFacts,
-  known: KnownService,
-  { gaps, holders }: { gaps: Gaps; holders: Holders },
-): Receiving {
-  const { callers = [], intention, places, service } = known;
-  const { containers, users } = programsOf(machine, intention, [...machine.published, '127.0.0.1']);
-  const near = [...intention.networks, ...containers, ...(users === undefined ? machine.innerAddresses : [])];
-  const [isShared, isHeld] = [memberTest(machine.shared), heldTest(machine)];
-  const others = callers
-    .filter(({ node }) => node !== machine.node)
-    .map((it) => ({ ...it, addresses: it.addresses.filter((each) => !(it.routed?.includes(each) && isShared(each))) }));
-  const admittedAt = (revision: number): KnownCaller[] => others.filter((it) => isAdmittedAt(it, service, revision));
-  const sourcesAt = (revision: number): string[] =>
-    distinct([...near, ...admittedAt(revision).flatMap((it) => it.addresses)]);
-  // Until a machine filters a place, nobody filters its new connections. Those that are open stay until its
-  // filter judges them, although one that is older than the place may have passed no filter.
-  const keptAt = (revision: number): string[] =>
-    distinct(admittedAt(0).flatMap((it) => (isAdmittedAt(it, service, revision) ? [] : it.addresses)));
-  const own = new Map(
-    places.flatMap((it) => (it.node === machine.node && !machine.isOut ? [[placeText(it), it.revision]] : [])),
-  );
-  const revisionOf = (place: Place): number => own.get(placeText(place)) ?? Number.POSITIVE_INFINITY;
-
-  // Another machine may have the former address of an instance by now.
-  const held = machine.claims.filter(
-    (it) =>
-      it.service === service && holders.ofClaims.get(it) === service && (it.goneMs === undefined || isHeld(it.address)),
-  );
-  const ofService = [...holders.ofPorts.values()].filter((claim) => claim.service === service);
-  const registered = held.filter(({ isAside }) => !isAside);
-  const placed = [...registered, ...atOtherAddresses(machine, ofService)];
-  const isEnforced = intention.mode === 'enforce';
-  const isAdmittedAnywhere = memberTest(sourcesAt(Number.POSITIVE_INFINITY));
-  const detour = {
-    token: tokenOf(service),
-    machines: keptAt(Number.POSITIVE_INFINITY).filter((address) => !isAdmittedAnywhere(address)),
-    id: doorId(service, 'aside', isEnforced),
-  };
-  // The user who runs an instance has all that it serves anyway, and may check its health.
-  const ownerOf = (claim: Claim): number | undefined => (claim.isInner ? undefined : ownerAt(machine.listeners, claim));
-  // At a standby, the place leads to the instance of another machine.
-  const ownerHere = (claim: Claim): number | undefined => (isHeld(claim.address) ? ownerOf(claim) : undefined);
-  const door = (kind: DoorKind, first: Claim, destinations: Partial<Pick<Door, 'places' | 'ports'>>): Door => ({
-    id: doorId(service, kind, isEnforced),
-    isEnforced,
-    isRemote: false,
-    places: placesOf(destinations.places ?? []),
-    ports: distinct(destinations.ports ?? []),
-    sources: sourcesAt(kind === 'address' ? revisionOf(first) : Number.POSITIVE_INFINITY),
-    kept: known.isUnread ? everybody : kind === 'address' ? keptAt(revisionOf(first)) : [],
-    // Root passes every door in the kernel, and must not pass the proxy for that.
-    users: users && distinct([users, (destinations.ports ? ownerOf : ownerHere)(first) || []].flat()),
-    detour,
-  });
-  const alike = (claims: readonly Claim[], keyOf: (claim: Claim) => unknown): Claim[][] => [
-    ...grouped(claims, keyOf).values(),
-  ];
-  // A machine that filters one place filters all older ones, so places with as many machines have the same.
-  const ofPlaces = alike(
-    placed,
-    (claim) => `${ownerHere(claim)} ${own.has(placeText(claim))} ${admittedAt(revisionOf(claim)).length}`,
-  );
-  const ofPorts = alike(ofService, ownerOf);
-  const doors = [
-    ...ofPlaces.map((claims) => door('address', claims[0]!, { places: claims })),
-    ...alike(
-      held.filter(({ isAside }) => isAside),
-      ownerHere,
-    ).map((claims) => door('aside', claims[0]!, { places: claims })),
-    ...ofPorts.map((claims) => door('aside', claims[0]!, { ports: claims.map(({ port }) => port) })),
-  ];
-  const keyOf = (claim: Claim): string => placeKey(service, machine.node, claim);
-  const isSound = isMissingIn(gaps.exposed.map(offerText));
-  const guarded = registered.filter(
-    (it) =>
-      own.has(placeText(it)) && (isSound(offerText(it)) || (isEnforced && machine.tolerated.includes(offerText(it)))),
-  );
-  const unfiltered = new Set(placed.flatMap((it) => (isEnforced && keptAt(revisionOf(it)).length > 0 ? it.port : [])));
-  return {
-    service,
-    doors,
-    placeKeys: placed.map(keyOf),
-    standbyKeys: placed.filter(({ address }) => !isHeld(address)).map(keyOf),
-    guarded: guarded.map(offerText),
-    awaited: guarded.filter(({ port }) => unfiltered.has(port)).map(offerText),
-    sound: machine.offers.flatMap((it) => (it.service === service ? offerText(it) : [])).filter(isSound),
-  };
-}
-
-/** The registered ports at the addresses of the machine for which nobody has a claim. */
-function atOtherAddresses(machine: MachineFacts, claims: readonly Claim[]): Claim[] {
-  const isFree = isMissingIn(machine.claims.map(placeText));
-  return claims
-    .flatMap((claim) => (claim.isAside ? [] : machine.outward.map((address) => ({ ...claim, address }))))
-    .filter((claim) => isFree(placeText(claim)) && !isReserved(machine, claim));
-}
-
-function isMissingIn(texts: readonly string[]): (text: string) => boolean {
-  const present = new Set(texts);
-  return (text) => !present.has(text);
 }
 
 function remoteDoors(machine: MachineFacts, called: readonly KnownService[]): Door[] {
@@ -270,31 +150,4 @@ function remoteDoors(machine: MachineFacts, called: readonly KnownService[]): Do
     const id = doorId(service, 'container', isEnforced);
     return places.length === 0 ? [] : { id, isEnforced, isRemote: true, places, ports: [], sources, kept: [], users };
   });
-}
-
-/** The programs of this machine that may call. All may if the intention lists one of `addresses`. */
-export function programsOf(
-  machine: Pick<MachineFacts, 'callers'>,
-  intention: StoredIntention,
-  addresses: readonly string[],
-): Pick<Door, 'users'> & Pick<DeclaredCaller, 'containers'> {
-  const allowed = allowedIn(machine, intention);
-  const isWhole = allowed.some((caller) => caller.isWhole) || addresses.some(memberTest(intention.networks));
-  const containers = allowed.flatMap((caller) => caller.containers);
-  return { containers, users: isWhole ? undefined : distinct(allowed.flatMap(({ users }) => users)) };
-}
-
-export function allowedIn({ callers }: Pick<MachineFacts, 'callers'>, intention: StoredIntention): DeclaredCaller[] {
-  return callers.filter(({ name }) => intention.callers.includes(name));
-}
-
-function isReserved({ reserved }: MachineFacts, claim: Claim): boolean {
-  return (
-    !claim.isInner && reserved.some(({ address, port }) => port === claim.port && ['', claim.address].includes(address))
-  );
-}
-
-function placesOf(places: readonly Place[]): Place[] {
-  const byText = new Map(places.map(({ address, port }) => [placeText({ address, port }), { address, port }]));
-  return distinct(byText.keys()).map((text) => byText.get(text)!);
 }

@@ -11,6 +11,7 @@ import { fieldsOf } from '../../registry/model/stored-json.ts';
 export const defaultGuardSocket = '/run/rollcall-guard/guard.sock';
 /** The file beside the socket that says that an operator has opened the machine. */
 export const openMark = 'open';
+export const everybody = ['0.0.0.0/0', '::/0'];
 export const sshPort = 22;
 export const userIdMax = 2 ** 32 - 2;
 /** Completes "the guard" or "its guard". */
@@ -107,6 +108,19 @@ export function filtersOf({ doors }: Plan = emptyPlan): number[] {
 
 export function digestOf(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 24);
+}
+
+/** The kinds of sightings that the source address of a packet can be. Each kind has doors of its own. */
+export const doorKinds = ['address', 'aside', 'container'] as const;
+export type DoorKind = (typeof doorKinds)[number];
+
+export function doorId(service: string, kind: DoorKind, isEnforced: boolean): number {
+  return Number.parseInt(digestOf([service, kind, isEnforced]).slice(0, 8), 16);
+}
+
+export function placesOf(places: readonly Place[]): Place[] {
+  const byText = new Map(places.map(({ address, port }) => [placeText({ address, port }), { address, port }]));
+  return [...byText.keys()].sort().map((text) => byText.get(text)!);
 }
 
 export function tokenOf(service: string): number {

@@ -5,8 +5,7 @@
 import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Source } from '../../registry/catalog/source.ts';
 import { Gate } from './gate.ts';
-import { doorId, doorKinds } from './make-plan.ts';
-import type { Door, Plan } from './plan.ts';
+import { type Door, doorId, doorKinds, type Plan } from './plan.ts';
 
 /** No command waits for this gate, so it looks often on a machine that has a guard. */
 const pollMs = { guarded: 50, otherwise: 1_000 } as const;

@@ -28,7 +28,8 @@ export class IsolatedMachine {
   /** The words before a command that runs on it. */
   readonly prefix: readonly string[];
   readonly #scope: Scope;
-  readonly #pid: number;
+  /** A process on it, by which `ip` finds its namespace. */
+  readonly pid: number;
 
   static async create(t: Scope, nameServer = '127.0.0.1'): Promise<IsolatedMachine> {
     const file = join(temporaryDirectory(t), 'resolv.conf');
@@ -41,7 +42,7 @@ export class IsolatedMachine {
 
   private constructor(t: Scope, pid: number) {
     this.#scope = t;
-    this.#pid = pid;
+    this.pid = pid;
     this.prefix = ['nsenter', '--net', '--mount', `--target=${pid}`, `--wd=${process.cwd()}`];
   }
 
@@ -66,7 +67,7 @@ export class IsolatedMachine {
   async attach(bridge: string, network: string): Promise<IsolatedMachine> {
     const other = await IsolatedMachine.create(this.#scope, `${network}.1`);
     await this.shell(`ip link add ${bridge} up type bridge; ip address add ${network}.1/24 dev ${bridge}
-      ip link add v${bridge} up master ${bridge} type veth peer name eth0 netns ${other.#pid}`);
+      ip link add v${bridge} up master ${bridge} type veth peer name eth0 netns ${other.pid}`);
     await other.shell(
       `ip address add ${network}.2/24 dev eth0; ip link set eth0 up; ip route add default via ${network}.1`,
     );

@@ -1,0 +1,141 @@
+// The doors and places of the instances that one service has on this machine, and which of them are guarded. Pure.
+
+import { memberTest } from '../../common/host/network.ts';
+import { grouped } from '../../common/runtime/grouped.ts';
+import { isAdmittedAt, type Place, placeKey } from '../../registry/model/guard-records.ts';
+import { distinct, programsOf } from './callers.ts';
+import { type Gaps, heldTest } from './gaps.ts';
+import { ownerAt } from './listeners.ts';
+import type { Effects, KnownCaller, KnownService, MachineFacts } from './make-plan.ts';
+import { type Door, type DoorKind, doorId, everybody, type Plan, placesOf, placeText, tokenOf } from './plan.ts';
+import { type Claim, type Holders, offerText } from './port-claims.ts';
+
+/** The revision of a destination that is no place in the cluster. No machine filters it. */
+const unwritten = Number.POSITIVE_INFINITY;
+
+export interface Receiving
+  extends Pick<Plan, 'doors'>,
+    Required<Omit<Effects, 'confirmed' | 'filters' | 'wholeCallers'>> {
+  readonly service: string;
+}
+
+export function receiving(
+  machine: MachineFacts,
+  known: KnownService,
+  { gaps, holders }: { readonly gaps: Gaps; readonly holders: Holders },
+): Receiving {
+  const { intention, places, service } = known;
+  const { admittedAt, keptAt, sourcesAt, users } = admissionOf(machine, known);
+  const own = new Map(
+    places.flatMap((it) => (it.node === machine.node && !machine.isOut ? [[placeText(it), it.revision]] : [])),
+  );
+  const revisionOf = (place: Place): number => own.get(placeText(place)) ?? unwritten;
+
+  // Another machine may have the former address of an instance by now.
+  const isHeld = heldTest(machine);
+  const held = machine.claims.filter(
+    (it) =>
+      it.service === service && holders.ofClaims.get(it) === service && (it.goneMs === undefined || isHeld(it.address)),
+  );
+  const registered = held.filter(({ isAside }) => !isAside);
+  const everywhere = registered.filter(
+    ({ isInner, port }) => !isInner && holders.ofPorts.get(port)?.service === service,
+  );
+  const placed = [...registered, ...atOtherAddresses(machine, everywhere)];
+  const isEnforced = intention.mode === 'enforce';
+  const isAdmittedAnywhere = memberTest(sourcesAt(unwritten));
+  const detour = {
+    token: tokenOf(service),
+    machines: keptAt(unwritten).filter((address) => !isAdmittedAnywhere(address)),
+    id: doorId(service, 'aside', isEnforced),
+  };
+  // The user who runs an instance has all that it serves anyway, and may check its health.
+  const ownerOf = (claim: Claim): number | undefined => (claim.isInner ? undefined : ownerAt(machine.listeners, claim));
+  // At a standby, the place leads to the instance of another machine.
+  const ownerHere = (claim: Claim): number | undefined => (isHeld(claim.address) ? ownerOf(claim) : undefined);
+  const door = (kind: DoorKind, first: Claim, destinations: Partial<Pick<Door, 'places' | 'ports'>>): Door => ({
+    id: doorId(service, kind, isEnforced),
+    isEnforced,
+    isRemote: false,
+    places: placesOf(destinations.places ?? []),
+    ports: distinct(destinations.ports ?? []),
+    sources: sourcesAt(kind === 'address' ? revisionOf(first) : unwritten),
+    kept: known.isUnread ? everybody : kind === 'address' ? keptAt(revisionOf(first)) : [],
+    // Root passes every door in the kernel, and must not pass the proxy for that.
+    users: users && distinct([users, (destinations.ports ? ownerOf : ownerHere)(first) || []].flat()),
+    detour,
+  });
+  const alike = (claims: readonly Claim[], keyOf: (claim: Claim) => unknown): Claim[][] => [
+    ...grouped(claims, keyOf).values(),
+  ];
+  // A machine that filters one place filters all older ones, so places with as many machines have the same.
+  const ofPlaces = alike(
+    placed,
+    (claim) => `${ownerHere(claim)} ${own.has(placeText(claim))} ${admittedAt(revisionOf(claim)).length}`,
+  );
+  const ofPorts = alike(
+    [...holders.ofPorts.values()].filter((claim) => claim.service === service),
+    ownerOf,
+  );
+  const doors = [
+    ...ofPlaces.map((claims) => door('address', claims[0]!, { places: claims })),
+    ...alike(
+      held.filter(({ isAside }) => isAside),
+      ownerHere,
+    ).map((claims) => door('aside', claims[0]!, { places: claims })),
+    ...ofPorts.map((claims) => door('aside', claims[0]!, { ports: claims.map(({ port }) => port) })),
+  ];
+  const keyOf = (claim: Claim): string => placeKey(service, machine.node, claim);
+  const isSound = isMissingIn(gaps.exposed.map(offerText));
+  const guarded = registered.filter(
+    (it) =>
+      own.has(placeText(it)) && (isSound(offerText(it)) || (isEnforced && machine.tolerated.includes(offerText(it)))),
+  );
+  const unfiltered = new Set(placed.flatMap((it) => (isEnforced && keptAt(revisionOf(it)).length > 0 ? it.port : [])));
+  return {
+    service,
+    doors,
+    placeKeys: placed.map(keyOf),
+    standbyKeys: placed.filter(({ address }) => !isHeld(address)).map(keyOf),
+    guarded: guarded.map(offerText),
+    awaited: guarded.filter(({ port }) => unfiltered.has(port)).map(offerText),
+    sound: machine.offers.flatMap((it) => (it.service === service ? offerText(it) : [])).filter(isSound),
+  };
+}
+
+/** Who passes at the place that was created at a revision. */
+function admissionOf(machine: MachineFacts, { callers = [], intention, service }: KnownService) {
+  const { containers, users } = programsOf(machine, intention, [...machine.published, '127.0.0.1']);
+  const near = [...intention.networks, ...containers, ...(users === undefined ? machine.innerAddresses : [])];
+  const isShared = memberTest(machine.shared);
+  const others = callers
+    .filter(({ node }) => node !== machine.node)
+    .map((it) => ({ ...it, addresses: it.addresses.filter((each) => !(it.routed?.includes(each) && isShared(each))) }));
+  const admittedAt = (revision: number): KnownCaller[] => others.filter((it) => isAdmittedAt(it, service, revision));
+  const sourcesAt = (revision: number): string[] =>
+    distinct([...near, ...admittedAt(revision).flatMap((it) => it.addresses)]);
+  // Until a machine filters a place, nobody filters its new connections. Those that are open stay until its
+  // filter judges them, although one that is older than the place may have passed no filter.
+  const keptAt = (revision: number): string[] =>
+    distinct(admittedAt(0).flatMap((it) => (isAdmittedAt(it, service, revision) ? [] : it.addresses)));
+  return { users, admittedAt, sourcesAt, keptAt };
+}
+
+/** The registered ports at the addresses of the machine for which nobody has a claim. */
+function atOtherAddresses(machine: MachineFacts, claims: readonly Claim[]): Claim[] {
+  const isFree = isMissingIn(machine.claims.map(placeText));
+  return claims
+    .flatMap((claim) => machine.outward.map((address) => ({ ...claim, address })))
+    .filter((claim) => isFree(placeText(claim)) && !isReserved(machine, claim));
+}
+
+function isMissingIn(texts: readonly string[]): (text: string) => boolean {
+  const present = new Set(texts);
+  return (text) => !present.has(text);
+}
+
+export function isReserved({ reserved }: MachineFacts, claim: Claim): boolean {
+  return (
+    !claim.isInner && reserved.some(({ address, port }) => port === claim.port && ['', claim.address].includes(address))
+  );
+}
