@@ -3,17 +3,17 @@
 
 import { KnownRecords } from '../../access/identity/known-records.ts';
 import { type HostRights, tokenState } from '../../access/trust/join-records.ts';
+import { grouped } from '../../common/runtime/grouped.ts';
 import { shellWord } from '../../common/shell-word.ts';
-import { guardAdvice } from '../../network/intentions/refusals.ts';
+import { guardAdvice, type ReviewedIntention } from '../../network/intentions/refusals.ts';
 import type { GuardRecords } from '../../network/intentions/review.ts';
 import { noNode } from '../../registry/model/guard-records.ts';
 import type { Instance } from '../../registry/model/instance.ts';
-import type { Intention } from '../../registry/model/intention.ts';
 import { intentionsPrefix, joinPrefix } from '../../registry/model/key-kinds.ts';
 import type { Node } from '../../registry/model/node.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';
 import { listed } from '../format/columns.ts';
-import { guardTroubles } from '../intentions/guard-state.ts';
+import { guardOf, guardTroubles, isProtected } from '../intentions/guard-state.ts';
 import { repairAdvice } from '../intentions/intention-record.ts';
 import { readGuardRecordsIfAllowed } from '../reads/guard-read.ts';
 import { readRowsIfAllowed } from '../reads/registry-read.ts';
@@ -41,15 +41,14 @@ export async function intentionFindings(session: Session, { instances, nodes }: 
     guardFindings(records, nodes),
     takenAddressFindings(records, nodes),
     [...intentions].flatMap(([service, intention]) =>
-      unguardedFindings(service, intention, services.get(service) ?? []),
+      unguardedFindings({ intention, records, service }, services.get(service) ?? []),
     ),
   ].flatMap(shortened);
   if (intentions.size === 0) return findings;
   const tokens = tokenFindings(new KnownRecords(await readRowsIfAllowed(session, joinPrefix)), session.clock.wallMs());
-  return [
-    ...(findings.length > 0 ? findings : [ok(subject, 'every instance of a service with an intention is guarded')]),
-    ...tokens,
-  ];
+  const hasGap = [...records.reports.values()].some(({ confirmed }) => confirmed.some(({ gaps }) => gaps.length > 0));
+  if (findings.length > 0 || hasGap) return [...findings, ...tokens];
+  return [ok(subject, 'every instance of a service with an intention is guarded'), ...tokens];
 }
 
 function guardFindings({ reports }: GuardRecords, nodes: readonly Node[]): Finding[] {
@@ -80,18 +79,24 @@ function takenAddressFindings({ callers, places }: GuardRecords, nodes: readonly
   );
 }
 
-function unguardedFindings(service: string, { mode }: Intention, instances: readonly Instance[]): Finding[] {
-  const names = instances
-    .filter(({ isGuarded }) => !isGuarded)
-    .map(({ id, node }) => (node === '' ? id : `${id} on ${node}`));
-  if (names.length === 0) return [];
-  const text = `no guard protects these instances of ${service}: ${listed(names)}`;
-  const advice = `run ${guardAdvice} on their machines; "rollcall intention show ${service}" has the cause for each`;
-  return [
-    mode === 'enforce'
-      ? problem(subject, `${text}; readers skip them, but their ports are open`, advice)
-      : warning(subject, text, advice),
-  ];
+function unguardedFindings(
+  { intention, records, service }: Omit<ReviewedIntention, 'owners'>,
+  instances: readonly Instance[],
+): Finding[] {
+  const unguarded = instances.filter((it) => !isProtected({ records, service }, it));
+  return Array.from(
+    grouped(unguarded, ({ isGuarded }) => isGuarded),
+    ([isOffered, alike]) => {
+      const names = alike.map(({ id, node }) => (node === '' ? id : `${id} on ${node}`));
+      const text = `no guard protects these instances of ${service}: ${listed(names)}`;
+      const needsGuard = !isOffered && alike.some(({ node }) => ['none', 'away'].includes(guardOf(records, node)));
+      const start = needsGuard ? `run ${guardAdvice} on their machines; ` : '';
+      const advice = `${start}"rollcall intention show ${service}" has the cause for each`;
+      if (intention.mode !== 'enforce') return warning(subject, text, advice);
+      const effect = isOffered ? 'readers still get them, and' : 'readers skip them, but';
+      return problem(subject, `${text}; ${effect} their ports are open`, advice);
+    },
+  );
 }
 
 /** Only root may read these records. The host of a core node does not count, because that machine has root's key. */

@@ -60,7 +60,7 @@ export async function confirmChange(
   throw failureFor(
     session,
     `the change is stored, but after ${formatDuration(timeoutMs)} these hosts may still act as before${again}`,
-    firstLines(unconfirmed.map((node) => unconfirmedText(records, node, registered))),
+    firstLines(unconfirmed.map((node) => unconfirmedText({ records, service }, node, registered))),
   );
 }
 

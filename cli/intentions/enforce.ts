@@ -1,4 +1,4 @@
-// Sets the mode `enforce`, after checking that it cuts nobody (network/intentions/DESIGN.md, rule 10).
+// Sets the mode `enforce`, after checking that it cuts nobody (network/intentions/DESIGN.md, rule 13).
 
 import { sleep } from '../../common/runtime/wait.ts';
 import { sightingKeptMs } from '../../registry/model/guard-records.ts';
@@ -9,7 +9,7 @@ import { readGuardRecords } from '../reads/guard-read.ts';
 import { placeOf } from '../service/place.ts';
 import type { Session } from '../session.ts';
 import { awaitConfirmations, confirmChange, type Wait } from './confirmation.ts';
-import { firstLines, unguardedCause } from './guard-state.ts';
+import { firstLines, isProtected, unguardedCause } from './guard-state.ts';
 import { changeIntention, failureFor, noIntention, readCreationMs, readIntention } from './intention-record.ts';
 import { instanceReader, readStanding, type Standing } from './standing.ts';
 
@@ -39,14 +39,16 @@ export async function enforce(session: Session, wait: Wait, isForced: boolean): 
     if (current?.revision === standing.intention.revision) return { mode: 'enforce' };
     throw failure(`somebody has written the intention of ${service} during the check; run this command again`);
   });
-  const unguarded = standing.instances.filter(({ isGuarded }) => !isGuarded);
-  const skipped = unguarded.map(
-    (it) => `readers now skip ${it.id} at ${placeOf(it)}, which is not guarded (${unguardedCause(standing, it)})`,
-  );
+  const unguarded = standing.instances
+    .filter((it) => !isProtected(standing, it))
+    .map((it) => {
+      const effect = it.isGuarded ? 'still get' : 'now skip';
+      return `readers ${effect} ${it.id} at ${placeOf(it)}, which is not guarded (${unguardedCause(standing, it)})`;
+    });
   return confirmChange(session, { ...wait, change }, () => [
     ...unseen,
     ...cutTexts(standing, 'this cuts'),
-    ...firstLines(skipped),
+    ...firstLines(unguarded),
   ]);
 }
 

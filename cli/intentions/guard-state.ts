@@ -4,12 +4,12 @@
 import { shellWord } from '../../common/shell-word.ts';
 import { guardAdvice, type ReviewedIntention } from '../../network/intentions/refusals.ts';
 import { type GuardRecords, noReport } from '../../network/intentions/review.ts';
-import type { GuardReport } from '../../registry/model/guard-records.ts';
+import type { Confirmation, GuardReport } from '../../registry/model/guard-records.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';
 import { placeOf } from '../service/place.ts';
 
-type Subject = Pick<ReviewedIntention, 'intention' | 'records' | 'service'>;
+type Subject = Pick<ReviewedIntention, 'records' | 'service'>;
 
 /** Further lines of one kind are only counted. */
 const linesMax = 20;
@@ -29,43 +29,64 @@ export function guardOf({ reports }: GuardRecords, node: string): GuardReport['g
 }
 
 /** `registered`: the names of the nodes that run. */
-export function unconfirmedText(records: GuardRecords, node: string, registered: ReadonlySet<string>): string {
+export function unconfirmedText(subject: Subject, node: string, registered: ReadonlySet<string>): string {
   const cause = registered.has(node)
-    ? (troubleOf(records, node) ??
+    ? (troubleOf(subject.records, node) ??
+      confirmationOn(subject, node)?.obstacle ??
       'it is slow, or cannot reach the cluster or write its disk; look at "rollcall doctor" and at its log')
     : `it is not registered; start it, or run "rollcall node forget ${shellWord(node)}" if it is gone for good`;
   return `${node} has not confirmed: ${cause}`;
 }
 
 /** About the hosts that guard an instance, or filter for an allowed caller, other than those that are `named` already. */
-export function weakGuardTexts({ intention, records, service }: Subject, named: readonly string[]): string[] {
+export function weakGuardTexts(
+  { intention, records, service }: Omit<ReviewedIntention, 'owners'>,
+  named: readonly string[],
+): string[] {
   const filters = records.callers.filter(({ isWhole, name }) => !isWhole && intention.callers.includes(name));
   const nodes = new Set([...records.places.filter((it) => it.service === service), ...filters].map(({ node }) => node));
   const weak = [...nodes].filter((node) => ['open', 'away'].includes(guardOf(records, node)) && !named.includes(node));
   return weak.map((node) => `${node}: ${troubleOf(records, node)}`);
 }
 
-export function gapsOn({ records, service }: Subject, node: string): readonly string[] {
-  return records.reports.get(node)?.confirmed.find((it) => it.service === service)?.gaps ?? [];
+/** An instance with a gap may still report its guard, so that an upgrade does not take it from its readers. */
+export function isProtected(subject: Subject, instance: Instance): boolean {
+  return instance.isGuarded === true && !isExposed(subject, instance);
 }
 
-/** Why an instance does not report its guard. */
-export function unguardedCause(subject: Subject, { node, port }: Instance): string {
+/** Why an instance is not protected. */
+export function unguardedCause(subject: Subject, instance: Instance): string {
+  const { node, port } = instance;
+  const gaps = gapsOn(subject, node).join('; ');
+  if (isExposed(subject, instance)) return `${node}: ${gaps || 'it reports a gap'}`;
   if (node === '' || isSyncNode(node)) return 'no host has registered it; register it with the host on its machine';
   if (port === 0) return 'it has no port to guard; register it with one';
   const otherwise = 'it has not guarded this port yet, or did not register the instance itself';
-  return `${node}: ${troubleOf(subject.records, node) ?? (gapsOn(subject, node).join('; ') || otherwise)}`;
+  return `${node}: ${troubleOf(subject.records, node) ?? (gaps || otherwise)}`;
 }
 
 /** The instances without a guard, and the ports that guarded instances leave open. */
 export function unguardedTexts(subject: Subject, instances: readonly Instance[]): string[] {
-  const unguarded = instances.filter(({ isGuarded }) => !isGuarded);
+  const unguarded = instances.filter((it) => !isProtected(subject, it));
   const named = new Set(unguarded.map(({ node }) => node));
   const others = [...subject.records.reports.keys()].filter((node) => !named.has(node));
   return [
     ...unguarded.map((it) => `${it.id} at ${placeOf(it)} is not guarded (${unguardedCause(subject, it)})`),
     ...others.flatMap((node) => gapsOn(subject, node).map((gap) => `${node}: ${gap}`)),
   ];
+}
+
+function isExposed(subject: Subject, { address, node, port, ports }: Instance): boolean {
+  const exposed = confirmationOn(subject, node)?.exposed ?? [];
+  return (ports ?? [{ port }]).some((it) => exposed.includes(`${address} ${it.port}`));
+}
+
+function gapsOn(subject: Subject, node: string): readonly string[] {
+  return confirmationOn(subject, node)?.gaps ?? [];
+}
+
+function confirmationOn({ records, service }: Subject, node: string): Confirmation | undefined {
+  return records.reports.get(node)?.confirmed.find((it) => it.service === service);
 }
 
 function troubleOf(records: GuardRecords, node: string): string | undefined {

@@ -8,10 +8,13 @@ import { intentionsPrefix } from '../../registry/model/key-kinds.ts';
 import { listed } from '../format/columns.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { readRows } from '../reads/registry-read.ts';
+import { readAllLayouts } from '../service/all-layouts.ts';
+import { byService } from '../service/split-parts.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import { routingOf } from '../sites/routing-read.ts';
 import { defineVerb, noOptions } from '../verb.ts';
+import { firstLines, unguardedTexts } from './guard-state.ts';
 import { withRightsAdvice } from './intention-record.ts';
 
 export const intentionList = defineVerb({
@@ -27,11 +30,13 @@ export const intentionList = defineVerb({
       const { table, unreadable } = routingOf((await readRows(session, intentionsPrefix())).rows);
       const records = await readGuardRecords(session);
       const owners = nodesByAddress(records, []);
+      const services = byService((await readAllLayouts(session)).instances.map(({ instance }) => instance));
       const json = [...table.intentions.byLabel].map(([service, intention]) => ({
         service,
         ...intention,
         refusedCount: refusalsOf({ service, intention, records, owners }, session.clock.wallMs()).length,
         unconfirmed: unconfirmedNodes(records, service, intention),
+        unguarded: unguardedTexts({ records, service }, services.get(service) ?? []),
       }));
       const rows = json.map((it) => [
         it.service,
@@ -42,6 +47,8 @@ export const intentionList = defineVerb({
       ]);
       printService(session, { header: ['SERVICE', 'MODE', 'ALLOWED', 'REFUSED', 'UNCONFIRMED'], rows, json });
       for (const { key, problem } of unreadable) session.out.complain(printableLine(`unreadable: ${key}: ${problem}`));
+      const warnings = json.flatMap(({ service, unguarded }) => unguarded.map((text) => `${service}: ${text}`));
+      for (const warning of firstLines(warnings)) session.out.complain(`Warning: ${warning}`);
       return 0;
     });
   },

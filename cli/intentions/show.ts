@@ -9,7 +9,7 @@ import { readGuardRecords } from '../reads/guard-read.ts';
 import { placeOf } from '../service/place.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { unfilteredNotes } from './entry-notes.ts';
-import { guardOf } from './guard-state.ts';
+import { guardOf, isProtected } from './guard-state.ts';
 import { serviceOf } from './input-checks.ts';
 import { noIntention, readIntention, withRightsAdvice } from './intention-record.ts';
 import { instanceReader, readStanding, type Standing } from './standing.ts';
@@ -51,13 +51,14 @@ function shownOf({ instances, intention, problems, records, refused, service, un
     service,
     ...intention,
     allowed: intention.callers.map((caller) => ({ caller, hosts: hostsOf(caller) })),
-    instances: instances.map(({ address, id, isGuarded = false, node, port }) => ({
-      id,
-      node,
-      address,
-      port,
-      isGuarded,
-      guard: guardOf(records, node),
+    instances: instances.map((it) => ({
+      id: it.id,
+      node: it.node,
+      address: it.address,
+      port: it.port,
+      isGuarded: isProtected({ records, service }, it),
+      isSkipped: intention.mode === 'enforce' && !it.isGuarded,
+      guard: guardOf(records, it.node),
     })),
     refused,
     unconfirmed,
@@ -74,8 +75,13 @@ function textOf(
     ...allowed.map(({ caller, hosts }) => [caller, listed(hosts.map(hostText)) || 'no host']),
     ...networks.map((network) => [network, '-']),
   ];
-  const unguarded = isEnforced ? 'NOT GUARDED, so readers skip it' : 'NOT GUARDED';
-  const guards = instances.map((it) => [it.id, placeOf(it), it.node, it.isGuarded ? it.guard : unguarded]);
+  const unguarded = (isSkipped: boolean): string => (isSkipped ? 'NOT GUARDED, so readers skip it' : 'NOT GUARDED');
+  const guards = instances.map((it) => [
+    it.id,
+    placeOf(it),
+    it.node,
+    it.isGuarded ? it.guard : unguarded(it.isSkipped),
+  ]);
   const refusals = refused.flatMap(({ advice, lastMs, seenBy, who }) => [
     `${who}, seen ${ageText(lastMs, nowMs) || 'now'} by ${listed(seenBy)}`,
     `  to admit it: ${advice}`,

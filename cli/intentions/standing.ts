@@ -32,7 +32,7 @@ export async function readStanding(session: Session, facts: Facts): Promise<Stan
   const registered = new Set(nodes.map(({ name }) => name));
   const unconfirmed = unconfirmedNodes(records, service, intention);
   const problems = [
-    unconfirmed.map((node) => unconfirmedText(records, node, registered)),
+    unconfirmed.map((node) => unconfirmedText(facts, node, registered)),
     weakGuardTexts(facts, unconfirmed),
     unguardedTexts(facts, instances),
   ].flatMap(firstLines);

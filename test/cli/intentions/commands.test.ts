@@ -73,6 +73,11 @@ test('a change waits for the hosts, and names those that do not confirm it', asy
   t.is(late.exitCode, 1);
   t.regex(late.stderr, /node forget app-1.*\n.*db-1 has not confirmed: its guard does not answer.*\n.*is stored/);
   t.deepEqual(JSON.parse((await run('intention show db -w json')).stdout).unconfirmed, ['app-1', 'db-1']);
+  await report('db-1', { confirmed: [{ ...confirmed(1)[0]!, obstacle: 'a connection cannot be closed' }] });
+  t.regex(
+    (await run('intention mode db log --timeout=0s')).stderr,
+    /db-1 has not confirmed: a connection cannot be closed\n/,
+  );
 
   const waiting = run('intention allow report db --timeout=1m');
   await eventually('the change', async () => (await stored()).callers.length === 2);

@@ -84,6 +84,42 @@ test('doctor reports each weakness once, and unlimited tokens only if there are 
     t.is(text.split(part).length, 2, part);
 });
 
+test('an instance with a gap is not guarded, although readers still get it', async (t) => {
+  const { core, put, report, run } = await guardedSite(t);
+  // Doctor asks the resolver of this machine only if an instance serves.
+  const ports = [
+    { name: 'sql', port: 5432, isDefault: true },
+    { name: 'admin', port: 5433 },
+  ];
+  await put('services/db/one', {
+    node: 'db-1',
+    address: '127.0.1.1',
+    port: 5432,
+    ports,
+    isGuarded: true,
+    status: 'critical',
+  });
+  await put('routing/intentions/db', { mode: 'log', networks: ['127.0.0.1'] });
+  const [gap] = confirmed(undefined, ['it is in a macvlan network']);
+  await report('db-1', { confirmed: [{ ...gap!, exposed: ['127.0.1.1 5433'] }] });
+  for (const line of ['mode db enforce', 'mode db enforce --force', 'show db', 'list']) {
+    const { exitCode, stderr, stdout } = await run(`intention ${line}`);
+    t.regex(stdout + stderr, /one at \S+ (which )?is not guarded \(db-1: it is in a macvlan network\)/, line);
+    t.notRegex(stdout + stderr, /skip/, line);
+    t.is(exitCode, line === 'mode db enforce' ? 1 : 0, line);
+  }
+  t.like(JSON.parse((await run('intention show db -w json')).stdout).instances, [
+    { isGuarded: false, isSkipped: false },
+  ]);
+  const { stdout } = await run('doctor');
+  t.regex(stdout, /of db: one on db-1; readers still get them/);
+  t.notRegex(stdout, /rollcall-guard|macvlan/);
+  await core.run('del', '/rollcall/services/db/one');
+  t.notRegex((await run('doctor')).stdout, /intention is guarded/);
+  await report('db-1');
+  t.regex((await run('doctor')).stdout, /intention is guarded/);
+});
+
 test('the history has each change with its author, and a restore takes intentions only by name', async (t) => {
   const { core, run, stored } = await guardedSite(t);
   const history = () => core.run('service', 'history', 'db');
