@@ -94,8 +94,8 @@ function rewrite(session: Session, { isForced, service, ...rest }: Target, newVa
   return rewriteRecord(session, { ...rest, key, subject: `the intention of ${service}`, why }, newValue);
 }
 
-function ifReadable({ value }: StoredRecord): Intention | undefined {
-  const parsed = parseIntention(value);
+export function ifReadable(record: { readonly value: Buffer | string } | undefined): Intention | undefined {
+  const parsed = parseIntention(record?.value ?? '');
   return 'value' in parsed ? parsed.value : undefined;
 }
 

@@ -7,10 +7,13 @@ import { openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
 import type { RandomAccess } from '../../common/snapshot/bbolt/random-access.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import { withFormatGuard } from '../../registry/model/format-guard.ts';
-import { hostsPrefix } from '../../registry/model/key-kinds.ts';
+import type { Intention } from '../../registry/model/intention.ts';
+import { weakeningText } from '../../registry/model/intention-change.ts';
+import { hostsPrefix, intentionsPrefix } from '../../registry/model/key-kinds.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import { goQuote } from '../format/go-quote.ts';
+import { ifReadable } from '../intentions/intention-record.ts';
 import { createLineReader } from '../line-reader.ts';
 import { unsupported } from '../printers/printer.ts';
 import { isTerminal } from '../secret-prompt.ts';
@@ -66,6 +69,7 @@ export async function restoreOnline(session: Session, request: OnlineRestore): P
     if (acls.warning !== undefined) session.out.complain(acls.warning);
     print(session, planLines(plan, request.dryRun));
     if (acls.mode !== undefined) print(session, [`Mode of the ACLs to bring back: ${acls.mode}`]);
+    await warnOfWeakenedIntentions(session, comparison);
     if (request.dryRun) return 0;
     if (!request.yes) await confirm(session, plan);
     const writeKeys = (): Promise<void> => write(session, comparison);
@@ -99,6 +103,18 @@ async function compare(session: Session, file: RandomAccess, prefix: string): Pr
   );
   await dropHidingSplits(session, plan, backup);
   return { backup, cluster, plan };
+}
+
+async function warnOfWeakenedIntentions({ out }: Session, { backup, cluster, plan }: Comparison): Promise<void> {
+  const writes = [...plan.puts.values(), ...plan.deletions].filter(({ key }) => key.startsWith(intentionsPrefix()));
+  if (writes.length === 0) return;
+  const saved = new Map<string, Intention | undefined>();
+  for await (const [key, value] of backup.values(plan.puts)) saved.set(key, ifReadable({ value }));
+  // Hosts keep their last intention in place of an unreadable one.
+  for (const { key } of writes.filter(({ action, key }) => action === 'delete' || saved.get(key))) {
+    const text = weakeningText({ before: ifReadable((await cluster.read([key]))[0]), after: saved.get(key) });
+    if (text) out.complain(`Warning: this weakens the intention of ${key.slice(intentionsPrefix().length)}: ${text}`);
+  }
 }
 
 async function countMissing(keys: ReadonlySet<string>, cluster: ClusterKeys, prefix: string): Promise<number> {

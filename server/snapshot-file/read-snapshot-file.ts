@@ -10,6 +10,7 @@ import { authKeys, buckets, decodeRevision, metaKeys, type RevisionBytes } from 
 import { storageRefusal } from '../../common/snapshot/storage-version.ts';
 import { AlarmMember, AlarmType, KeyValue, Role, User } from '../../common/wire/api/generated/messages.ts';
 import { type Codec, encode } from '../../common/wire/protobuf/codec.ts';
+import { authorityKey } from '../../registry/model/key-kinds.ts';
 import { LeaseRow } from '../commands/generated/commands.ts';
 import { compactRevisionKey, currentRevisionKey, scrubbedRevisionKey } from '../mvcc/mvcc-store.ts';
 import { encodePutRow, encodeTombstoneRow } from '../mvcc/revision-row.ts';
@@ -24,6 +25,10 @@ import {
   encodeUserKey,
 } from '../storage/keys.ts';
 
+/** Only a cluster that uses joining has intentions. A backup without any may be older than all of them. */
+const joiningMark = Buffer.from(authorityKey);
+const intentionsWarning =
+  'the intentions of the backup apply; when the hosts are back, "rollcall doctor" names those that became weaker';
 /** Approximate limits for one write to the store. */
 const batchRows = 2_048;
 const batchBytes = 4 * 1024 * 1024;
@@ -138,6 +143,8 @@ class SnapshotRows {
     if (kv === undefined) return;
     if (kv.key.length === 0) throw this.#wrong(`revision ${main} changes a key without a name`);
     this.#result.changes++;
+    const { warnings } = this.#result;
+    if (kv.key.equals(joiningMark) && !warnings.includes(intentionsWarning)) warnings.push(intentionsWarning);
     if (revision.tombstone) this.#put(encodeRevisionKey(main, sub), encodeTombstoneRow(kv.key, main));
     else this.#put(encodeRevisionKey(main, sub), encodePutRow(this.#checked(kv, main)));
   }
