@@ -15,7 +15,7 @@ import { readUserText } from '../common/files/user-file.ts';
 import { lookUpHost } from '../common/host/look-up-host.ts';
 import { fetchText } from '../common/http/send-request.ts';
 import { silentLogger } from '../common/log.ts';
-import { tcpReach } from '../registry/keeper/tcp-reach.ts';
+import { tcpReach, testPort } from '../registry/keeper/tcp-reach.ts';
 import type { RunContext } from './run-role.ts';
 
 /** Returns to the start of the line and erases it. */
@@ -53,6 +53,7 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
     openClient: networkClient,
     remoteAccess,
     reach: tcpReach,
+    testPort,
     fetchKeys,
     exchange,
     readFile: readUserText,

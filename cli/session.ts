@@ -18,7 +18,7 @@ import { UsageError } from '../common/runtime/role.ts';
 import type { RestoreSnapshot } from '../common/snapshot/restore.ts';
 import { type ClientTls, readClientTls } from '../common/tls/client-tls.ts';
 import type { Call } from '../common/wire/api/call.ts';
-import type { Reach } from '../registry/keeper/tcp-reach.ts';
+import type { Reach, testPort } from '../registry/keeper/tcp-reach.ts';
 import type { DatacenterRecord } from '../registry/model/datacenter-record.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { manualWords, scriptWords, type Wording } from '../registry/model/wording.ts';
@@ -60,6 +60,7 @@ export interface SessionEnvironment {
   readonly remoteAccess: (record: DatacenterRecord, files: AccessFiles) => RemoteAccess;
   /** Tries whether a port accepts connections. Never rejects. */
   readonly reach: (host: string, port: number) => Promise<Reach>;
+  readonly testPort: typeof testPort;
   readonly fetchKeys: FetchKeys;
   readonly exchange: JoinEnvironment['exchange'];
   /** Reads a text file. Throws the system's error. */

@@ -14,6 +14,7 @@ import { corednsAdd, corednsRemove } from './coredns/coredns.ts';
 import { intentionAllow, intentionMode, intentionRemove, intentionRevoke } from './intentions/changes.ts';
 import { intentionList } from './intentions/list.ts';
 import { intentionShow } from './intentions/show.ts';
+import { intentionVerify } from './intentions/verify.ts';
 import { authPasswords } from './join/auth-passwords.ts';
 import { certRotate } from './join/cert-rotate.ts';
 import { joinTokenCreate, joinTokenList, joinTokenRevoke } from './join/join-token.ts';
@@ -104,6 +105,7 @@ export const registryVerbs: readonly Verb[] = [
   intentionMode,
   intentionShow,
   intentionList,
+  intentionVerify,
   intentionRemove,
   datacenterAdd,
   datacenterList,
@@ -133,6 +135,7 @@ export const readingVerbs: readonly Verb[] = [
   nodeList,
   intentionShow,
   intentionList,
+  intentionVerify,
   explain,
 ];
 

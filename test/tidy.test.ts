@@ -391,7 +391,7 @@ const networkAdapters: Readonly<Record<string, string>> = {
   'proxy/v2-forwarding.ts': 'addV2ForwardingRoutes',
   'registry/keeper/quiet-socket.ts': 'quietSockets',
   'registry/keeper/repeat-check.ts': 'failsCheck',
-  'registry/keeper/tcp-reach.ts': 'probePort tcpReach',
+  'registry/keeper/tcp-reach.ts': 'probePort tcpReach testPort',
   'access/login/fetch-keys.ts': 'fetchKeys',
   'access/trust/remote-access.ts': 'remoteAccess',
   'server/bootstrap/node-http.ts': 'nodeHttp',

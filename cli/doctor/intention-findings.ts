@@ -5,7 +5,7 @@ import { KnownRecords } from '../../access/identity/known-records.ts';
 import { type HostRights, tokenState } from '../../access/trust/join-records.ts';
 import { grouped } from '../../common/runtime/grouped.ts';
 import { shellWord } from '../../common/shell-word.ts';
-import { guardAdvice, type ReviewedIntention } from '../../network/intentions/refusals.ts';
+import { guardAdvice } from '../../network/intentions/refusals.ts';
 import type { GuardRecords } from '../../network/intentions/review.ts';
 import { noNode } from '../../registry/model/guard-records.ts';
 import type { Instance } from '../../registry/model/instance.ts';
@@ -15,6 +15,7 @@ import { isSyncNode } from '../../registry/model/node-name.ts';
 import { listed } from '../format/columns.ts';
 import { guardOf, guardTroubles, isProtected } from '../intentions/guard-state.ts';
 import { repairAdvice } from '../intentions/intention-record.ts';
+import type { Facts } from '../intentions/standing.ts';
 import { readGuardRecordsIfAllowed } from '../reads/guard-read.ts';
 import { readRowsIfAllowed } from '../reads/registry-read.ts';
 import { byService } from '../service/split-parts.ts';
@@ -41,7 +42,7 @@ export async function intentionFindings(session: Session, { instances, nodes }: 
     guardFindings(records, nodes),
     takenAddressFindings(records, nodes),
     [...intentions].flatMap(([service, intention]) =>
-      unguardedFindings({ intention, records, service }, services.get(service) ?? []),
+      unguardedFindings({ intention, records, service, instances: services.get(service) ?? [] }),
     ),
   ].flatMap(shortened);
   if (intentions.size === 0) return findings;
@@ -79,24 +80,22 @@ function takenAddressFindings({ callers, places }: GuardRecords, nodes: readonly
   );
 }
 
-function unguardedFindings(
-  { intention, records, service }: Omit<ReviewedIntention, 'owners'>,
-  instances: readonly Instance[],
-): Finding[] {
-  const unguarded = instances.filter((it) => !isProtected({ records, service }, it));
-  return Array.from(
-    grouped(unguarded, ({ isGuarded }) => isGuarded),
-    ([isOffered, alike]) => {
-      const names = alike.map(({ id, node }) => (node === '' ? id : `${id} on ${node}`));
-      const text = `no guard protects these instances of ${service}: ${listed(names)}`;
-      const needsGuard = !isOffered && alike.some(({ node }) => ['none', 'away'].includes(guardOf(records, node)));
-      const start = needsGuard ? `run ${guardAdvice} on their machines; ` : '';
-      const advice = `${start}"rollcall intention show ${service}" has the cause for each`;
-      if (intention.mode !== 'enforce') return warning(subject, text, advice);
-      const effect = isOffered ? 'readers still get them, and' : 'readers skip them, but';
-      return problem(subject, `${text}; ${effect} their ports are open`, advice);
-    },
-  );
+function unguardedFindings(facts: Facts): Finding[] {
+  const { instances, intention, records, service } = facts;
+  const unguarded = instances.filter((it) => !isProtected(facts, it));
+  return [...grouped(unguarded, ({ isGuarded }) => isGuarded)].map(([isOffered, alike]) => {
+    const names = alike.map(({ id, node }) => (node === '' ? id : `${id} on ${node}`));
+    const text = `no guard protects these instances of ${service}: ${listed(names)}`;
+    const needsGuard = alike.some(({ node }) => ['none', 'away'].includes(guardOf(records, node)));
+    const start = needsGuard ? `run ${guardAdvice} on their machines; ` : '';
+    const advice = `${start}"rollcall intention show ${service}" has the cause for each`;
+    if (intention.mode !== 'enforce') return warning(subject, text, advice);
+    return problem(
+      subject,
+      `${text}; readers ${isOffered ? 'still get' : 'skip'} them, but their ports are open`,
+      advice,
+    );
+  });
 }
 
 /** Only root may read these records. The host of a core node does not count, because that machine has root's key. */

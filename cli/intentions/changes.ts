@@ -86,7 +86,7 @@ export const intentionMode = defineVerb({
   name: 'intention mode',
   usage: 'SERVICE log|enforce [flags]',
   summary: 'says whether callers that are not allowed are only reported, or refused',
-  details: `The mode enforce is refused while an instance has no guard, or if it would cut a caller of the last day.\n${waiting}`,
+  details: `The mode enforce is refused while an instance has no guard, or if it would cut a caller of the last day.\nIt then tries the instances that must refuse this machine, and exits with 1 if one does not, unless it is forced.\n${waiting}`,
   options: { force: flag('enforce without the checks; with log, accept a service that does not exist yet'), timeout },
   run({ args, session, values }) {
     if (args.length !== 2) throw usageError('intention mode needs two arguments: the service, and then log or enforce');

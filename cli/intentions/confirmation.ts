@@ -3,7 +3,7 @@
 import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { type GuardRecords, unconfirmedNodes } from '../../network/intentions/review.ts';
-import type { Intention, StoredIntention } from '../../registry/model/intention.ts';
+import type { StoredIntention } from '../../registry/model/intention.ts';
 import { type IntentionChange, intentionChangeText } from '../../registry/model/intention-change.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { awaitGuardRecords } from '../reads/guard-read.ts';
@@ -36,7 +36,7 @@ export function awaitConfirmations(session: Session, { service, timeoutMs }: Wai
 export async function confirmChange(
   session: Session,
   { change, ...wait }: Wait & { readonly change: IntentionChange },
-  warningsOf: (records: GuardRecords, intention: Intention) => readonly string[] = () => [],
+  warningsOf: (records: GuardRecords, intention: StoredIntention) => readonly string[] | Promise<string[]> = () => [],
 ): Promise<number> {
   const { out, printer } = session;
   const { service, timeoutMs } = wait;
@@ -49,7 +49,7 @@ export async function confirmChange(
   const later = intentionChangeText({ before: change.after, after: intention });
   const warnings = [
     ...(later === '' ? [] : [`somebody has changed the intention again: ${later}`]),
-    ...(intention ? warningsOf(records, intention) : []),
+    ...(intention ? await warningsOf(records, intention) : []),
     ...(intention ? firstLines(weakGuardTexts({ intention, records, service }, unconfirmed)) : []),
   ];
   if (printer.format === 'json') out.write(`${JSON.stringify({ service, ...change, unconfirmed, warnings })}\n`);

@@ -1,17 +1,16 @@
-// Sets the mode `enforce`, after checking that it cuts nobody (network/intentions/DESIGN.md, rule 13).
+// Sets the mode `enforce`, after checking that it cuts nobody, and tests it (network/intentions/DESIGN.md, rule 13).
 
 import { sleep } from '../../common/runtime/wait.ts';
 import { sightingKeptMs } from '../../registry/model/guard-records.ts';
-import type { Instance } from '../../registry/model/instance.ts';
 import { failure } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
-import { readGuardRecords } from '../reads/guard-read.ts';
 import { placeOf } from '../service/place.ts';
 import type { Session } from '../session.ts';
 import { awaitConfirmations, confirmChange, type Wait } from './confirmation.ts';
 import { firstLines, isProtected, unguardedCause } from './guard-state.ts';
 import { changeIntention, failureFor, noIntention, readCreationMs, readIntention } from './intention-record.ts';
-import { instanceReader, readStanding, type Standing } from './standing.ts';
+import { instanceReader, readFacts, readStanding, type Standing } from './standing.ts';
+import { differs, tryInstances } from './trials.ts';
 
 /** For hosts to guard their instances, if the intention is new. */
 const guardingMs = 3_000;
@@ -19,47 +18,46 @@ const pollMs = 200;
 
 export async function enforce(session: Session, wait: Wait, isForced: boolean): Promise<number> {
   const { service } = wait;
+  const { change, warnings } = await storeMode(session, wait, isForced);
+  let open: string[] = [];
+  await confirmChange(session, { ...wait, change }, async (records, intention) => {
+    const instances = await (await instanceReader(session, service))();
+    const trials = await tryInstances(session, { service, intention, records, instances }, 'refused');
+    open = trials.filter(differs).map((it) => `this machine is not allowed, but gets into ${it.id} at ${placeOf(it)}`);
+    const unsure = trials.flatMap((it) => (it.untested ? `${placeOf(it)} was not tested: ${it.untested}` : []));
+    return [...warnings, ...firstLines(open), ...firstLines(unsure)];
+  });
+  if (open.length === 0 || isForced) return 0;
+  throw failure(`the mode is stored, but a stranger gets in; "rollcall intention verify ${service}" tests it again`);
+}
+
+async function storeMode(session: Session, wait: Wait, isForced: boolean) {
+  const { service } = wait;
   const intention = await readIntention(session, service);
   if (intention === undefined) throw noIntention(service);
-  if (intention.mode === 'enforce') {
-    const { revision: _, ...same } = intention;
-    return confirmChange(session, { ...wait, change: { before: same, after: same } });
-  }
-  const readInstances = await instanceReader(session, service);
+  const { revision: _, ...same } = intention;
+  if (same.mode === 'enforce') return { change: { before: same, after: same }, warnings: [] };
   const standing = isForced
-    ? await readStanding(session, {
-        service,
-        intention,
-        records: await readGuardRecords(session),
-        instances: await readInstances(),
-      })
-    : await checkedStanding(session, wait, readInstances);
+    ? await readStanding(session, { ...(await readFacts(session, service)), intention })
+    : await checkedStanding(session, wait);
   const unseen = await unseenTexts(session, service);
   const change = await changeIntention(session, { service, isForced }, (current) => {
     if (current?.revision === standing.intention.revision) return { mode: 'enforce' };
     throw failure(`somebody has written the intention of ${service} during the check; run this command again`);
   });
-  const unguarded = standing.instances
-    .filter((it) => !isProtected(standing, it))
-    .map((it) => {
-      const effect = it.isGuarded ? 'still get' : 'now skip';
-      return `readers ${effect} ${it.id} at ${placeOf(it)}, which is not guarded (${unguardedCause(standing, it)})`;
-    });
-  return confirmChange(session, { ...wait, change }, () => [
-    ...unseen,
-    ...cutTexts(standing, 'this cuts'),
-    ...firstLines(unguarded),
-  ]);
+  const unguarded = standing.instances.filter((it) => !isProtected(standing, it));
+  const effects = unguarded.map((it) => {
+    const effect = it.isGuarded ? 'still get' : 'now skip';
+    return `readers ${effect} ${it.id} at ${placeOf(it)}, which is not guarded (${unguardedCause(standing, it)})`;
+  });
+  return { change, warnings: [...unseen, ...cutTexts(standing, 'this cuts'), ...firstLines(effects)] };
 }
 
 /** Rejects if anything speaks against enforcing the intention. */
-async function checkedStanding(
-  session: Session,
-  wait: Wait,
-  readInstances: () => Promise<Instance[]>,
-): Promise<Standing> {
+async function checkedStanding(session: Session, wait: Wait): Promise<Standing> {
   const { clock, out, printer } = session;
   const { service } = wait;
+  const readInstances = await instanceReader(session, service);
   const untilMs = clock.monotonicMs() + Math.min(guardingMs, wait.timeoutMs);
   while ((await readInstances()).some(({ isGuarded }) => !isGuarded) && clock.monotonicMs() < untilMs)
     await sleep(clock, pollMs);

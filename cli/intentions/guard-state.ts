@@ -50,15 +50,15 @@ export function weakGuardTexts(
 }
 
 /** An instance with a gap may still report its guard, so that an upgrade does not take it from its readers. */
-export function isProtected(subject: Subject, instance: Instance): boolean {
-  return instance.isGuarded === true && !isExposed(subject, instance);
+export function isProtected(subject: Subject, { address, isGuarded, node, port, ports }: Instance): boolean {
+  const exposed = confirmationOn(subject, node)?.exposed ?? [];
+  return isGuarded === true && !(ports ?? [{ port }]).some((it) => exposed.includes(`${address} ${it.port}`));
 }
 
 /** Why an instance is not protected. */
-export function unguardedCause(subject: Subject, instance: Instance): string {
-  const { node, port } = instance;
-  const gaps = gapsOn(subject, node).join('; ');
-  if (isExposed(subject, instance)) return `${node}: ${gaps || 'it reports a gap'}`;
+export function unguardedCause(subject: Subject, { isGuarded, node, port }: Instance): string {
+  const gaps = confirmationOn(subject, node)?.gaps.join('; ');
+  if (isGuarded) return `${node}: ${gaps || 'it reports a gap'}`;
   if (node === '' || isSyncNode(node)) return 'no host has registered it; register it with the host on its machine';
   if (port === 0) return 'it has no port to guard; register it with one';
   const otherwise = 'it has not guarded this port yet, or did not register the instance itself';
@@ -72,17 +72,8 @@ export function unguardedTexts(subject: Subject, instances: readonly Instance[])
   const others = [...subject.records.reports.keys()].filter((node) => !named.has(node));
   return [
     ...unguarded.map((it) => `${it.id} at ${placeOf(it)} is not guarded (${unguardedCause(subject, it)})`),
-    ...others.flatMap((node) => gapsOn(subject, node).map((gap) => `${node}: ${gap}`)),
+    ...others.flatMap((node) => confirmationOn(subject, node)?.gaps.map((gap) => `${node}: ${gap}`) ?? []),
   ];
-}
-
-function isExposed(subject: Subject, { address, node, port, ports }: Instance): boolean {
-  const exposed = confirmationOn(subject, node)?.exposed ?? [];
-  return (ports ?? [{ port }]).some((it) => exposed.includes(`${address} ${it.port}`));
-}
-
-function gapsOn(subject: Subject, node: string): readonly string[] {
-  return confirmationOn(subject, node)?.gaps ?? [];
 }
 
 function confirmationOn({ records, service }: Subject, node: string): Confirmation | undefined {

@@ -2,17 +2,15 @@
 
 import { printableLine } from '../../common/printable-text.ts';
 import type { DeclaredCaller } from '../../registry/model/guard-records.ts';
-import { failure } from '../exit-error.ts';
 import { columns, listed } from '../format/columns.ts';
 import { ageText } from '../format/wall-time.ts';
-import { readGuardRecords } from '../reads/guard-read.ts';
 import { placeOf } from '../service/place.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { unfilteredNotes } from './entry-notes.ts';
 import { guardOf, isProtected } from './guard-state.ts';
 import { serviceOf } from './input-checks.ts';
-import { noIntention, readIntention, withRightsAdvice } from './intention-record.ts';
-import { instanceReader, readStanding, type Standing } from './standing.ts';
+import { withRightsAdvice } from './intention-record.ts';
+import { readFacts, readStanding, type Standing } from './standing.ts';
 
 export const intentionShow = defineVerb({
   name: 'intention show',
@@ -22,14 +20,7 @@ export const intentionShow = defineVerb({
   run({ args, session }) {
     const service = serviceOf(args, 'intention show');
     return withRightsAdvice(async () => {
-      const intention = await readIntention(session, service);
-      if (intention === undefined && (await session.agent?.facts(session.call()))?.isFiltered)
-        throw failure(`${service} has no intention, or the ACLs hide it from you`);
-      if (intention === undefined) throw noIntention(service);
-      const [records, readInstances] = await Promise.all([readGuardRecords(session), instanceReader(session, service)]);
-      const shown = shownOf(
-        await readStanding(session, { service, intention, records, instances: await readInstances() }),
-      );
+      const shown = shownOf(await readStanding(session, await readFacts(session, service)));
       session.out.write(
         session.printer.format === 'json' ? `${JSON.stringify(shown)}\n` : textOf(shown, session.clock.wallMs()),
       );

@@ -6,13 +6,16 @@ import { type GuardRecords, unconfirmedNodes } from '../../network/intentions/re
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { StoredIntention } from '../../registry/model/intention.ts';
+import { failure } from '../exit-error.ts';
+import { readGuardRecords } from '../reads/guard-read.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import { readServiceNames } from '../reads/registry-read.ts';
 import { readAllLayouts } from '../service/all-layouts.ts';
 import type { Session } from '../session.ts';
 import { firstLines, unconfirmedText, unguardedTexts, weakGuardTexts } from './guard-state.ts';
+import { noIntention, readIntention } from './intention-record.ts';
 
-interface Facts {
+export interface Facts {
   readonly service: string;
   readonly intention: StoredIntention;
   readonly records: GuardRecords;
@@ -24,6 +27,15 @@ export interface Standing extends Facts {
   readonly refused: readonly Refusal[];
   /** Sentences about hosts and instances. */
   readonly problems: readonly string[];
+}
+
+export async function readFacts(session: Session, service: string): Promise<Facts> {
+  const intention = await readIntention(session, service);
+  if (intention === undefined && (await session.agent?.facts(session.call()))?.isFiltered)
+    throw failure(`${service} has no intention, or the ACLs hide it from you`);
+  if (intention === undefined) throw noIntention(service);
+  const [records, readInstances] = await Promise.all([readGuardRecords(session), instanceReader(session, service)]);
+  return { service, intention, records, instances: await readInstances() };
 }
 
 export async function readStanding(session: Session, facts: Facts): Promise<Standing> {

@@ -1,4 +1,4 @@
-// What the intention of a service means for the machine and the user that run `explain`.
+// What the intention of a service means for the machine and the user that run `explain` or `intention verify`.
 
 import { isIP } from 'node:net';
 import { hostNetwork } from '../../common/host/host-network.ts';
@@ -54,24 +54,43 @@ export async function readOwnAdmission(
   const records = await readGuardRecordsIfAllowed(session);
   if (records === undefined) return { mode: intention.mode, refused: [] };
   const owners = nodesByAddress(records, await recordedNodes(session));
-  const destinations = instances.map(({ address }) => address).filter((address) => isIP(address) !== 0);
+  const asker = await askerFor(instances.map(({ address }) => address).filter((address) => isIP(address) !== 0));
+  const isFiltered = (await session.agent?.facts(session.call()))?.isFiltered;
+  return { ...ownAdmission({ service, intention, records, owners }, asker, session.clock.wallMs()), isFiltered };
+}
+
+/** `destinations` are IP addresses. */
+export async function askerFor(destinations: readonly string[]): Promise<Asker> {
   const sources = await Promise.all(destinations.slice(0, destinationsMax).map((it) => hostNetwork.sourceTo(it)));
-  const asker = {
+  return {
     node: ownNodeName(),
     addresses: hostNetwork.addresses(),
     sources: sources.flatMap((it) => it ?? []),
     userId: process.getuid?.() ?? 0,
   };
-  const isFiltered = (await session.agent?.facts(session.call()))?.isFiltered;
-  return { ...ownAdmission({ service, intention, records, owners }, asker, session.clock.wallMs()), isFiltered };
+}
+
+export function nodeOf({ owners, records }: ReviewedIntention, { addresses, node, sources }: Asker): string {
+  // Many machines have the same address on loopback or on a bridge, so the sources come first.
+  const ownerOf = (own: readonly string[]) => own.map((it) => owners.get(it)).find(Boolean);
+  return ownerOf(sources) ?? (records.reports.has(node) ? node : ownerOf(addresses)) ?? node;
+}
+
+/** Whether the mode `enforce` admits the asker at one instance, whatever the state of the guards. */
+export function admitsAsker(reviewed: ReviewedIntention, asker: Asker, isLocal: boolean): boolean {
+  const { intention, records, service } = reviewed;
+  const node = nodeOf(reviewed, asker);
+  // A listed 127.0.0.1 counts only at the places of this machine.
+  const test = admissionTest({ ...records, places: isLocal ? records.places : [] }, service, intention);
+  const passes = (kind: Visitor['kind'], who: string): boolean => test({ kind, who, node, name: '', callers: [] });
+  const asUser = asker.userId === 0 || passes('user', String(asker.userId));
+  const isFiltering = records.callers.some((it) => it.node === node && intention.callers.includes(it.name));
+  return isLocal ? asUser : (asUser || !isFiltering) && asker.sources.every((it) => passes('address', it));
 }
 
 export function ownAdmission(reviewed: ReviewedIntention, asker: Asker, nowMs: number): OwnAdmission {
-  const { intention, owners, records, service } = reviewed;
-  // Many machines have the same address on loopback or on a bridge, so the sources come first.
-  const ownerOf = (addresses: readonly string[]) => addresses.map((it) => owners.get(it)).find(Boolean);
-  const node =
-    ownerOf(asker.sources) ?? (records.reports.has(asker.node) ? asker.node : ownerOf(asker.addresses)) ?? asker.node;
+  const { intention, records, service } = reviewed;
+  const node = nodeOf(reviewed, asker);
   const { addresses, callers, guard } = records.reports.get(node) ?? noReport;
   const places = records.places.filter((place) => place.service === service);
   const isAllLocal = places.length > 0 && places.every((place) => place.node === node);

@@ -6,7 +6,7 @@ import type { Session } from '../session.ts';
 
 const probesRunningMax = 64;
 /** To look up such an address would make this host a caller of that service. */
-const serviceName = /\.(?:service|instance|query)\./i;
+export const serviceName = /\.(?:service|instance|query)\./i;
 
 export interface ProbedInstance {
   readonly instance: Instance;

@@ -34,12 +34,13 @@ const synSent = 2;
 const ackDelayMs = 180;
 const inProgress = getSystemErrorName(-constants.errno.EINPROGRESS);
 
-export function quietSockets(library: CLibrary): OpenQuietSocket {
+/** `segmentBytes` is the size that each SYN announces, by which guards recognize it. */
+export function quietSockets(library: CLibrary, segmentBytes = probeSegmentBytes): OpenQuietSocket {
   const { call, check } = library;
   const { bind, connect, getOption, setOption, socket } = socketCalls(library);
   const close = call<(fd: number) => number>('int close(int)');
   const [value, length] = [Buffer.alloc(infoAt.end), Buffer.alloc(4)];
-  const segment = Buffer.from(Int32Array.of(probeSegmentBytes).buffer);
+  const segment = Buffer.from(Int32Array.of(segmentBytes).buffer);
   /** Valid until the next call. Fields that the kernel lacks are 0. */
   const read = (fd: number, level: number, name: number): Buffer => {
     length.writeUInt32LE(value.length);

@@ -2,9 +2,11 @@
 // empty connections against a client, so where it can, it does not complete the handshake
 // (quiet-socket.ts). A caller that repeats probes must ration those that are seen (probe-ration.ts).
 
+import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import { systemAddresses } from '../../common/host/system-lookup.ts';
 import { loadCLibrary } from '../../common/runtime/c-library.ts';
+import { testSegmentBytes } from '../model/guard-records.ts';
 import { type OpenQuietSocket, type QuietSocket, quietSockets } from './quiet-socket.ts';
 
 /**
@@ -33,6 +35,7 @@ const ownProblems = new Set(['EMFILE', 'ENFILE', 'ENOBUFS', 'ENOMEM', 'EACCES', 
 const resets = new Set(['ECONNRESET', 'EPIPE']);
 
 let opener: Promise<OpenQuietSocket | undefined> | undefined;
+let testOpener: typeof opener;
 let startsInTurn = 0;
 
 /**
@@ -46,6 +49,23 @@ export async function probePort(host: string, port: number, source?: string): Pr
   return open === undefined || host.includes('%')
     ? plainProbe(host, port, source)
     : quietProbe(open, host, port, source);
+}
+
+/**
+ * A probe that a guard judges like any caller, without noting it. An ordinary connection of a stranger would be noted,
+ * so it is `withheld`. `doubtsAnswer`: a guard of 0.5.0 may pass the SYN of a core node, and reset what follows.
+ */
+export async function testPort(address: string, port: number, wishes: Record<'doubtsAnswer' | 'isStranger', boolean>) {
+  testOpener ??= loadCLibrary().then((library) => library && quietSockets(library, testSegmentBytes));
+  const open = await testOpener;
+  if (open === undefined) return wishes.isStranger ? 'withheld' : reachOf(await plainProbe(address, port));
+  const reach = reachOf(await quietProbe(open, address, port));
+  if (reach !== 'alive' || !wishes.doubtsAnswer) return reach;
+  const socket = connect({ host: address, port });
+  return once(socket, 'error', { signal: AbortSignal.timeout(reachTimeoutMs) })
+    .then(([{ code }]): Reach => (resets.has(code) ? 'dead' : 'unknown'))
+    .catch((): Reach => (socket.connecting ? 'unknown' : 'alive'))
+    .finally(() => socket.destroy());
 }
 
 /** For a single probe, which needs no ration. */

@@ -17,6 +17,7 @@ import { readUserText } from '../../common/files/user-file.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
+import { testPort } from '../../registry/keeper/tcp-reach.ts';
 import { restoreSnapshot } from '../../server/snapshot-file/restore-snapshot.ts';
 import { loopbackReach, noNetwork } from '../harness/no-network.ts';
 import { rollcallBin } from '../harness/rollcall.ts';
@@ -29,6 +30,8 @@ export interface VerbOptions {
   /** Reads the environment file of the host; default: there is none. */
   readonly hostSettings?: () => string;
   readonly findMachine?: SessionEnvironment['findMachine'];
+  /** Default: it tries only loopback. */
+  readonly testPort?: SessionEnvironment['testPort'];
   /** Commands may ask the agent at this address. Default: they ask none. */
   readonly agent?: string;
 }
@@ -61,6 +64,9 @@ export function recordedEnvironment(options: VerbOptions = {}, input = new PassT
     lookupSrv: () => Promise.reject(new Error('there is no DNS here')),
     lookUpHost: noNetwork.lookUpHost,
     reach: loopbackReach,
+    testPort:
+      options.testPort ??
+      (async (address, ...rest) => (address.startsWith('127.') ? testPort(address, ...rest) : 'dead')),
     // These contact only the servers that the test names.
     openClient: networkClient,
     remoteAccess,

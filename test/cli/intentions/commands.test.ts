@@ -131,6 +131,64 @@ test('enforce waits for what the guards have seen but not reported yet', async (
   t.like(await run('intention mode db enforce'), { exitCode: 0, stderr: '' });
 });
 
+test('verify says what it could not test, and enforce fails if a stranger gets in', async (t) => {
+  const { port, put, run } = await guardedSite(t);
+  const tried: number[] = [];
+  const answering = (reach) => ({
+    testPort: async (_, at: number) => {
+      tried.push(at);
+      return reach;
+    },
+  });
+  await run('intention allow billing db');
+  t.like(await run('intention verify db', answering('alive')), { exitCode: 0 });
+  t.regex((await run('intention verify db', answering('dead'))).stderr, /mode log, so everybody.*UDP.*down.*Error/s);
+  const leak = await run('intention mode db enforce -w json', answering('alive'));
+  t.regex(leak.stderr, /gets into one at.*\nError: the mode is stored/);
+  t.like([leak, JSON.parse(leak.stdout)], [{ exitCode: 1 }, { after: { mode: 'enforce' } }]);
+  const forced = await run('intention mode db enforce --force', answering('alive'));
+  t.deepEqual([forced.exitCode, /Warning: .*gets into one/.test(forced.stderr)], [0, true]);
+  for (const [reach, reason] of Object.entries({ unknown: /no result/, withheld: /koffi/ })) {
+    const { exitCode, stderr, stdout } = await run('intention verify db', answering(reach));
+    t.regex(stdout, reason);
+    t.deepEqual([exitCode, /no port of db could be tested/.test(stderr)], [1, true]);
+  }
+
+  const ports = [
+    { name: 'sql', port: 1, isDefault: true },
+    { name: 'admin', port: 2 },
+    { name: 'dns', port: 3, protocol: 'udp' },
+  ];
+  const others = {
+    down: { port: 4, checks: [{ id: 'tcp', status: 'critical', output: '' }] },
+    many: { port: 1, ports },
+    named: { port: 5, address: 'nowhere.invalid' },
+    none: { port: 0 },
+    private: { port: 6, address: '127.0.0.1' },
+  };
+  for (const [id, fields] of Object.entries(others))
+    await put(`services/db/${id}`, { node: 'db-2', address: '127.0.1.2', ...fields });
+  const { exitCode, stdout } = await run('intention verify db -w json', answering('dead'));
+  t.is(exitCode, 0);
+  t.deepEqual(
+    JSON.parse(stdout).trials.map((it) => `${it.id} ${it.port}: ${it.observed ?? it.untested}`),
+    [
+      'down 4: it fails a check, so its silence proves nothing',
+      'many 1: refused',
+      'many 2: refused',
+      'many 3: it uses UDP',
+      'named 5: its name cannot be resolved',
+      'none 0: it has no port',
+      `one ${port}: refused`,
+      'private 6: this machine has no route to it',
+    ],
+  );
+  await run('intention allow 127.0.0.1 db');
+  tried.length = 0;
+  t.like(await run('intention mode db enforce', answering('alive')), { exitCode: 0, stderr: '' });
+  t.deepEqual(tried, [], 'an allowed machine tries nothing');
+});
+
 test('a deploy stops while a running host is not admitted at the new instance', async (t) => {
   const { core, put, run } = await guardedSite(t);
   const filter = (revision) =>

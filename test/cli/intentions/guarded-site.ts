@@ -5,7 +5,7 @@ import type { GuardReport, Sighting } from '../../../registry/model/guard-record
 import { freePorts } from '../../harness/free-ports.ts';
 import { foundCluster } from '../../harness/joined-cluster.ts';
 import type { Scope } from '../../harness/rollcall.ts';
-import { runToEnd } from '../verb-run.ts';
+import { runToEnd, type VerbOptions } from '../verb-run.ts';
 
 /** A host that reports this revision has confirmed every change in advance. */
 const latest = 1_000_000;
@@ -42,7 +42,8 @@ export async function guardedSite(t: Scope) {
     put,
     report,
     addUnguarded: () => put('services/db/two', { node: 'db-2', address: '127.0.1.2', port }),
-    run: (line: string) => runToEnd([...core.flags(), ...line.split(' ')]),
+    port: port!,
+    run: (line: string, options?: VerbOptions) => runToEnd([...core.flags(), ...line.split(' ')], options),
     stored: async () =>
       JSON.parse((await core.run('get', '--print-value-only', '/rollcall/routing/intentions/db')) || 'null'),
   };

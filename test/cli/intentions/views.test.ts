@@ -121,7 +121,7 @@ test('an instance with a gap is not guarded, although readers still get it', asy
 });
 
 test('the history has each change with its author, and a restore takes intentions only by name', async (t) => {
-  const { core, run, stored } = await guardedSite(t);
+  const { core, put, run, stored } = await guardedSite(t);
   const history = () => core.run('service', 'history', 'db');
   await core.logs(/now the keeper/);
   await run('intention allow billing db');
@@ -133,7 +133,17 @@ test('the history has each change with its author, and a restore takes intention
   t.is((await history()).match(/intention-changed +service db .* on \S+$/gm)?.length, 3);
   t.regex((await run(`snapshot restore ${file} --online --yes`)).stderr, /intentions of the backup are left out/);
   t.deepEqual((await stored()).callers, []);
-  await run(`snapshot restore ${file} --online --yes --prefix /rollcall/routing/intentions/`);
+  for (const [service, mode] of [
+    ['new', 'enforce'],
+    ['open', 'log'],
+  ])
+    await put(`routing/intentions/${service}`, { mode });
+  for (const flag of ['--dry-run', '--yes']) {
+    const { stderr } = await run(`snapshot restore ${file} --online ${flag} --prefix /rollcall/routing/intentions/`);
+    t.deepEqual(stderr.match(/(?<=weakens the intention of ).*/g), ['db: mode log (was enforce)', 'new: removed']);
+  }
+  const offline = await runToEnd(['snapshot', 'restore', file, `--data-dir=${file}.restored`]);
+  t.is(offline.stderr.match(/^Warning: the intentions of the backup apply.*rollcall doctor/gm)?.length, 1);
   t.deepEqual((await stored()).callers, ['billing']);
 });
 
@@ -152,7 +162,7 @@ test('operators and ordinary users read intentions, and a change needs the grant
   const hostSettings = (): never => {
     throw Object.assign(new Error('EACCES: permission denied'), { code: 'EACCES' });
   };
-  for (const line of ['intention list', 'intention show db', 'service resolve db']) {
+  for (const line of ['intention list', 'intention show db', 'intention verify db', 'service resolve db']) {
     const expected = await run(line);
     t.deepEqual(await asBob(line), expected);
     t.deepEqual(await runToEnd(line.split(' '), { hostSettings, agent: host.endpoint }), expected);

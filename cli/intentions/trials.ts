@@ -1,0 +1,74 @@
+// Tries the ports of a service's instances from this machine and user, and says for each what the intention
+// promises and what happened. `intention verify` prints that, and `intention mode … enforce` ends with it.
+
+import { isIP } from 'node:net';
+import { runBounded } from '../../common/runtime/run-bounded.ts';
+import { ownerAt } from '../../network/intentions/listeners.ts';
+import { RealMachine } from '../../network/intentions/real-machine.ts';
+import { nodesByAddress } from '../../network/intentions/refusals.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { unguardedCheck } from '../../registry/model/intention.ts';
+import { recordedNodes } from '../reads/node-read.ts';
+import { admitsAsker, askerFor, nodeOf } from '../service/own-admission.ts';
+import { serviceName } from '../service/port-probes.ts';
+import type { Session } from '../session.ts';
+import type { Facts } from './standing.ts';
+
+/** A refusal takes a second. */
+export const trialsMax = { atOnce: 250, inAll: 1_000 } as const;
+
+interface Outcome {
+  readonly expected?: 'admitted' | 'refused';
+  readonly observed?: 'admitted' | 'refused';
+  /** Why nothing was observed. */
+  readonly untested?: string;
+}
+
+type Row = Outcome & Pick<Instance, 'address' | 'id' | 'node' | 'port'>;
+
+export const differs = ({ expected, observed }: Outcome): boolean => observed !== undefined && observed !== expected;
+
+/** One row for each port of each instance. With `only`, just those with that expectation. */
+export async function tryInstances(session: Session, facts: Facts, only?: Outcome['expected']): Promise<Row[]> {
+  const reviewed = { ...facts, owners: nodesByAddress(facts.records, await recordedNodes(session)) };
+  const ports = facts.instances.flatMap((it) => it.ports?.map((port) => ({ ...it, ...port })) ?? it);
+  const listeners = await (await RealMachine.open()).listeners(new Set(ports.map(({ port }) => port)));
+  const mayBeCore = await mayRunCoreNode(session).catch(() => true);
+  let started = 0;
+  const attempt = async ({ address, checks, node, port, protocol }: Instance): Promise<Outcome> => {
+    if (port === 0) return { untested: 'it has no port' };
+    if (serviceName.test(address)) return { untested: 'its address is the name of a service' };
+    const [target] = isIP(address) === 0 ? await session.lookUpHost(address).catch(() => []) : [address];
+    if (target === undefined) return { untested: 'its name cannot be resolved' };
+    const asker = await askerFor([target]);
+    const isOwn = node === nodeOf(reviewed, asker);
+    const isForeignLoopback = !isOwn && node !== '' && ['127.0.0.1', '::1'].includes(target);
+    if (asker.sources.length === 0 || isForeignLoopback) return { untested: 'this machine has no route to it' };
+    const isLocal = isOwn || asker.sources.includes(target);
+    const servesPort = isLocal && ownerAt(listeners, { address: target, port }) === asker.userId;
+    const isStranger = !servesPort && !admitsAsker(reviewed, asker, isLocal);
+    const expected = isStranger && facts.intention.mode === 'enforce' ? 'refused' : 'admitted';
+    if (only !== undefined && expected !== only) return { expected };
+    if (protocol === 'udp') return { expected, untested: 'it uses UDP' };
+    if (started++ >= trialsMax.inAll) return { expected, untested: `only ${trialsMax.inAll} ports are tried` };
+    const doubtsAnswer = mayBeCore && expected === 'refused';
+    const reach = await session.testPort(target, port, { doubtsAnswer, isStranger });
+    if (reach === 'withheld') return { expected, untested: 'without koffi, a guard would note a refused caller' };
+    if (reach === 'unknown') return { expected, untested: 'the probe has no result' };
+    const isDown = checks.some(({ id, status }) => status === 'critical' && id !== unguardedCheck.id);
+    if (reach === 'dead' && isDown) return { expected, untested: 'it fails a check, so its silence proves nothing' };
+    return { expected, observed: reach === 'alive' ? 'admitted' : 'refused' };
+  };
+  const rows = ports.map(({ address, id, node, port }): Row => ({ id, node, address, port }));
+  const tasks = ports.map((it, at) => async () => void Object.assign(rows[at]!, await attempt(it)));
+  await runBounded(tasks, trialsMax.atOnce);
+  return rows.filter(({ expected }) => only === undefined || expected === only);
+}
+
+/** Rejects if the members cannot be listed, as through an agent. A host name may be that of this machine. */
+async function mayRunCoreNode({ call, client }: Session): Promise<boolean> {
+  const { members } = await client.memberList({ linearizable: false }, call());
+  const hosts = members.flatMap(({ clientUrls }) => clientUrls.map((url) => new URL(url).hostname));
+  const { addresses } = await askerFor([]);
+  return hosts.some((host) => isIP(host) === 0 || addresses.includes(host));
+}

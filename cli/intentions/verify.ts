@@ -1,0 +1,35 @@
+// `intention verify`: prints what the instances of a service do with a connection from this machine and user.
+
+import { failure } from '../exit-error.ts';
+import { placeOf } from '../service/place.ts';
+import { printService } from '../service-output.ts';
+import { defineVerb, noOptions } from '../verb.ts';
+import { serviceOf } from './input-checks.ts';
+import { withRightsAdvice } from './intention-record.ts';
+import { readFacts } from './standing.ts';
+import { differs, trialsMax, tryInstances } from './trials.ts';
+
+export const intentionVerify = defineVerb({
+  name: 'intention verify',
+  usage: 'SERVICE',
+  summary: 'tests whether each instance admits or refuses this machine and user as the intention says',
+  details: `Tries up to ${trialsMax.inAll} TCP ports, ${trialsMax.atOnce} at a time. Exits with 1 if a result differs, or if nothing could be tested.`,
+  options: noOptions,
+  async run({ args, session }) {
+    const service = serviceOf(args, 'intention verify');
+    const facts = await withRightsAdvice(() => readFacts(session, service));
+    const [{ mode }, trials] = [facts.intention, await tryInstances(session, facts)];
+    const notes = ['UDP is not tested', 'an instance that is down looks like one that refuses, and proves nothing'];
+    if (mode === 'log') notes.unshift(`${service} is in the mode log, so everybody is expected to get in`);
+    const rows = trials.map((it) => {
+      const result = it.untested ? `not tested: ${it.untested}` : differs(it) ? 'DIFFERS' : 'ok';
+      return [it.id, placeOf(it), it.expected ?? '-', it.observed ?? '-', result];
+    });
+    const header = ['INSTANCE', 'ADDRESS', 'EXPECTED', 'OBSERVED', 'RESULT'];
+    printService(session, { header, rows, json: { service, mode, trials, notes } });
+    for (const note of notes) session.out.complain(`Note: ${note}`);
+    if (trials.every(({ untested }) => untested)) throw failure(`no port of ${service} could be tested`);
+    if (!trials.some(differs)) return 0;
+    throw failure(`${service} does not do what its intention says; "rollcall intention show ${service}" may say why`);
+  },
+});
