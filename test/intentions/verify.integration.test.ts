@@ -22,9 +22,9 @@ test('verify observes what the intention promises to each machine and user, and 
   await world.run('intention mode db enforce --timeout=60s');
 
   // The capability lets the user read this checkout. Without credentials, the command asks the agent.
-  const verify = async ({ machine }: GuardedHost, user: number) => {
+  const verify = async ({ machine }: GuardedHost, user: number, env = {}) => {
     const as = ['setpriv', `--reuid=${user}`, '--inh-caps=+dac_read_search', '--ambient-caps=+dac_read_search'];
-    const { code, stderr, stdout } = await machine.run([...as, ...rollcall, 'intention', 'verify', 'db']);
+    const { code, stderr, stdout } = await machine.run([...as, ...rollcall, 'intention', 'verify', 'db'], env);
     return `${code} ${/5432 +(.*)/.exec(stdout)?.[1]?.replace(/ +/g, ' ') ?? stderr}`;
   };
   const [admitted, refused] = ['0 admitted admitted ok', '0 refused refused ok'];
@@ -32,6 +32,7 @@ test('verify observes what the intention promises to each machine and user, and 
     await Promise.all([verify(app, alice), verify(app, bob), verify(data, 0), verify(data, bob), verify(data, carol)]),
     [admitted, refused, admitted, refused, admitted],
   );
+  t.regex(await verify(app, bob, { NODE_OPTIONS: '--no-addons' }), /^1 refused - not tested: without koffi/);
   t.regex(await world.run('intention verify db'), /refused +refused +ok/, 'a core node is a stranger too');
   // The confirmations of a change carry all that the guards have noted.
   await world.run('intention allow 10.9.0.0/24 db --timeout=60s');
@@ -40,7 +41,6 @@ test('verify observes what the intention promises to each machine and user, and 
 
   await data.machine.run([...data.guardCommand, 'open']);
   const open = await world.attempt('intention verify db');
-  console.log(open.stdout + open.stderr);
   t.regex(open.stdout, /^db +10.0.\d.2:5432 +refused +admitted +DIFFERS$/m);
   t.is(open.code, 1);
 
