@@ -84,8 +84,44 @@ test('doctor reports each weakness once, and unlimited tokens only if there are 
     t.is(text.split(part).length, 2, part);
 });
 
+test('an instance with a gap is not guarded, although readers still get it', async (t) => {
+  const { core, put, report, run } = await guardedSite(t);
+  // Doctor asks the resolver of this machine only if an instance serves.
+  const ports = [
+    { name: 'sql', port: 5432, isDefault: true },
+    { name: 'admin', port: 5433 },
+  ];
+  await put('services/db/one', {
+    node: 'db-1',
+    address: '127.0.1.1',
+    port: 5432,
+    ports,
+    isGuarded: true,
+    status: 'critical',
+  });
+  await put('routing/intentions/db', { mode: 'log', networks: ['127.0.0.1'] });
+  const [gap] = confirmed(undefined, ['it is in a macvlan network']);
+  await report('db-1', { confirmed: [{ ...gap!, exposed: ['127.0.1.1 5433'] }] });
+  for (const line of ['mode db enforce', 'mode db enforce --force', 'show db', 'list']) {
+    const { exitCode, stderr, stdout } = await run(`intention ${line}`);
+    t.regex(stdout + stderr, /one at \S+ (which )?is not guarded \(db-1: it is in a macvlan network\)/, line);
+    t.notRegex(stdout + stderr, /skip/, line);
+    t.is(exitCode, line === 'mode db enforce' ? 1 : 0, line);
+  }
+  t.like(JSON.parse((await run('intention show db -w json')).stdout).instances, [
+    { isGuarded: false, isSkipped: false },
+  ]);
+  const { stdout } = await run('doctor');
+  t.regex(stdout, /of db: one on db-1; readers still get them/);
+  t.notRegex(stdout, /rollcall-guard|macvlan/);
+  await core.run('del', '/rollcall/services/db/one');
+  t.notRegex((await run('doctor')).stdout, /intention is guarded/);
+  await report('db-1');
+  t.regex((await run('doctor')).stdout, /intention is guarded/);
+});
+
 test('the history has each change with its author, and a restore takes intentions only by name', async (t) => {
-  const { core, run, stored } = await guardedSite(t);
+  const { core, put, run, stored } = await guardedSite(t);
   const history = () => core.run('service', 'history', 'db');
   await core.logs(/now the keeper/);
   await run('intention allow billing db');
@@ -97,7 +133,17 @@ test('the history has each change with its author, and a restore takes intention
   t.is((await history()).match(/intention-changed +service db .* on \S+$/gm)?.length, 3);
   t.regex((await run(`snapshot restore ${file} --online --yes`)).stderr, /intentions of the backup are left out/);
   t.deepEqual((await stored()).callers, []);
-  await run(`snapshot restore ${file} --online --yes --prefix /rollcall/routing/intentions/`);
+  for (const [service, mode] of [
+    ['new', 'enforce'],
+    ['open', 'log'],
+  ])
+    await put(`routing/intentions/${service}`, { mode });
+  for (const flag of ['--dry-run', '--yes']) {
+    const { stderr } = await run(`snapshot restore ${file} --online ${flag} --prefix /rollcall/routing/intentions/`);
+    t.deepEqual(stderr.match(/(?<=weakens the intention of ).*/g), ['db: mode log (was enforce)', 'new: removed']);
+  }
+  const offline = await runToEnd(['snapshot', 'restore', file, `--data-dir=${file}.restored`]);
+  t.is(offline.stderr.match(/^Warning: the intentions of the backup apply.*rollcall doctor/gm)?.length, 1);
   t.deepEqual((await stored()).callers, ['billing']);
 });
 
@@ -116,7 +162,7 @@ test('operators and ordinary users read intentions, and a change needs the grant
   const hostSettings = (): never => {
     throw Object.assign(new Error('EACCES: permission denied'), { code: 'EACCES' });
   };
-  for (const line of ['intention list', 'intention show db', 'service resolve db']) {
+  for (const line of ['intention list', 'intention show db', 'intention verify db', 'service resolve db']) {
     const expected = await run(line);
     t.deepEqual(await asBob(line), expected);
     t.deepEqual(await runToEnd(line.split(' '), { hostSettings, agent: host.endpoint }), expected);
