@@ -7,7 +7,7 @@ import { Task } from '../../common/runtime/task.ts';
 import type { Changes } from '../../common/runtime/wait.ts';
 import type { Source } from '../../registry/catalog/source.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
-import type { Confirmation, GuardReport } from '../../registry/model/guard-records.ts';
+import type { Confirmation, GuardReport, Sighting } from '../../registry/model/guard-records.ts';
 import { guardPlacesPrefix } from '../../registry/model/key-kinds.ts';
 import type { ProblemList } from '../../registry/model/problem-list.ts';
 import { firstFooting, nextFooting } from './footing.ts';
@@ -17,7 +17,17 @@ import { confirmationsOf, problemsOf, recordsOf } from './host-records.ts';
 import { type Gathered, Knowledge, type KnowledgeOptions, type LocalFacts, noKnowledge } from './knowledge.ts';
 import { makePlan } from './make-plan.ts';
 import { OwnRecords, type WantedRecords } from './own-records.ts';
-import { type DoorKind, digestOf, doorId, doorKinds, type GuardStatus, type Knock, type Plan } from './plan.ts';
+import {
+  type Door,
+  type DoorKind,
+  digestOf,
+  doorId,
+  doorKinds,
+  type GuardStatus,
+  type Knock,
+  type Plan,
+  type Sender,
+} from './plan.ts';
 import { type Offer, offerText } from './port-claims.ts';
 import { ReportedGuards } from './reported-guards.ts';
 import { callersOf } from './review.ts';
@@ -43,9 +53,7 @@ export interface IntentionsMachine extends SurveyedMachine {
   nameOfUser(id: number): string;
 }
 
-export interface HostIntentionsOptions
-  extends Omit<KnowledgeOptions, 'isReady' | 'onChange' | 'onOwner'>,
-    MemoryOptions {
+export interface HostIntentionsOptions extends Omit<KnowledgeOptions, 'isReady' | 'onChange'>, MemoryOptions {
   readonly machine: IntentionsMachine;
   readonly guard: GuardLink;
   readonly registry: {
@@ -103,10 +111,8 @@ export class HostIntentions {
     this.#options = options;
     this.#memory = memory;
     const isReady = (): boolean => this.#isStarted && this.#local !== undefined;
-    const onOwner = (service: string, user: number): void =>
-      this.#sightings.forget({ service, kind: 'user', who: String(user) });
     this.#knowledge = new Knowledge(
-      { ...options, isReady, onChange: () => this.changed(), onOwner },
+      { ...options, isReady, onChange: () => this.changed() },
       { tolerated: last?.applied?.guarded ?? [], ...(last?.knowledge ?? noKnowledge) },
     );
     this.#sightings = new Sightings(options);
@@ -224,7 +230,7 @@ export class HostIntentions {
     const planned = last === undefined || isDue || this.#knowledge.isOutdated(last.machine) ? this.#plan() : last;
     knocks.push(...(await this.#apply(planned)));
     for (const knock of knocks) this.#seeKnock(knock, planned);
-    if (this.#version !== undefined) this.#sightings.sweep(clock.wallMs(), (it) => this.#knowledge.intentions.has(it));
+    if (this.#version !== undefined) this.#sightings.sweep(clock.wallMs(), (_, it) => this.#counts(it, planned));
     const unsaved = takesPart
       ? await this.#memory.save({
           knowledge: this.#knowledge.saved,
@@ -339,13 +345,28 @@ export class HostIntentions {
   #seeKnock({ ageMs, door, sender }: Knock, { doors, machine, plan }: Planned): void {
     const meaning = doors.get(door);
     // The user of a new instance may have been faster than the plan that admits it.
-    const own = plan.doors.filter(({ id }) => id === door);
-    const isAdmitted = own.length > 0 && own.every(({ users }) => users?.some((user) => user === sender));
-    if (meaning === undefined || isAdmitted) return;
+    if (
+      meaning === undefined ||
+      listUser(
+        plan.doors.filter(({ id }) => id === door),
+        sender,
+      )
+    )
+      return;
     const who = String(sender ?? '');
     const ofAddress = machine.innerAddresses.includes(who) ? 'container' : meaning.kind;
     const kind = sender === undefined ? 'overflow' : typeof sender === 'number' ? 'user' : ofAddress;
     this.#see({ ...meaning, kind, who }, ageMs);
+  }
+
+  /** A user who belongs to no caller may have turned out to serve the ports of the service. */
+  #counts({ callers, kind, service, who }: Sighting, { doors, plan }: Planned): boolean {
+    if (!this.#knowledge.intentions.has(service)) return false;
+    const own = kind === 'user' && callers.length === 0 ? plan.doors : [];
+    return !listUser(
+      own.filter(({ id }) => doors.get(id)?.service === service),
+      Number(who),
+    );
   }
 
   #see(refused: Refused, ageMs: number): boolean {
@@ -369,4 +390,8 @@ export class HostIntentions {
       report: { guard: this.#guard.state, addresses, callers, confirmed, seen: this.#sightings.all },
     };
   }
+}
+
+function listUser(doors: readonly Door[], sender: Sender | undefined): boolean {
+  return doors.length > 0 && doors.every(({ users }) => users?.some((user) => user === sender));
 }

@@ -64,8 +64,6 @@ export interface LocalFacts {
 
 export interface KnowledgeOptions extends SurveyOptions, Pick<MachineFacts, 'node' | 'stamped' | 'trusted'> {
   readonly service: SurveyOptions['service'] & { readonly clusterId?: bigint | undefined };
-  /** Called when this user has turned out to serve a port of the service. */
-  readonly onOwner: (service: string, user: number) => void;
   /** See `MachineFacts`. */
   readonly isOut: () => boolean;
   /** Whether the join token allows this name. */
@@ -100,10 +98,7 @@ export class Knowledge {
     this.#options = options;
     this.#survey = new Survey(options, saved.survey);
     this.#services = new KnownServices(options);
-    this.#owners = new PortOwners({
-      serverAt: async (place) => options.machine.serverAt?.(place),
-      onFound: () => options.onChange(),
-    });
+    this.#owners = new PortOwners(async (place) => options.machine.serverAt?.(place).finally(options.onChange));
     this.#intentions = new Map([
       ...(saved.others ?? []),
       ...saved.services.map((it) => [it.service, it.intention] as const),
@@ -157,9 +152,6 @@ export class Knowledge {
     const [before, ports] = [this.saved.listeners, portsOf(this.#intentions)];
     const found = ports.size === 0 ? [] : await this.#options.machine.listeners(ports).catch(() => before);
     const listeners = this.#owners.complete(found, before, portsOf(doubted));
-    for (const { port, server } of listeners.filter((it) => it.served !== undefined && !before.includes(it))) {
-      for (const offer of offers) if (offer.port === port) this.#options.onOwner(offer.service, server!);
-    }
     this.saved = { ...this.saved, listeners };
     return JSON.stringify(listeners) !== JSON.stringify(before);
   }

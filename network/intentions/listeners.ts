@@ -7,16 +7,15 @@ export interface Listener extends Place {
   readonly isUdp: boolean;
   /** The inode of a socket of root. */
   readonly socket?: number;
-  /** The user who has accepted a connection at the socket `served`, which may be an earlier one (port-owners.ts). */
-  readonly server?: number;
-  readonly served?: number;
+  /** The user who accepts its connections, if that is known (port-owners.ts). */
+  readonly server?: number | undefined;
 }
 
-/** The user whose socket gets the TCP connections to this place. */
+/** The user whose socket gets the TCP connections to this place. If no socket does, that of any at the port. */
 export function ownerAt(listeners: readonly Listener[], { address, port }: Place): number | undefined {
   const candidates = listeners.filter((it) => it.port === port && !it.isUdp);
   const order = address.includes(':') ? [address, '::'] : [address, '0.0.0.0', '::'];
-  const [first] = order.flatMap((bound) => candidates.filter((it) => it.address === bound));
+  const [first = candidates[0]] = order.flatMap((bound) => candidates.filter((it) => it.address === bound));
   return first?.server ?? first?.user;
 }
 

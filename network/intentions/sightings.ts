@@ -72,15 +72,11 @@ export class Sightings {
     return known?.wasRefused !== sighting.wasRefused;
   }
 
-  forget(sighting: Pick<Sighting, 'kind' | 'service' | 'who'>): void {
-    if (this.#byService.get(sighting.service)?.delete(idOf(sighting))) this.#total--;
-  }
-
-  /** Forgets old entries, and those of services that have lost their intention. */
-  sweep(nowMs: number, hasIntention: (service: string) => boolean): void {
+  /** Forgets old entries, and those that no longer count. */
+  sweep(nowMs: number, counts: (service: string, sighting: Sighting) => boolean): void {
     for (const [service, seen] of this.#byService) {
-      for (const [id, { lastMs }] of seen) {
-        if (hasIntention(service) && nowMs - lastMs < sightingKeptMs) continue;
+      for (const [id, sighting] of seen) {
+        if (counts(service, sighting) && nowMs - sighting.lastMs < sightingKeptMs) continue;
         seen.delete(id);
         this.#total--;
       }
@@ -96,6 +92,6 @@ export class Sightings {
   }
 }
 
-function idOf({ kind, who }: Pick<Sighting, 'kind' | 'who'>): string {
+function idOf({ kind, who }: Sighting): string {
   return `${kind} ${who}`;
 }

@@ -27,7 +27,7 @@ export interface SurveyedMachine {
   /** Resolves with no address if the name is unknown. */
   lookup(name: string): Promise<readonly string[]>;
   listeners(ports: ReadonlySet<number>): Promise<readonly Listener[]>;
-  /** See `PortOwnersOptions`. */
+  /** See `PortOwners`. */
   serverAt?(place: Place): Promise<number | undefined>;
   /** Where the processes of Rollcall listen. An empty address stands for all. */
   ownPlaces(): Promise<readonly Place[]>;
