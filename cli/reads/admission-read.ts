@@ -1,5 +1,5 @@
 // Finds the hosts whose allowed callers cannot get into an instance yet, because their guards have
-// not confirmed its port (network/intentions/DESIGN.md, rule 5). A deploy must not go on without them.
+// not confirmed its port (network/intentions/DESIGN.md, rule 6). A deploy must not go on without them.
 
 import { firstNames } from '../../common/printable-text.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';

@@ -1,4 +1,4 @@
-// Decides to which service each port of a machine belongs (rule 6 of DESIGN.md). Any client of the
+// Decides to which service each port of a machine belongs (rule 8 of DESIGN.md). Any client of the
 // agent can register any port, so a later registration must neither open nor close that of another. Pure.
 
 import { grouped } from '../../common/runtime/grouped.ts';
