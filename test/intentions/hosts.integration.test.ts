@@ -257,13 +257,16 @@ test('neither a host that is removed while it is down, nor a separate proxy of r
   t.is(await reachAt('10.0.1.9', 5432), 'dead', 'no machine has this address');
 });
 
-test('a restore opens no instance that is newer than its backup to a refused user', async (t) => {
+test('a restore opens no instance that is newer than its backup to a refused user, and doctor names what it has opened', async (t) => {
   const [directory, saved] = [temporaryDirectory(t), temporaryDirectory(t)];
   const world = await GuardedWorld.create(t, { directory });
   const app = await world.join('app', { flags: [`--callers=billing=${alice}`] });
   await change(world, 'allow billing db --force');
   await change(world, 'mode db enforce --force');
   await world.run(`snapshot save ${saved}/backup.db`);
+  await app.register('cache', 6379);
+  await change(world, 'allow billing cache --force');
+  await change(world, 'mode cache enforce --force');
   const late = await world.join('late');
   const calls = (passes) => [{ host: late.address, port: 5432, passes }];
   const becomes = (passes) =>
@@ -278,6 +281,7 @@ test('a restore opens no instance that is newer than its backup to a refused use
   );
   await world.startCore(`--init-dir=${saved}`, `--from-backup=${saved}/backup.db`);
   await change(world, 'allow 10.9.0.0/24 db');
+  await world.shows('doctor', /a restore has weakened the intention of cache: removed/);
   t.deepEqual(await surprises(app.machine, calls(false), bob), []);
   t.deepEqual(await surprises(app.machine, calls(true), alice), []);
 

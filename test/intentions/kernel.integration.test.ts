@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { messagesOf } from '../../network/intentions/guard-socket.ts';
 import { digestOf, emptyPlan } from '../../network/intentions/plan.ts';
 import { Verdicts } from '../../network/intentions/verdict.ts';
-import { probeSegmentBytes } from '../../registry/model/guard-records.ts';
+import { probeSegmentBytes, testSegmentBytes } from '../../registry/model/guard-records.ts';
 import { eventually } from '../harness/eventually.ts';
 import fc from '../harness/fast-check.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
@@ -70,6 +70,13 @@ test.serial('the kernel does with generated plans what their verdicts say', asyn
     [...own, '127.0.0.1', '::1'],
   ];
   await Promise.all([echo(machine, ports, local), echo(neighbor, ports), echo(container, ports)]);
+  // The port 80 leads to a port that may have a door, and 7001 from one that may have one to the container.
+  await machine.shell(`for hook in prerouting output; do nft "table inet site { chain in_$hook { type nat hook $hook priority -100;
+    ip daddr 10.1.0.1 tcp dport 80 dnat ip to 10.1.0.1:5432; ip daddr 10.1.0.1 tcp dport 7001 dnat ip to 10.2.0.2:7000; }; }"; done`);
+  const translations = [
+    [80, '10.1.0.1', 5432],
+    [7001, '10.2.0.2', 7000],
+  ];
   const placesAt = (addresses) => addresses.flatMap((address) => ports.map((port) => ({ address, port })));
   const admitted = {
     id: fc.nat(3),
@@ -80,7 +87,8 @@ test.serial('the kernel does with generated plans what their verdicts say', asyn
   const near = fc.record({
     ...admitted,
     places: fc.subarray(placesAt([...local, '10.2.0.2']), { maxLength: 5 }),
-    ports: fc.subarray(ports),
+    ports: fc.subarray([...ports, 7001]),
+    detour: fc.record({ token: fc.constantFrom(1, 0xa0_00b0), id: fc.nat(3), machines: fc.subarray(['10.1.0.2']) }),
   });
   const remote = fc.record({ ...admitted, places: fc.subarray(placesAt(['10.1.0.2'])) });
   const plans = fc
@@ -109,10 +117,14 @@ test.serial('the kernel does with generated plans what their verdicts say', asyn
     const found = clients.map(([client, sender, addresses]) => {
       const [from, user] = typeof sender === 'string' ? [sender] : [undefined, sender];
       const calls = placesAt(addresses).flatMap((place) => {
-        const passes = !verdicts.refusal(sender, place)?.isEnforced;
+        const passes = !verdicts.refusal(sender, place, { ...place })?.isEnforced;
         refused += Number(!passes);
         return [false, true].map((isUdp) => ({ host: place.address, port: place.port, from, isUdp, passes }));
       });
+      for (const [port, address, inner] of addresses.includes('10.2.0.2') ? translations : []) {
+        const passes = !verdicts.refusal(sender, { address: db.host, port }, { address, port: inner })?.isEnforced;
+        calls.push({ host: db.host, port, from, passes });
+      }
       return surprises(client, calls, user);
     });
     t.deepEqual((await Promise.all(found)).flat(), [], JSON.stringify(plan));
@@ -186,6 +198,62 @@ test('a revocation ends the idle connections from and to a container on both sid
   await apply(planOf({ places, sources }, remote));
   await Promise.all([...cut.map(({ ended }) => ended), inner.waitFor('ended denied'), far.waitFor('ended denied')]);
   t.true(await isAlive(kept));
+});
+
+test('a redirect is closed like its port, also for connections that it has led in before', async (t) => {
+  const { apply, ask, directory, machine, neighbor } = await arrange(t);
+  await machine.shell(`for hook in prerouting output; do
+    nft "table ip site { chain in_$hook { type nat hook $hook priority -100; tcp dport 80 redirect to :5432; }; }"; done`);
+  const [server, front] = [await echo(machine, [5432]), { ...db, port: 80 }];
+  const kept = [await session(neighbor, 'direct', db), await session(machine, 'alice', front, 1001)];
+  const cut = [await session(neighbor, 'detour', front), await session(machine, 'bob', front, 1002)];
+  const detour = { token: 0x12_0034, id: 9, machines: ['10.1.0.2'] };
+  const plan = (isEnforced) => planOf({ sources: ['10.1.0.2'], users: [1001], detour, isEnforced });
+  const { knocks } = await ask(plan(false));
+  t.deepEqual(knocks.map((it) => `${it.door} ${it.sender}`).sort(), ['1 1002', '9 10.1.0.2']);
+  await apply(plan(true));
+  await Promise.all([cut[1].ended, ...['detour', 'bob'].map((name) => server.waitFor(`ended ${name}`))]);
+  for (const each of kept) t.true(await isAlive(each));
+  await machine.shell(`nft list ruleset > ${directory}/saved.nft; nft flush ruleset; nft -f ${directory}/saved.nft
+    nft list ruleset | grep -c 'meta priority 12:34'`);
+
+  await apply(planOf({ ports: [80], sources: ['10.1.0.2'], detour }));
+  t.deepEqual(await surprises(neighbor, [{ ...front, passes: true }]), []);
+  t.deepEqual((await ask()).leads, [{ token: detour.token, port: 5432 }]);
+});
+
+test('the mode log notes a check that resets its handshake, and neither mode notes a probe', async (t) => {
+  const { apply, ask, machine, neighbor } = await arrange(t);
+  await echo(machine, [5432]);
+  const from = (path) => `from '${new URL(`../../${path}.js`, import.meta.url)}';`;
+  const check = (source, segmentBytes) => {
+    const program = `import { quietSockets } ${from('registry/keeper/quiet-socket')} import { loadCLibrary } ${from('common/runtime/c-library')}
+      const socket = quietSockets(await loadCLibrary(), ${segmentBytes})('${db.host}', 5432, '${source}'); socket.close()`;
+    return neighbor.run([process.execPath, '--input-type=module', '-e', program]);
+  };
+  for (const isEnforced of [false, true]) {
+    await apply(planOf({ id: Number(isEnforced), isEnforced }));
+    await Promise.all([
+      check('10.1.0.130', probeSegmentBytes),
+      check('10.1.0.130', testSegmentBytes),
+      check('10.1.0.2', 1_460),
+    ]);
+    t.deepEqual([...new Set((await ask()).knocks.map(({ sender }) => sender))], ['10.1.0.2']);
+  }
+});
+
+test('a connection that the kernel cannot close is named by its door, until it has ended', async (t) => {
+  const { directory, guard, machine, neighbor, start } = await arrange(t);
+  await guard.end('SIGTERM');
+  const script = `#!/bin/sh\ncase "$*" in *--kill*) exit 0 ;; esac; exec ${(await machine.shell('command -v ss')).trim()} "$@"\n`;
+  writeFileSync(join(directory, 'ss'), script, { mode: 0o755 });
+  const { ask } = await start({ PATH: `${directory}:${process.env.PATH}` });
+  await echo(machine, [5432]);
+  const idle = await session(neighbor, 'idle', db);
+  t.like(await ask(planOf({}, { id: 2, ports: [7000] })), { problem: undefined, unclosed: [1] });
+  t.false(await isAlive(idle));
+  await machine.shell('ss --kill --tcp state established sport = :5432');
+  await eventually('the guard notices', async () => (await ask()).unclosed.length === 0);
 });
 
 test('a guard that cannot list the tracked connections says so once, and applies its plans', async (t) => {

@@ -31,3 +31,18 @@ test('a place stays through a restart of its instance, and goes after ten minute
     t.true(await staysAt(minute, result));
   t.false(await staysAt(20, 'dead'));
 });
+
+test('a place that the core nodes cannot reach stays while its port answers at another address', async (t) => {
+  const clock = new SimulatedClock();
+  const etcd = new ModelEtcd(clock);
+  const store = new JoinStore(etcd.service, () => outgoingCall());
+  for (const address of ['10.0.0.5', 'fd00::5']) etcd.put(`/rollcall/guard/places/db/old~${address}~5432`, '');
+  await clock.outcome(leavePlaces(store, 'old', ['db']));
+  const reach = async (address) => (address === '10.0.0.5' ? 'alive' : 'dead');
+  let silences: ReadonlyMap<string, number> = new Map();
+  for (const nowMs of [0, 3_600_000])
+    silences = await clock.outcome(
+      dropLeftPlaces(store, silences, { log: silentLogger, nowMs, isRemoved: () => true, reach }),
+    );
+  t.true('/rollcall/guard/places/db/~fd00::5~5432' in etcd.values);
+});

@@ -76,19 +76,21 @@ async function findDenied(plan: Plan, translated: readonly Tracked[]): Promise<D
   const addresses = [...hostNetwork.addresses(), ...new Set(sockets.map(({ local }) => local.address))];
   const [verdicts, isOwn] = [new Verdicts(plan, addresses), ownAddressTest(addresses)];
   const denied = sockets.flatMap(({ local, peer, user }): Denied | Denied[] => {
-    const filter = `src ${textOf(local)}:${local.port} and dst ${textOf(peer)}`;
     const way = byEnd.get(keyOf({ place: local, peer }));
-    const isServer = way === undefined ? undefined : placeText(way.server.place) === placeText(local);
+    const [dialed, reached] = [way?.client.peer, way?.server.place];
+    const ofPeer = `src ${textOf(local)}:${local.port} and dst ${textOf(peer)}`;
+    const isClient = dialed !== undefined && placeText(dialed) === placeText(peer);
     // A connection within the machine is judged at its client, where the user is known.
-    const incoming = isOwn(peer.address)
-      ? undefined
-      : verdicts.refusal(peer.address, isServer ? way!.client.peer : local, local);
+    const incoming =
+      isOwn(peer.address) || isClient ? undefined : verdicts.refusal(peer.address, dialed ?? local, local);
     if (incoming !== undefined) {
+      // The other connections of a machine that has made a detour may be admitted.
+      const filter = way === undefined ? ofPeer : `${ofPeer}:${peer.port}`;
       return { door: incoming, sender: peer.address, tuple: `${peer.address} ${peer.port} ${local.port}`, filter };
     }
-    const door = verdicts.refusal(user, peer, isServer === false ? way!.server.place : peer);
+    const door = verdicts.refusal(user, peer, isClient ? reached : peer);
     const tuple = `${local.address} ${local.port} ${peer.port}`;
-    return door === undefined ? [] : { door, sender: user, tuple, filter: `${filter}:${peer.port}` };
+    return door === undefined ? [] : { door, sender: user, tuple, filter: `${ofPeer}:${peer.port}` };
   });
   const answered = denied.length === 0 ? new Set() : await readAnswered();
   return denied.filter(({ tuple }) => !answered.has(tuple));

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { lostPlaces } from '../../../network/intentions/lost-places.ts';
 import { type KnownService, type MachineFacts, makePlan } from '../../../network/intentions/make-plan.ts';
-import { checkedPlan, type Sender } from '../../../network/intentions/plan.ts';
+import { checkedPlan, type Sender, tokenOf } from '../../../network/intentions/plan.ts';
 import { nextClaims, type Offer } from '../../../network/intentions/port-claims.ts';
 import { Verdicts } from '../../../network/intentions/verdict.ts';
 
@@ -143,4 +143,71 @@ test('a place that a restore has lost is filtered until it returns, or for ten m
   t.like(lostPlaces(after, restored, 599_000), [{ address: '10.0.0.5', port: 5432, revision: 0 }]);
   t.deepEqual(lostPlaces(after, restored, 600_000), []);
   t.deepEqual(lostPlaces(after, { ...restored, places: [place] }, 1), []);
+});
+
+const placeAt = (address, more = {}) => ({ node: 'a', address, port: 5432, revision: 7, ...more });
+const callerAt = (revision, more = {}) => ({
+  ...{ node: 'b', addresses: [remote], isWhole: false, filters: [{ service: 'db', revision }], revision: 8 },
+  ...more,
+});
+
+test('a port is a place at each address of its machine, and its instance waits until callers filter them all', (t) => {
+  const places = [placeAt(own), placeAt(second, { revision: 9 })];
+  const after = (revision) =>
+    planned([offer()], { places, callers: [callerAt(revision)] }, [], { outward: [own, second] });
+  t.deepEqual(
+    after(7).effects.placeKeys,
+    [own, second].map((it) => `/rollcall/guard/places/db/a~${it}~5432`),
+  );
+  t.deepEqual([after(7).effects.awaited, after(9).effects.awaited], [[`db ${own} 5432`], []]);
+  t.deepEqual(
+    [7, 9].map((revision) => after(revision).admitted(second).includes(remote)),
+    [false, true],
+  );
+});
+
+test('only listed networks and whole machines pass where NAT leads them from a port that nobody filters', (t) => {
+  const passes = (caller, port) => {
+    const { verdicts } = planned([offer()], { places: [placeAt(own)], callers: [caller] });
+    return !verdicts.refusal(remote, { address: own, port }, { address: own, port: 5432 });
+  };
+  t.deepEqual(
+    [passes(callerAt(7), 5432), passes(callerAt(7), 80), passes(callerAt(7, { isWhole: true }), 80)],
+    [true, false, true],
+  );
+});
+
+test('a container of another machine admits no container of this one that has its address', (t) => {
+  const callers = [callerAt(7, { addresses: [ofNobody, remote], routed: [ofNobody] })];
+  t.deepEqual(planned([offer()], { places: [placeAt(own)], callers }).admitted(own), [0, 1001, ofBilling, remote]);
+});
+
+test('an instance at an address that its machine lacks is guarded only while another machine has it', (t) => {
+  const floating = '10.0.0.100';
+  const effectsWith = (other) =>
+    planned([offer({ host: floating })], { scope: 'all', places: [placeAt(floating), placeAt(floating, other)] })
+      .effects;
+  t.like(effectsWith({ node: 'b' }), {
+    guarded: [`db ${floating} 5432`],
+    standbyKeys: [`/rollcall/guard/places/db/a~${floating}~5432`],
+  });
+  for (const other of [{ node: 'b', isStandby: true }, { node: '' }]) t.deepEqual(effectsWith(other).guarded, []);
+});
+
+test('a former address of an instance is no place any more', (t) => {
+  const claims = [{ ...offer({ host: '10.0.0.9' }), address: '10.0.0.9', isInner: false, isLate: false, goneMs: 0 }];
+  const { admitted, effects } = planned([], {}, [], { claims });
+  t.deepEqual([effects.placeKeys, admitted('10.0.0.9'), admitted(own)], [[], senders, [0, 1001, ofBilling]]);
+});
+
+test('a gap is always reported, and withdraws its instance unless it was found late', (t) => {
+  const gaps = [{ service: 'db', text: 'it is in a macvlan network', instance: { host: '', port: 5432 } }];
+  const outcomeOf = (facts) => {
+    const { confirmed, guarded } = planned([offer()], { places: [placeAt(own)] }, [], facts).effects;
+    return [guarded.length, confirmed[0].exposed, confirmed[0].gaps.length];
+  };
+  t.deepEqual(outcomeOf({}), [1, [], 0]);
+  t.deepEqual(outcomeOf({ gaps }), [0, [`${own} 5432`], 1]);
+  t.deepEqual(outcomeOf({ gaps, tolerated: [`db ${own} 5432`] }), [1, [`${own} 5432`], 1]);
+  t.deepEqual(outcomeOf({ leads: [{ token: tokenOf('db'), port: 8080 }] }), [1, [`${own} 5432`], 1]);
 });
