@@ -1,77 +1,52 @@
 // The ways to the instances of one service that the guard of their machine does not close (rule 10 of DESIGN.md). Pure.
 
 import { grouped } from '../../common/runtime/grouped.ts';
-import { noNode } from '../../registry/model/guard-records.ts';
+import { noNode, type Place } from '../../registry/model/guard-records.ts';
 import { distinct } from './callers.ts';
 import type { KnownPlace, KnownService, MachineFacts } from './make-plan.ts';
 import { tokenOf } from './plan.ts';
-import { type Claim, type Holders, type Offer, offerText } from './port-claims.ts';
+import { type Holders, type Offer, offerText } from './port-claims.ts';
 import { ownAddressTest } from './verdict.ts';
 
 const gapsMax = 10;
 
-export interface Gaps {
-  /** One sentence each. */
-  readonly texts: readonly string[];
-  /** The registered ports that do not count as guarded. */
-  readonly exposed: readonly Offer[];
-  /** For `Confirmation.exposed`. A lead shows only when a client has taken it, so it withdraws no instance. */
-  readonly reported: readonly string[];
-}
-
-export function gapsOf(machine: MachineFacts, known: KnownService, { ofClaims }: Holders): Gaps {
-  const isOfService = ({ service }: { readonly service: string }): boolean => service === known.service;
-  const [claims, ofContainers] = [
-    grouped(machine.claims.filter(isOfService), offerText),
-    machine.gaps.filter(isOfService),
+export function gapsOf(machine: MachineFacts, { places, scope, service }: KnownService, { ofClaims }: Holders) {
+  const own = <T extends { readonly service: string }>(all: readonly T[]) => all.filter((it) => it.service === service);
+  const [claims, ofContainers, isHeld] = [
+    grouped(own(machine.claims), offerText),
+    own(machine.gaps),
+    heldTest(machine),
   ];
-  const isHeld = heldTest(machine);
-  const isGuarded = (claim: Claim): boolean =>
-    isHeld(claim.address) || known.scope !== 'all' || isHeldElsewhere(known.places, machine.node, claim);
-  const textsOf = (offer: Offer): string[] => {
-    const own = claims.get(offerText(offer)) ?? [];
-    if (!own.some(isGuarded))
-      return [`${offer.host} is not an address of this machine, of its containers, or of another guarded instance`];
-    const holders = own.map((claim) => ofClaims.get(claim) ?? 'SSH or Rollcall');
-    const hosts = [offer.host, ...(machine.innerAddresses.includes(offer.host) ? [] : [''])];
-    return [
-      ...holders.flatMap((holder) => (holder === known.service ? [] : `port ${offer.port} belongs to ${holder}`)),
-      ...ofContainers.flatMap(({ instance, text }) =>
-        instance?.port === offer.port && hosts.includes(instance.host) ? text : [],
-      ),
-    ];
+  const textsOf = ({ host, port }: Offer): string[] => {
+    const found = claims.get(offerText({ service, host, port })) ?? [];
+    if (!found.some((it) => isHeld(it.address) || scope !== 'all' || isHeldElsewhere(places, machine.node, it)))
+      return [`${host} is not an address of this machine, of its containers, or of another guarded instance`];
+    const holders = found.map((claim) => ofClaims.get(claim) ?? 'SSH or Rollcall').filter((it) => it !== service);
+    const hosts = machine.innerAddresses.includes(host) ? [host] : [host, ''];
+    const bypasses = ofContainers.filter(({ instance }) => instance?.port === port && hosts.includes(instance.host));
+    return [...holders.map((holder) => `port ${port} belongs to ${holder}`), ...bypasses.map(({ text }) => text)];
   };
-  const ofOffers = machine.offers
-    .filter((it) => isOfService(it) && it.host !== '')
-    .map((it) => [it, textsOf(it)] as const);
-  const ofLeads = machine.leads.flatMap(({ port, token }) =>
-    token === tokenOf(known.service)
-      ? `the firewall leads its port to port ${port}, which is open; register that too`
-      : [],
+  const offers = own(machine.offers).filter(({ host }) => host !== '');
+  const leads = machine.leads.filter(({ token }) => token === tokenOf(service));
+  const ofLeads = leads.map(
+    ({ port }) => `the firewall leads its port to port ${port}, which is open; register that too`,
   );
-  const texts = [...ofOffers.flatMap(([, own]) => own), ...ofContainers.map(({ text }) => text), ...ofLeads];
-  const registered = ofOffers.filter(([offer]) => !offer.isAside);
-  const reported = registered.flatMap(([{ host, port }, own]) =>
-    own.length + ofLeads.length > 0 ? `${host} ${port}` : [],
-  );
-  const exposed = registered.flatMap(([offer, own]) => (own.length > 0 ? offer : []));
-  return { texts: distinct(texts).slice(0, gapsMax), exposed, reported: distinct(reported) };
+  const texts = distinct([...offers.flatMap(textsOf), ...ofContainers.map(({ text }) => text), ...ofLeads]);
+  const registered = offers.filter(({ isAside }) => !isAside);
+  const sound = registered.filter((offer) => textsOf(offer).length === 0);
+  // A lead shows only when a client has taken it, so it is reported, but withdraws no instance.
+  const exposed = registered.filter((offer) => leads.length > 0 || !sound.includes(offer));
+  const reported = { gaps: texts.slice(0, gapsMax), exposed: distinct(exposed.map((it) => `${it.host} ${it.port}`)) };
+  return { reported, sound: sound.map(offerText) };
 }
 
 /** Tests whether the machine or one of its containers has an address, or had it a moment ago. */
-export function heldTest(
-  machine: Pick<MachineFacts, 'addresses' | 'innerAddresses' | 'outward'>,
-): (address: string) => boolean {
+export function heldTest(machine: Pick<MachineFacts, 'addresses' | 'innerAddresses' | 'outward'>) {
   return ownAddressTest([...machine.addresses, ...machine.outward, ...machine.innerAddresses]);
 }
 
 /** Whether another machine than `node` has the address, and guards the port there. */
-export function isHeldElsewhere(
-  places: readonly KnownPlace[],
-  node: string,
-  { address, port }: Pick<Claim, 'address' | 'port'>,
-): boolean {
-  return places.some(
-    (it) => it.address === address && it.port === port && !it.isStandby && ![node, noNode].includes(it.node),
-  );
+export function isHeldElsewhere(places: readonly KnownPlace[], node: string, { address, port }: Place): boolean {
+  const others = places.filter((it) => !it.isStandby && it.node !== node && it.node !== noNode);
+  return others.some((it) => it.address === address && it.port === port);
 }

@@ -156,9 +156,7 @@ export class HostIntentions {
 
   /** Whether the instance with this name, registered address and default port reports its guard. */
   isGuarded(service: string, host: string, port: number): boolean {
-    return (
-      this.#applied !== undefined && this.reported.has(offerText({ service: labelOfService(service), host, port }))
-    );
+    return this.reported.has(offerText({ service: labelOfService(service), host, port }));
   }
 
   /** For a port that is offered. `unsure`: the cluster may have a new intention. `done`: nothing more will happen. */
@@ -222,7 +220,6 @@ export class HostIntentions {
     const takesPart = this.#guard.state !== 'none' || callers.length > 0 || this.#memory.exists;
     if (!takesPart && this.#knowledge.intentions.size === 0 && last === undefined) return pollMs;
     registry.read();
-    this.#knowledge.readInterfaces();
     const doubted = new Set(this.#sightings.all.flatMap(({ kind, service }) => (kind === 'user' ? service : [])));
     if (this.#guard.state !== 'none' && (await this.#knowledge.readListeners(this.#local!(), doubted)))
       this.#isOutdated = true;
@@ -257,11 +254,8 @@ export class HostIntentions {
   #plan(): Planned {
     const { state, status } = this.#guard;
     const hasGuard = state !== 'none';
-    const [local, guard] = [this.#local!(), hasGuard ? (status ?? { sshPorts: [] }) : undefined];
-    const gathered = this.#knowledge.gather(local, guard, {
-      view: this.#footing.view,
-      formerFilters: this.#formerFilters,
-    });
+    const [local, circumstances] = [this.#local!(), { view: this.#footing.view, formerFilters: this.#formerFilters }];
+    const gathered = this.#knowledge.gather(local, hasGuard ? (status ?? { sshPorts: [] }) : undefined, circumstances);
     this.#isOutdated = false;
     this.#observe({ reads: gathered.reads });
     const { intentions, saved } = this.#knowledge;
@@ -345,14 +339,8 @@ export class HostIntentions {
   #seeKnock({ ageMs, door, sender }: Knock, { doors, machine, plan }: Planned): void {
     const meaning = doors.get(door);
     // The user of a new instance may have been faster than the plan that admits it.
-    if (
-      meaning === undefined ||
-      listUser(
-        plan.doors.filter(({ id }) => id === door),
-        sender,
-      )
-    )
-      return;
+    const own = plan.doors.filter(({ id }) => id === door);
+    if (meaning === undefined || listUser(own, sender)) return;
     const who = String(sender ?? '');
     const ofAddress = machine.innerAddresses.includes(who) ? 'container' : meaning.kind;
     const kind = sender === undefined ? 'overflow' : typeof sender === 'number' ? 'user' : ofAddress;
@@ -361,12 +349,8 @@ export class HostIntentions {
 
   /** A user who belongs to no caller may have turned out to serve the ports of the service. */
   #counts({ callers, kind, service, who }: Sighting, { doors, plan }: Planned): boolean {
-    if (!this.#knowledge.intentions.has(service)) return false;
-    const own = kind === 'user' && callers.length === 0 ? plan.doors : [];
-    return !listUser(
-      own.filter(({ id }) => doors.get(id)?.service === service),
-      Number(who),
-    );
+    const own = kind === 'user' ? plan.doors.filter(({ id }) => doors.get(id)?.service === service) : [];
+    return this.#knowledge.intentions.has(service) && (callers.length > 0 || !listUser(own, Number(who)));
   }
 
   #see(refused: Refused, ageMs: number): boolean {

@@ -1,12 +1,7 @@
 // What a host tells the cluster and its operators about intentions. Pure.
 
-import {
-  type CallerRecord,
-  type Confirmation,
-  callerKey,
-  type GuardReport,
-  standbyValue,
-} from '../../registry/model/guard-records.ts';
+import type { CallerRecord, Confirmation, GuardReport } from '../../registry/model/guard-records.ts';
+import { callerKey, standbyValue } from '../../registry/model/guard-records.ts';
 import { distinct, type GuardedContainer } from './callers.ts';
 import type { Applied } from './host-memory.ts';
 import type { Gathered } from './knowledge.ts';
@@ -23,26 +18,18 @@ export function recordsOf(
   const ofCallers = callers.map(({ name, ...declared }) => {
     // Without a filter to take its place, the end of the whole machine's admission would cut the programs that stay.
     const isWhole = declared.isWhole || applied?.wholeCallers?.includes(name) === true;
-    const routed = distinct(
-      containers.flatMap((it) => (it.isRouted && (isWhole || it.callers.includes(name)) ? it.addresses : [])),
-    );
+    const own = containers.filter((it) => it.isRouted && (isWhole || it.callers.includes(name)));
+    const routed = distinct(own.flatMap((it) => it.addresses));
     const addresses = distinct([...outward, ...routed]);
     const filters = (applied?.filters ?? []).flatMap(({ caller, ...filter }) => (caller === name ? filter : []));
-    const value = JSON.stringify({
-      addresses,
-      ...(routed.length > 0 && { routed }),
-      isWhole,
-      filters,
-    } satisfies CallerRecord);
+    const value = JSON.stringify({ addresses, routed, isWhole, filters } satisfies CallerRecord);
     return { key: callerKey(name, node), value, asOf: filters.length > 0 ? applied?.revision : undefined };
   });
-  const standby = new Set(applied?.standbyKeys);
-  const ofPlaces = applied?.placeKeys.map((key) => ({
-    key,
-    value: standby.has(key) ? standbyValue : '',
-    asOf: applied.revision,
-  }));
-  return [...ofCallers, ...(ofPlaces ?? [])];
+  const valueAt = (key: string): string => (applied?.standbyKeys?.includes(key) ? standbyValue : '');
+  return [
+    ...ofCallers,
+    ...(applied?.placeKeys.map((key) => ({ key, value: valueAt(key), asOf: applied.revision })) ?? []),
+  ];
 }
 
 /** The services in `unclosed` have a denied connection that is still open, and keep their `last` revisions. */

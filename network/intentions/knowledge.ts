@@ -13,11 +13,11 @@ import {
   type GuardedContainer,
 } from './callers.ts';
 import type { Reads } from './footing.ts';
-import { heldTest, isHeldElsewhere } from './gaps.ts';
+import { isHeldElsewhere } from './gaps.ts';
 import { type Circumstances, KnownServices } from './known-services.ts';
 import type { Listener } from './listeners.ts';
 import type { KnownPlace, KnownService, MachineFacts } from './make-plan.ts';
-import { type Lead, sshPort } from './plan.ts';
+import { type GuardStatus, sshPort } from './plan.ts';
 import { type Claim, hasExpired, nextClaims, type Offer } from './port-claims.ts';
 import { PortOwners } from './port-owners.ts';
 import { noSurvey, Survey, type SurveyFacts, type SurveyOptions } from './survey.ts';
@@ -77,12 +77,6 @@ export interface Gathered {
   readonly refused: readonly string[];
 }
 
-/** What the guard has said about the machine. */
-export interface GuardFacts {
-  readonly sshPorts: readonly number[];
-  readonly leads?: readonly Lead[] | undefined;
-}
-
 export class Knowledge {
   saved: SavedKnowledge;
   readonly #options: KnowledgeOptions;
@@ -109,8 +103,9 @@ export class Knowledge {
     return this.#intentions;
   }
 
-  /** Whether time or a removal has changed what `gather` has returned. */
+  /** Whether time, a removal or the interfaces have changed what `gather` has returned. */
   isOutdated({ claims, isOut }: MachineFacts): boolean {
+    if (this.#survey.readInterfaces() !== this.saved.survey) return true;
     const nowMs = this.#options.clock.wallMs();
     const hasLostCaller = this.saved.departed.some(({ goneMs }) => nowMs - goneMs >= departedKeptMs);
     const expiring = [...claims, ...this.saved.services.flatMap(({ places }) => places)];
@@ -140,10 +135,6 @@ export class Knowledge {
     this.#revision = [...revisions.values()].reduce((a, b) => Math.max(a, b), 0);
   }
 
-  readInterfaces(): void {
-    this.#survey.readInterfaces();
-  }
-
   /** Resolves with whether the sockets at the guarded ports have changed. `doubted`: the services that have refused a user. */
   async readListeners(local: LocalFacts, doubted: ReadonlySet<string>): Promise<boolean> {
     const offers = this.#intentions.size === 0 ? [] : [...local.offers(), ...this.saved.claims];
@@ -165,7 +156,11 @@ export class Knowledge {
   }
 
   /** `guard` is undefined on a machine without one, which has only the callers of its settings. */
-  gather(local: LocalFacts, guard: GuardFacts | undefined, circumstances: Circumstances): Gathered {
+  gather(
+    local: LocalFacts,
+    guard: Pick<GuardStatus, 'leads' | 'sshPorts'> | undefined,
+    circumstances: Circumstances,
+  ): Gathered {
     const { allows, node, stamped, trusted } = this.#options;
     const hasGuard = guard !== undefined;
     const containers = hasGuard ? (local.containers ?? this.saved.containers) : [];
@@ -195,11 +190,8 @@ export class Knowledge {
     const claims = hasGuard ? this.#claimsOf(all, innerAddresses) : this.saved.claims;
     const isOwn = ownAddressTest([...survey.addresses, ...survey.published]);
     const cores = (survey.cores ?? []).map(({ host, port }) => ({ addresses: this.#survey.addressesOf(host), port }));
-    const ports = [
-      sshPort,
-      ...(guard?.sshPorts ?? []),
-      ...cores.flatMap((it) => (it.addresses.some(isOwn) ? it.port : [])),
-    ];
+    const ofCores = cores.flatMap((it) => (it.addresses.some(isOwn) ? it.port : []));
+    const ports = [sshPort, ...(guard?.sshPorts ?? []), ...ofCores];
     const machine: MachineFacts = {
       node,
       isOut: this.#options.isOut(),
@@ -225,11 +217,8 @@ export class Knowledge {
     // The places that were just read may show that an address floats.
     if (isRead && this.#claimsOf(all, innerAddresses).length > claims.length)
       return this.gather(local, guard, circumstances);
-    const reads = !hasGuard
-      ? 'none'
-      : isRead && (wanted.length === 0 || survey.cores !== undefined)
-        ? 'complete'
-        : 'pending';
+    const ofGuard = isRead && (wanted.length === 0 || survey.cores !== undefined) ? 'complete' : 'pending';
+    const reads = hasGuard ? ofGuard : 'none';
     return { machine, reads, refused: declared.flatMap(({ name }) => (refused.has(name) ? name : [])) };
   }
 
@@ -259,10 +248,7 @@ export class Knowledge {
 
   #claimsOf(offers: readonly Offer[], inner: readonly string[]): Claim[] {
     const { addresses, published } = this.#survey.facts;
-    const [isHeld, isLoopback] = [
-      heldTest({ addresses, outward: published, innerAddresses: inner }),
-      ownAddressTest([]),
-    ];
+    const [isHeld, isLoopback] = [ownAddressTest([...addresses, ...published, ...inner]), ownAddressTest([])];
     const placesOf = new Map(this.saved.services.map(({ places, service }) => [service, places]));
     const localAddressesOf = (host: string, { port, service }: Offer): readonly string[] => {
       // After a start without the cluster, the host does not know its address, but its ports are open.

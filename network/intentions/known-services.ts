@@ -50,9 +50,7 @@ export class KnownServices {
     const isHeld = heldTest(machine);
     const held = new Set(machine.claims.flatMap((claim) => (isHeld(claim.address) ? offerText(claim) : [])));
     // Only the places of other machines say whether one of them has the address of such an instance.
-    const mayFloat = new Set(
-      machine.offers.flatMap((it) => (it.host === '' || held.has(offerText(it)) ? [] : it.service)),
-    );
+    const mayFloat = machine.offers.filter((it) => it.host !== '' && !held.has(offerText(it))).map((it) => it.service);
     const before = new Map(last.map((known) => [known.service, known]));
     let isComplete = true;
     this.#needed.clear();
@@ -65,7 +63,7 @@ export class KnownServices {
         [true, false].some((isEnforced) => formerFilters.includes(doorId(service, 'container', isEnforced)));
       const calledBy = wasFiltered || allowed.some(({ isWhole }) => !isWhole) ? 'programs' : asWhole;
       if (calledBy === undefined && !here.has(service)) return [];
-      const scope = calledBy !== undefined || mayFloat.has(service) ? 'all' : 'own';
+      const scope = calledBy !== undefined || mayFloat.includes(service) ? 'all' : 'own';
       const placesPrefix = `${guardPlacesPrefix}${service}/${scope === 'all' ? '' : `${machine.node}~`}`;
       const places = this.#read(placesPrefix, placeOf);
       const names = here.has(service) ? [...new Set(intention.callers)] : undefined;

@@ -6,7 +6,7 @@ export interface Listener extends Place {
   readonly user: number;
   readonly isUdp: boolean;
   /** The inode of a socket of root. */
-  readonly socket?: number;
+  readonly socket?: number | undefined;
   /** The user who accepts its connections, if that is known (port-owners.ts). */
   readonly server?: number | undefined;
 }

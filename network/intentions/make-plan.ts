@@ -4,11 +4,10 @@
 import type { CallerRecord, Confirmation, DeclaredCaller, Place } from '../../registry/model/guard-records.ts';
 import type { StoredIntention } from '../../registry/model/intention.ts';
 import { allowedIn, distinct, type Gap, programsOf } from './callers.ts';
-import { gapsOf } from './gaps.ts';
 import { isTcpOnly, type Listener } from './listeners.ts';
 import { type Door, doorId, everybody, type Lead, type Plan, placesOf, placeText } from './plan.ts';
 import { type Claim, holdersOf, type Offer } from './port-claims.ts';
-import { isReserved, type Receiving, receiving } from './receiving.ts';
+import { isReserved, receiving } from './receiving.ts';
 import { latestOf } from './review.ts';
 import { ownAddressTest } from './verdict.ts';
 
@@ -90,10 +89,7 @@ export function makePlan(machine: MachineFacts, services: readonly KnownService[
     machine.claims.filter((claim) => !isReserved(machine, claim)),
     new Set(services.map(({ service }) => service)),
   );
-  const gaps = new Map(services.map((known) => [known.service, gapsOf(machine, known, holders)]));
-  const received = services.flatMap((known) =>
-    known.callers === undefined ? [] : receiving(machine, known, { holders, gaps: gaps.get(known.service)! }),
-  );
+  const received = services.flatMap((known) => (known.callers === undefined ? [] : receiving(machine, known, holders)));
   const called = services.filter(({ calledBy }) => calledBy !== undefined);
   const doors = [...received.flatMap((each) => each.doors), ...remoteDoors(machine, called)];
   const [ports, taken] = [new Set(doors.flatMap((door) => door.ports)), new Set(received.map((it) => it.service))];
@@ -113,22 +109,15 @@ export function makePlan(machine: MachineFacts, services: readonly KnownService[
     revision,
     callersRevision: latestOf(callers),
     callersCount: callers.length,
-    gaps: gaps.get(service)!.texts,
-    exposed: gaps.get(service)!.reported,
+    ...(received.find((it) => it.service === service)?.reported ?? { gaps: [] }),
   }));
-  const all = (list: keyof Omit<Receiving, 'doors' | 'service'>): string[] =>
+  const all = (list: 'awaited' | 'guarded' | 'placeKeys' | 'sound' | 'standbyKeys'): string[] =>
     distinct(received.flatMap((it) => it[list]));
+  const ofPlaces = { placeKeys: all('placeKeys'), standbyKeys: all('standbyKeys') };
   const ofPorts = { guarded: all('guarded'), awaited: all('awaited'), sound: all('sound') };
   return {
     plan: { doors, spared, tcpOnly, probers, trusted, stamped },
-    effects: {
-      placeKeys: all('placeKeys'),
-      standbyKeys: all('standbyKeys'),
-      ...ofPorts,
-      filters,
-      wholeCallers,
-      confirmed,
-    },
+    effects: { ...ofPlaces, ...ofPorts, filters, wholeCallers, confirmed },
   };
 }
 

@@ -11,7 +11,7 @@ export class PortOwners {
   /** By socket. Undefined while its connection is open. */
   #servers = new Map<number, number | undefined>();
 
-  /** `serverAt` connects, and resolves with the user who accepts that. It never rejects. */
+  /** `serverAt` connects, and resolves with the user who accepts that. */
   constructor(serverAt: (listener: Listener) => Promise<number | undefined>) {
     this.#serverAt = serverAt;
   }
@@ -26,7 +26,8 @@ export class PortOwners {
       const last = before.find((it) => it.address === address && it.port === port && !it.isUdp)?.server;
       if (!this.#servers.has(socket) && (port < unprivilegedPortMin || doubted.has(port) || last)) {
         this.#servers.set(socket, undefined);
-        void this.#serverAt(listener).then((user) => this.#servers.set(socket, user ?? 0));
+        const note = (user?: number): unknown => this.#servers.set(socket, user ?? 0);
+        void this.#serverAt(listener).then(note, () => note());
       }
       return { ...listener, server: this.#servers.get(socket) ?? last };
     });

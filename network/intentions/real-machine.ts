@@ -1,19 +1,16 @@
 // Adapter: the machine of a host, as intentions see it.
 
 import { once } from 'node:events';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { connect } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { socketTablePlace } from '../../common/host/address-octets.ts';
-import { guestBridge, hostNetwork } from '../../common/host/host-network.ts';
-import { canonicalAddress, type Network, parseNetwork } from '../../common/host/network.ts';
+import { hostNetwork } from '../../common/host/host-network.ts';
+import { canonicalAddress } from '../../common/host/network.ts';
 import { runTool } from '../../common/host/run-tool.ts';
 import { loadKernelTcp, peerUser } from '../../common/port/listener/kernel-tcp.ts';
 import { isMarkedHere, markName } from '../../common/port/listener/port-marks.ts';
-import { attempt } from '../../common/runtime/attempt.ts';
-import { grouped } from '../../common/runtime/grouped.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import type { DeclaredCaller, Place } from '../../registry/model/guard-records.ts';
@@ -22,6 +19,7 @@ import { type CallerSetting, distinct } from './callers.ts';
 import { readKernelId } from './guard-socket.ts';
 import type { IntentionsMachine } from './host-intentions.ts';
 import type { Listener } from './listeners.ts';
+import { RealInterfaces } from './real-interfaces.ts';
 
 /** The package runs the core node as this user. Its keeper probes instances. */
 const coreUser = 'rollcall-server';
@@ -31,9 +29,8 @@ const namesMax = 200;
 const marksMax = 1_000;
 /** A server with TCP_DEFER_ACCEPT, such as Apache, gets a silent connection only after half a minute. */
 const acceptPausesMs = [10, 50, 200, 700, 2_000, 5_000, 10_000, 10_000, 5_000, 5_000];
-const noArp = 0x80;
 
-export class RealMachine implements IntentionsMachine {
+export class RealMachine extends RealInterfaces implements IntentionsMachine {
   readonly kernelId = readKernelId();
   readonly lookup = hostNetwork.lookup;
   /** Root, and the users of Rollcall. */
@@ -48,6 +45,7 @@ export class RealMachine implements IntentionsMachine {
   }
 
   private constructor(names: Map<number, string>) {
+    super();
     this.#names = names;
     this.trusted = distinct([
       0,
@@ -56,33 +54,11 @@ export class RealMachine implements IntentionsMachine {
     ]);
   }
 
-  interfaces(): string[][] {
-    return [...readInterfaces().values()].map((list) => list.map(({ address }) => address));
-  }
-
-  sharedNetworks(): string[] {
-    return [...readInterfaces()].flatMap(([name, list]) => {
-      const fact = (file: string): string =>
-        attempt(() => readFileSync(`/sys/class/net/${name}/${file}`, 'latin1')) ?? '';
-      // Each container has an interface here with only a link-local address.
-      if (list.every(({ address }) => address.startsWith('fe80:'))) return [];
-      const isDummy = Number(fact('type')) === 1 && (Number(fact('flags')) & noArp) !== 0;
-      if (name === 'lo' || name.startsWith('rollcall') || isDummy) return list.map(({ address }) => address);
-      // An engine or a hypervisor takes the first address of its bridge.
-      const isGateway = list.some(({ address, network }) => parseNetwork(address)!.first === network.first + 1n);
-      const isOfGuests = guestBridge.test(name) || (isGateway && fact('uevent').includes('DEVTYPE=bridge'));
-      return isOfGuests ? list.map(({ network }) => network.text) : [];
-    });
-  }
-
   async serverAt({ address, port }: Place): Promise<number | undefined> {
     const host = { '0.0.0.0': '127.0.0.1', '::': '::1' }[address] ?? address;
-    const socket = connect({ host, port })
-      .on('error', () => {})
-      .resume()
-      .unref();
+    const socket = connect({ host, port }).on('error', () => {});
     try {
-      await once(socket, 'connect', { signal: AbortSignal.timeout(acceptPausesMs.at(-1)!) });
+      await once(socket.resume().unref(), 'connect', { signal: AbortSignal.timeout(acceptPausesMs.at(-1)!) });
       const argv = `ss --tcp --numeric --extended sport = :${port} and dport = :${socket.localPort}`.split(' ');
       for (const pauseMs of acceptPausesMs) {
         // Until it is accepted, a connection has no inode. That of root has no `uid`.
@@ -90,12 +66,10 @@ export class RealMachine implements IntentionsMachine {
         if (accepted !== null || socket.destroyed) return Number(accepted?.[1] ?? 0);
         await sleep(pauseMs, undefined, { ref: false });
       }
-    } catch {
-      // The server has ended.
+      return undefined;
     } finally {
       socket.destroy();
     }
-    return undefined;
   }
 
   nameOfUser(id: number): string {
@@ -117,13 +91,9 @@ export class RealMachine implements IntentionsMachine {
           const isWaiting = state === waitingStates[isUdp ? 'udp' : 'tcp'];
           // The listeners come first, and a busy server has very many connections.
           if (digits !== undefined && !isWaiting && !isUdp) break;
-          if (isWaiting && ports.has(Number(`0x${digits}`)))
-            found.set(`${path} ${local}`, {
-              ...socketTablePlace(local),
-              user: Number(user),
-              isUdp,
-              ...(user === '0' && { socket: Number(inode) }),
-            });
+          if (!isWaiting || !ports.has(Number(`0x${digits}`))) continue;
+          const socket = user === '0' ? Number(inode) : undefined;
+          found.set(`${path} ${local}`, { ...socketTablePlace(local), user: Number(user), isUdp, socket });
         }
       } finally {
         await file.close();
@@ -160,17 +130,6 @@ export class RealMachine implements IntentionsMachine {
     socket.destroy();
     return user !== undefined && this.trusted.includes(user);
   }
-}
-
-/** By the name of the interface, without the label of `eth0:1`. Empty if this process may not list them. */
-function readInterfaces(): ReadonlyMap<string, { name: string; address: string; network: Network }[]> {
-  const all = Object.entries(attempt(networkInterfaces) ?? {}).flatMap(([label, list = []]) =>
-    list.flatMap(({ address: text, cidr }) => {
-      const [address, network] = [canonicalAddress(text), parseNetwork(cidr ?? text)];
-      return address && network ? { name: label.split(':')[0]!, address, network } : [];
-    }),
-  );
-  return grouped(all, ({ name }) => name);
 }
 
 /**

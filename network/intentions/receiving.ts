@@ -4,26 +4,17 @@ import { memberTest } from '../../common/host/network.ts';
 import { grouped } from '../../common/runtime/grouped.ts';
 import { isAdmittedAt, type Place, placeKey } from '../../registry/model/guard-records.ts';
 import { distinct, programsOf } from './callers.ts';
-import { type Gaps, heldTest } from './gaps.ts';
+import { gapsOf, heldTest } from './gaps.ts';
 import { ownerAt } from './listeners.ts';
-import type { Effects, KnownCaller, KnownService, MachineFacts } from './make-plan.ts';
-import { type Door, type DoorKind, doorId, everybody, type Plan, placesOf, placeText, tokenOf } from './plan.ts';
+import type { KnownCaller, KnownService, MachineFacts } from './make-plan.ts';
+import { type Door, type DoorKind, doorId, everybody, placesOf, placeText, tokenOf } from './plan.ts';
 import { type Claim, type Holders, offerText } from './port-claims.ts';
 
 /** The revision of a destination that is no place in the cluster. No machine filters it. */
 const unwritten = Number.POSITIVE_INFINITY;
 
-export interface Receiving
-  extends Pick<Plan, 'doors'>,
-    Required<Omit<Effects, 'confirmed' | 'filters' | 'wholeCallers'>> {
-  readonly service: string;
-}
-
-export function receiving(
-  machine: MachineFacts,
-  known: KnownService,
-  { gaps, holders }: { readonly gaps: Gaps; readonly holders: Holders },
-): Receiving {
+/** The lists are as in `Effects`. */
+export function receiving(machine: MachineFacts, known: KnownService, holders: Holders) {
   const { intention, places, service } = known;
   const { admittedAt, keptAt, sourcesAt, users } = admissionOf(machine, known);
   const own = new Map(
@@ -33,14 +24,10 @@ export function receiving(
 
   // Another machine may have the former address of an instance by now.
   const isHeld = heldTest(machine);
-  const held = machine.claims.filter(
-    (it) =>
-      it.service === service && holders.ofClaims.get(it) === service && (it.goneMs === undefined || isHeld(it.address)),
-  );
+  const standing = machine.claims.filter((it) => it.goneMs === undefined || isHeld(it.address));
+  const held = standing.filter((it) => it.service === service && holders.ofClaims.get(it) === service);
   const registered = held.filter(({ isAside }) => !isAside);
-  const everywhere = registered.filter(
-    ({ isInner, port }) => !isInner && holders.ofPorts.get(port)?.service === service,
-  );
+  const everywhere = registered.filter((it) => !it.isInner && holders.ofPorts.get(it.port)?.service === service);
   const placed = [...registered, ...atOtherAddresses(machine, everywhere)];
   const isEnforced = intention.mode === 'enforce';
   const isAdmittedAnywhere = memberTest(sourcesAt(unwritten));
@@ -73,24 +60,17 @@ export function receiving(
     placed,
     (claim) => `${ownerHere(claim)} ${own.has(placeText(claim))} ${admittedAt(revisionOf(claim)).length}`,
   );
-  const ofPorts = alike(
-    [...holders.ofPorts.values()].filter((claim) => claim.service === service),
-    ownerOf,
-  );
+  const ofPorts = [...holders.ofPorts.values()].filter((claim) => claim.service === service);
+  const aside = held.filter(({ isAside }) => isAside);
   const doors = [
     ...ofPlaces.map((claims) => door('address', claims[0]!, { places: claims })),
-    ...alike(
-      held.filter(({ isAside }) => isAside),
-      ownerHere,
-    ).map((claims) => door('aside', claims[0]!, { places: claims })),
-    ...ofPorts.map((claims) => door('aside', claims[0]!, { ports: claims.map(({ port }) => port) })),
+    ...alike(aside, ownerHere).map((claims) => door('aside', claims[0]!, { places: claims })),
+    ...alike(ofPorts, ownerOf).map((claims) => door('aside', claims[0]!, { ports: claims.map(({ port }) => port) })),
   ];
   const keyOf = (claim: Claim): string => placeKey(service, machine.node, claim);
-  const isSound = isMissingIn(gaps.exposed.map(offerText));
-  const guarded = registered.filter(
-    (it) =>
-      own.has(placeText(it)) && (isSound(offerText(it)) || (isEnforced && machine.tolerated.includes(offerText(it)))),
-  );
+  const { reported, sound } = gapsOf(machine, known, holders);
+  const offered = new Set([...sound, ...(isEnforced ? machine.tolerated : [])]);
+  const guarded = registered.filter((it) => own.has(placeText(it)) && offered.has(offerText(it)));
   const unfiltered = new Set(placed.flatMap((it) => (isEnforced && keptAt(revisionOf(it)).length > 0 ? it.port : [])));
   return {
     service,
@@ -99,7 +79,8 @@ export function receiving(
     standbyKeys: placed.filter(({ address }) => !isHeld(address)).map(keyOf),
     guarded: guarded.map(offerText),
     awaited: guarded.filter(({ port }) => unfiltered.has(port)).map(offerText),
-    sound: machine.offers.flatMap((it) => (it.service === service ? offerText(it) : [])).filter(isSound),
+    sound,
+    reported,
   };
 }
 
@@ -123,15 +104,10 @@ function admissionOf(machine: MachineFacts, { callers = [], intention, service }
 
 /** The registered ports at the addresses of the machine for which nobody has a claim. */
 function atOtherAddresses(machine: MachineFacts, claims: readonly Claim[]): Claim[] {
-  const isFree = isMissingIn(machine.claims.map(placeText));
+  const taken = new Set(machine.claims.map(placeText));
   return claims
     .flatMap((claim) => machine.outward.map((address) => ({ ...claim, address })))
-    .filter((claim) => isFree(placeText(claim)) && !isReserved(machine, claim));
-}
-
-function isMissingIn(texts: readonly string[]): (text: string) => boolean {
-  const present = new Set(texts);
-  return (text) => !present.has(text);
+    .filter((claim) => !taken.has(placeText(claim)) && !isReserved(machine, claim));
 }
 
 export function isReserved({ reserved }: MachineFacts, claim: Claim): boolean {

@@ -97,9 +97,8 @@ export class Survey {
     this.#asking.want();
   }
 
-  readInterfaces(): void {
-    if (this.#needs === undefined) return;
-    const [{ clock, machine }, { advertised: host = '' }] = [this.#options, this.#needs];
+  readInterfaces(): SurveyFacts {
+    const [{ clock, machine }, { advertised: host = '' }] = [this.#options, this.#needs!];
     const [interfaces, shared] = [machine.interfaces(), machine.sharedNetworks?.() ?? []];
     const reading = { interfaces, shared, advertised: { host, addresses: this.addressesOf(host) } };
     const { sighted, ...facts } = nextAddresses(
@@ -109,6 +108,7 @@ export class Survey {
     );
     this.#sighted = sighted;
     this.#found(facts);
+    return this.facts;
   }
 
   /** The addresses that a host name or an address stands for. */
