@@ -142,7 +142,8 @@ async function status(values: Values): Promise<string> {
     }),
   );
   if (lines.length === 0) return `${state} No intention concerns this machine.`;
-  return [`${state} The kernel ${(await hasRuleset(rulesetOf(plan))) ? 'has' : 'LACKS'} the last plan.`, ...lines].join(
+  const lacks = 'LACKS the last plan. If the guard is older than this command, restart it.';
+  return [`${state} The kernel ${(await hasRuleset(rulesetOf(plan))) ? 'has the last plan.' : lacks}`, ...lines].join(
     '\n',
   );
 }

@@ -82,6 +82,8 @@ function adviceFor(text: string, node: string): string {
     return 'delete the unused ones with "consul acl token delete" on that host, or set MaxTokenTTL';
   if (text.startsWith('container engine:')) return 'start the engine on that host, or correct --docker of the agent';
   if (text.startsWith('container')) return 'correct the labels or variables of the container';
+  if (text.startsWith('a restore')) return 'repeat the changes of that intention since the backup, and enforce it';
+  if (text.startsWith('its guard is of')) return 'run "systemctl restart rollcall-guard" on that host';
   if (text.startsWith('its join token')) return 'restart that host with a token whose --services has these names';
   if (/^(?:no guard runs|its guard does not answer)/.test(text)) return `run ${guardAdvice} on that host`;
   if (/\b(?:guard|intentions)\b/.test(text))

@@ -33,7 +33,6 @@ import { ReportedGuards } from './reported-guards.ts';
 import { callersOf } from './review.ts';
 import { Sightings } from './sightings.ts';
 import type { SurveyedMachine } from './survey.ts';
-import { weakenedTexts } from './weakened.ts';
 
 const pollMs = 2_000;
 const restMs = 50;
@@ -236,14 +235,15 @@ export class HostIntentions {
         })
       : undefined;
     const troubles = [this.#guard.problem, unsaved].filter((problem) => problem !== undefined);
-    const { limitation, unclosed = [] } = this.#guard.status ?? {};
-    const blocked = unclosed.map((door) => planned.doors.get(door)?.service);
+    const { limitation, unclosed } = this.#guard.status ?? { unclosed: [] };
+    const blocked = unclosed?.map((door) => planned.doors.get(door)?.service) ?? [];
     if (troubles.length === 0) this.#confirmed = confirmationsOf(this.#inKernel, this.#confirmed, blocked);
     registry.status.problems.set('intentions', [
       ...troubles,
       ...(limitation === undefined ? [] : [`the guard ${limitation}`]),
+      ...(unclosed || !planned.plan.doors.length ? [] : ['its guard is of 0.5.0, and leaves redirected ports open']),
       ...problemsOf(planned, this.#guard.state, this.#inKernel),
-      ...weakenedTexts(this.#knowledge.saved.weakened ?? [], clock.wallMs()),
+      ...(this.#knowledge.saved.weakened ?? []).flatMap(({ text, untilMs }) => (clock.wallMs() < untilMs ? text : [])),
     ]);
     if (takesPart || this.#sightings.all.length > 0) this.#records.changed();
     this.#task.rest(restMs);

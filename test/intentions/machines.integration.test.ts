@@ -196,3 +196,21 @@ test('no stranger reaches an instance of a generated machine that is reported as
   }
   t.is(seen.size, 5, 'every kind of instance was generated');
 });
+
+test('a link without a carrier keeps its addresses, and those of loopback and of a bridge for guests are shared', async (t) => {
+  const machine = await IsolatedMachine.create(t);
+  await machine.shell(`mount -t sysfs none /sys; ip link add far up type veth peer eth1; ip link set eth1 up
+    ip address add 10.1.0.2/24 dev eth1; ip address add 10.1.0.3/24 dev eth1 label eth1:1; ip address add 10.9.9.9/32 dev lo`);
+  await Promise.all([machine.attach('guests', '10.2.0'), machine.attach('br0', '10.3.0')]);
+  await machine.shell('ip address flush dev br0; ip address add 10.3.0.7/24 dev br0');
+  const program = `import { RealInterfaces } from '${new URL('../../network/intentions/real-interfaces.js', import.meta.url)}';
+    import { execSync } from 'node:child_process';
+    const real = new RealInterfaces(), ofLink = () => real.interfaces().flat().filter((it) => it.startsWith('10.1.'));
+    const after = (script) => (execSync(script), ofLink());
+    const until = (state) => 'until grep -q ' + state + ' /sys/class/net/eth1/operstate; do sleep 0.1; done';
+    console.log(JSON.stringify([after(until('up')), real.sharedNetworks().filter((it) => it.startsWith('10.')).sort(),
+      after('ip link set far down; ' + until('down')), after('ip link delete eth1')]))`;
+  const { stdout } = await machine.run([process.execPath, '--input-type=module', '-e', program]);
+  const both = ['10.1.0.2', '10.1.0.3'];
+  t.deepEqual(JSON.parse(stdout), [both, ['10.2.0.0/24', '10.9.9.9'], both, []]);
+});

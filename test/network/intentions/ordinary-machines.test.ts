@@ -4,7 +4,7 @@ import test from 'ava';
 import { nextAddresses } from '../../../network/intentions/addresses.ts';
 import { confirmationsOf } from '../../../network/intentions/host-records.ts';
 import { ReportedGuards } from '../../../network/intentions/reported-guards.ts';
-import { nextWeakened, weakenedTexts } from '../../../network/intentions/weakened.ts';
+import { nextWeakened } from '../../../network/intentions/weakened.ts';
 
 const none = { addresses: [], published: [], sighted: new Map() };
 const reading = (host, ...interfaces) => ({
@@ -53,14 +53,14 @@ test('a connection that cannot be closed holds back the confirmation of its own 
   t.regex(db.obstacle, /CONFIG_INET_DIAG_DESTROY/);
 });
 
-test('an intention that a restore has weakened is reported until it is written again, or for a week', (t) => {
+test('an intention that a restore has weakened is reported until it is enforced again, or for a week', (t) => {
   const intention = (revision, mode = 'enforce', callers = []) => ({ mode, callers, networks: [], revision });
   const read = (was, is, isOtherCluster = false) => ({
     before: was ? [['db', was]] : [],
     after: new Map(is ? [['db', is]] : []),
     isOtherCluster,
   });
-  const changes = (...given) => nextWeakened([], read(...given), 0).map(({ change }) => change);
+  const changes = (...given) => nextWeakened([], read(...given), 0).map(({ text }) => /: (.*);/.exec(text)[1]);
   t.deepEqual(changes(intention(9), intention(4, 'log')), ['mode log (was enforce)']);
   t.deepEqual(changes(intention(9), intention(4, 'enforce', ['batch'])), ['allowed batch']);
   t.deepEqual(changes(intention(9), undefined, true), ['removed']);
@@ -71,7 +71,8 @@ test('an intention that a restore has weakened is reported until it is written a
   );
 
   const found = nextWeakened([], read(intention(9), undefined, true), 0);
-  t.is(weakenedTexts(nextWeakened(found, read(), 1), 1).length, 1);
+  t.regex(found[0].text, /it had allowed nobody/);
+  t.deepEqual(nextWeakened(found, read(undefined, intention(5, 'log')), 1), found);
   t.deepEqual(nextWeakened(found, read(undefined, intention(5)), 1), []);
-  t.deepEqual(weakenedTexts(found, 7 * 86_400_000), []);
+  t.deepEqual(nextWeakened(found, read(), 7 * 86_400_000), []);
 });

@@ -81,7 +81,15 @@ export class SimGuard {
     const knocks = Array.from(this.#knocks.values(), ({ atMs, ...knock }) => ({ ...knock, ageMs: nowMs - atMs }));
     this.#knocks.clear();
     const problem = this.isSaved ? undefined : 'cannot save its plan';
-    return { digest: this.#digest, isOpen: false, sshPorts: [], filters: filtersOf(this.plan), problem, knocks };
+    return {
+      digest: this.#digest,
+      isOpen: false,
+      sshPorts: [],
+      filters: filtersOf(this.plan),
+      problem,
+      unclosed: [],
+      knocks,
+    };
   }
 
   #load(plan: Plan | undefined): void {
