@@ -12,6 +12,7 @@ import { recordedNodes } from '../reads/node-read.ts';
 import { admitsAsker, askerFor, nodeOf } from '../service/own-admission.ts';
 import { serviceName } from '../service/port-probes.ts';
 import type { Session } from '../session.ts';
+import { guardOf } from './guard-state.ts';
 import type { Facts } from './standing.ts';
 
 /** A refusal takes a second. */
@@ -31,11 +32,25 @@ export const differs = ({ expected, observed }: Outcome): boolean => observed !=
 /** One row for each port of each instance. With `only`, just those with that expectation. */
 export async function tryInstances(session: Session, facts: Facts, only?: Outcome['expected']): Promise<Row[]> {
   const reviewed = { ...facts, owners: nodesByAddress(facts.records, await recordedNodes(session)) };
-  const ports = facts.instances.flatMap((it) => it.ports?.map((port) => ({ ...it, ...port })) ?? it);
+  const { places, reports } = facts.records;
+  const ports = facts.instances
+    .flatMap((it) => it.ports?.map((port) => ({ ...it, ...port })) ?? it)
+    .map((it) => {
+      // A floating address leads to the active machine, so a standby is tried at its own.
+      const isStandby = places.some((own) => own.isStandby && own.node === it.node && own.address === it.address);
+      return { ...it, isStandby, address: (isStandby && reports.get(it.node)?.addresses[0]) || it.address };
+    });
+  const isOld = (node: string): boolean => guardOf(facts.records, node) === 'running' && !reports.get(node)!.knowsTests;
   const listeners = await (await RealMachine.open()).listeners(new Set(ports.map(({ port }) => port)));
-  const mayBeCore = await mayRunCoreNode(session).catch(() => true);
   let started = 0;
-  const attempt = async ({ address, checks, node, port, protocol }: Instance): Promise<Outcome> => {
+  const attempt = async ({
+    address,
+    checks,
+    node,
+    port,
+    protocol,
+    isStandby,
+  }: (typeof ports)[number]): Promise<Outcome> => {
     if (port === 0) return { untested: 'it has no port' };
     if (serviceName.test(address)) return { untested: 'its address is the name of a service' };
     const [target] = isIP(address) === 0 ? await session.lookUpHost(address).catch(() => []) : [address];
@@ -51,10 +66,12 @@ export async function tryInstances(session: Session, facts: Facts, only?: Outcom
     if (only !== undefined && expected !== only) return { expected };
     if (protocol === 'udp') return { expected, untested: 'it uses UDP' };
     if (started++ >= trialsMax.inAll) return { expected, untested: `only ${trialsMax.inAll} ports are tried` };
-    const doubtsAnswer = mayBeCore && expected === 'refused';
-    const reach = await session.testPort(target, port, { doubtsAnswer, isStranger });
+    if (expected === 'refused' && [node, nodeOf(reviewed, asker)].some(isOld))
+      return { expected, untested: 'a guard of 0.5.0 would note a refused caller' };
+    const reach = await session.testPort(target, port, isStranger);
     if (reach === 'withheld') return { expected, untested: 'without koffi, a guard would note a refused caller' };
     if (reach === 'unknown') return { expected, untested: 'the probe has no result' };
+    if (reach === 'dead' && isStandby && !isStranger) return { expected, untested: 'it is a standby' };
     const isDown = checks.some(({ id, status }) => status === 'critical' && id !== unguardedCheck.id);
     if (reach === 'dead' && isDown) return { expected, untested: 'it fails a check, so its silence proves nothing' };
     return { expected, observed: reach === 'alive' ? 'admitted' : 'refused' };
@@ -63,12 +80,4 @@ export async function tryInstances(session: Session, facts: Facts, only?: Outcom
   const tasks = ports.map((it, at) => async () => void Object.assign(rows[at]!, await attempt(it)));
   await runBounded(tasks, trialsMax.atOnce);
   return rows.filter(({ expected }) => only === undefined || expected === only);
-}
-
-/** Rejects if the members cannot be listed, as through an agent. A host name may be that of this machine. */
-async function mayRunCoreNode({ call, client }: Session): Promise<boolean> {
-  const { members } = await client.memberList({ linearizable: false }, call());
-  const hosts = members.flatMap(({ clientUrls }) => clientUrls.map((url) => new URL(url).hostname));
-  const { addresses } = await askerFor([]);
-  return hosts.some((host) => isIP(host) === 0 || addresses.includes(host));
 }

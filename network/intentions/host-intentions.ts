@@ -368,10 +368,10 @@ export class HostIntentions {
     const [{ machine }, { intentions, saved }] = [this.#planned!, this.#knowledge];
     // A restored cluster uses its revisions a second time.
     const confirmed = this.#confirmed.filter((it) => it.revision <= (intentions.get(it.service)?.revision ?? 0));
-    const { callers, published: addresses } = machine;
+    const [{ callers, published: addresses }, knowsTests] = [machine, status === undefined || 'unclosed' in status];
     return {
       records: recordsOf(machine, saved.containers, this.#inKernel),
-      report: { guard: this.#guard.state, addresses, callers, confirmed, seen: this.#sightings.all },
+      report: { guard: state, knowsTests, addresses, callers, confirmed, seen: this.#sightings.all },
     };
   }
 }

@@ -27,7 +27,7 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
   const standing = machine.claims.filter((it) => it.goneMs === undefined || isHeld(it.address));
   const held = standing.filter((it) => it.service === service && holders.ofClaims.get(it) === service);
   const registered = held.filter(({ isAside }) => !isAside);
-  const everywhere = registered.filter((it) => !it.isInner && holders.ofPorts.get(it.port)?.service === service);
+  const everywhere = held.filter((it) => !it.isInner && holders.ofPorts.get(it.port)?.service === service);
   const placed = [...registered, ...atOtherAddresses(machine, everywhere)];
   const isEnforced = intention.mode === 'enforce';
   const isAdmittedAnywhere = memberTest(sourcesAt(unwritten));
@@ -102,7 +102,7 @@ function admissionOf(machine: MachineFacts, { callers = [], intention, service }
   return { users, admittedAt, sourcesAt, keptAt };
 }
 
-/** The registered ports at the addresses of the machine for which nobody has a claim. */
+/** These ports at the addresses of the machine for which nobody has a claim. */
 function atOtherAddresses(machine: MachineFacts, claims: readonly Claim[]): Claim[] {
   const taken = new Set(machine.claims.map(placeText));
   return claims

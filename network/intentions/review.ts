@@ -18,6 +18,7 @@ import {
   parseGuardReport,
   parsePlaceName,
   sightingKeptMs,
+  standbyValue,
 } from '../../registry/model/guard-records.ts';
 import type { Intention, StoredIntention } from '../../registry/model/intention.ts';
 import { guardCallersPrefix, guardPlacesPrefix, guardReportsPrefix } from '../../registry/model/key-kinds.ts';
@@ -29,7 +30,7 @@ interface Stored {
 
 export interface GuardRecords {
   readonly callers: readonly (CallerRecord & Stored & { readonly name: string })[];
-  readonly places: readonly (Place & Stored & { readonly service: string })[];
+  readonly places: readonly (Place & Stored & { readonly service: string; readonly isStandby?: boolean })[];
   /** By node. */
   readonly reports: ReadonlyMap<string, GuardReport>;
 }
@@ -62,7 +63,8 @@ export function guardRecordsOf(kvs: readonly KeyValue[]): GuardRecords {
     })),
     places: below(guardPlacesPrefix).flatMap(({ first: service, kv, second }) => {
       const place = parsePlaceName(second);
-      return place === undefined || place.node === noNode ? [] : { ...place, service, revision: kv.createRevision };
+      const facts = { service, revision: kv.createRevision, isStandby: String(kv.value) === standbyValue };
+      return place === undefined || place.node === noNode ? [] : { ...place, ...facts };
     }),
     reports: new Map(below(guardReportsPrefix).map(({ first, kv }) => [first, parseGuardReport(kv.value)])),
   };

@@ -2,7 +2,6 @@
 // empty connections against a client, so where it can, it does not complete the handshake
 // (quiet-socket.ts). A caller that repeats probes must ration those that are seen (probe-ration.ts).
 
-import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import { systemAddresses } from '../../common/host/system-lookup.ts';
 import { loadCLibrary } from '../../common/runtime/c-library.ts';
@@ -51,21 +50,12 @@ export async function probePort(host: string, port: number, source?: string): Pr
     : quietProbe(open, host, port, source);
 }
 
-/**
- * A probe that a guard judges like any caller, without noting it. An ordinary connection of a stranger would be noted,
- * so it is `withheld`. `doubtsAnswer`: a guard of 0.5.0 may pass the SYN of a core node, and reset what follows.
- */
-export async function testPort(address: string, port: number, wishes: Record<'doubtsAnswer' | 'isStranger', boolean>) {
+/** A probe that a guard judges like any caller, without noting it. An ordinary connection of a stranger is `withheld`. */
+export async function testPort(address: string, port: number, isStranger: boolean): Promise<Reach | 'withheld'> {
   testOpener ??= loadCLibrary().then((library) => library && quietSockets(library, testSegmentBytes));
   const open = await testOpener;
-  if (open === undefined) return wishes.isStranger ? 'withheld' : reachOf(await plainProbe(address, port));
-  const reach = reachOf(await quietProbe(open, address, port));
-  if (reach !== 'alive' || !wishes.doubtsAnswer) return reach;
-  const socket = connect({ host: address, port });
-  return once(socket, 'error', { signal: AbortSignal.timeout(reachTimeoutMs) })
-    .then(([{ code }]): Reach => (resets.has(code) ? 'dead' : 'unknown'))
-    .catch((): Reach => (socket.connecting ? 'unknown' : 'alive'))
-    .finally(() => socket.destroy());
+  if (open === undefined) return isStranger ? 'withheld' : reachOf(await plainProbe(address, port));
+  return reachOf(await quietProbe(open, address, port));
 }
 
 /** For a single probe, which needs no ration. */

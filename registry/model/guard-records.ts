@@ -88,6 +88,8 @@ export const guardStates = ['none', 'running', 'away', 'open'] as const;
 
 export interface GuardReport {
   readonly guard: (typeof guardStates)[number];
+  /** Its guard knows `testSegmentBytes`, unlike that of 0.5.0. */
+  readonly knowsTests?: boolean;
   /** The advertised address, and the other IPv4 addresses of its interface. */
   readonly addresses: readonly string[];
   readonly callers: readonly DeclaredCaller[];
@@ -139,9 +141,10 @@ export function parseCallerRecord(value: Buffer | string): CallerRecord {
 }
 
 export function parseGuardReport(value: Buffer | string | undefined): GuardReport {
-  const { addresses, callers, confirmed, guard, owns, seen } = parseFields(value);
+  const { addresses, callers, confirmed, guard, knowsTests, owns, seen } = parseFields(value);
   return {
     guard: guardStates.find((state) => state === guard) ?? 'none',
+    knowsTests: knowsTests === true,
     addresses: textsOf(addresses),
     callers: rowsOf(callers).map(({ containers, isWhole, name, users }) => ({
       name: textOf(name),

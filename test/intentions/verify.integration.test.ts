@@ -43,12 +43,10 @@ test('verify observes what the intention promises to each machine and user, and 
   const open = await world.attempt('intention verify db');
   t.regex(open.stdout, /^db +10.0.\d.2:5432 +refused +admitted +DIFFERS$/m);
   t.is(open.code, 1);
+  t.notRegex(server.output(), /accepted/);
 
-  await data.machine.shell(`nft 'table inet old { chain input { type filter hook input priority 0;
-    tcp dport 5432 tcp flags & (syn | rst) == 0 reject with tcp reset; }; }'`);
-  t.regex(
-    await world.run('intention verify db'),
-    /refused +refused +ok/,
-    'a guard of 0.5.0 answers a core node like this',
-  );
+  await data.machine.run([...data.guardCommand, 'close']);
+  await data.machine.shell('ip address add 10.0.8.8/32 dev eth0');
+  await Promise.all([data, app].map((host) => host.register('db', 5433, { ID: 'floating', Address: '10.0.8.8' })));
+  await world.shows('intention verify db', new RegExp(`^floating +${app.address}:5433 +refused +refused +ok$`, 'm'));
 });

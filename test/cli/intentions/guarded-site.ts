@@ -28,7 +28,13 @@ export async function guardedSite(t: Scope) {
   const [[core], [port]] = await Promise.all([foundCluster(t, 1), freePorts(1)]);
   const put = (key: string, value: object) => core.run('put', `/rollcall/${key}`, JSON.stringify(value));
   const report = (node: keyof typeof hosts, fields: Partial<GuardReport> = {}) =>
-    put(`guard/reports/${node}`, { guard: 'running', confirmed: confirmed(), ...hosts[node], ...fields });
+    put(`guard/reports/${node}`, {
+      guard: 'running',
+      knowsTests: true,
+      confirmed: confirmed(),
+      ...hosts[node],
+      ...fields,
+    });
   for (const [node, { addresses, callers }] of Object.entries(hosts)) {
     await put(`nodes/${node}`, { address: addresses[0] });
     await report(node as keyof typeof hosts);

@@ -27,6 +27,8 @@ type Blindness = 'restored' | 'olderPlan' | 'forgetfulProxy';
 interface Route extends Program {
   readonly to: GuardedHost;
   identities: readonly string[];
+  /** When they last changed. */
+  changedMs: number;
   /** When the program last had each identity that a host may still believe in. */
   readonly believed: Map<string, number>;
   /** The same without the identities that a container would have had before it started. */
@@ -68,6 +70,8 @@ export class IntentionInvariants {
   readonly #routes: readonly Route[];
   /** The intentions of each service since the last one that was confirmed. */
   readonly #versions = new Map<string, (StoredIntention | undefined)[]>();
+  /** When each intention last changed. */
+  readonly #writtenMs = new Map<string, number>();
   /** When the agent of each host last lacked a registration, or had one too many. */
   readonly #laggedMs = new Map<GuardedHost, number>();
   /**
@@ -78,7 +82,7 @@ export class IntentionInvariants {
 
   constructor(site: Site, hosts: readonly GuardedHost[], operator: IntentionOperator, programs: readonly Program[]) {
     [this.#site, this.#hosts, this.#operator] = [site, hosts, operator];
-    const atFirst = { identities: [], spreadMs: 0, calmMs: 0, exposed: undefined, upset: undefined };
+    const atFirst = { identities: [], changedMs: 0, spreadMs: 0, calmMs: 0, exposed: undefined, upset: undefined };
     this.#routes = hosts.flatMap((to) =>
       programs.map((program) => ({
         ...program,
@@ -173,6 +177,7 @@ export class IntentionInvariants {
             this.#lostMs.set(`${name} ${service}`, this.#site.timeline.nowMs);
         }
         versions.push(now);
+        this.#writtenMs.set(service, this.#site.timeline.nowMs);
         this.look();
         void this.#operator.awaitConfirmation(service);
       }
@@ -218,6 +223,7 @@ export class IntentionInvariants {
     }
     const before = route.identities;
     route.identities = identitiesOf(route);
+    if (route.identities.join() !== before.join()) route.changedMs = timeline.nowMs;
     for (const identity of before.concat(route.identities)) had.set(identity, timeline.nowMs);
     for (const identity of before.concat(identitiesIfRunning(route))) believed.set(identity, timeline.nowMs);
     for (const [identity, lastMs] of believed) if (lastMs < route.spreadMs) believed.delete(identity);
@@ -254,8 +260,17 @@ export class IntentionInvariants {
     if (route.isProxied && route.from!.gate === undefined && this.#versions.has(attempts.path.service))
       attempts.admittedMs = 0;
     if (isIn === undefined) return;
+    if (!isIn && isReporting && attempts.grounds.size > 0) this.#judgeOffer(route, attempts);
     if (attempts.grounds.size > 0) this.#judgeAllowed(route, attempts, isIn);
     else this.#judgeDenied(route, attempts.path, { isIn, isReporting });
+  }
+
+  /** The instance is offered, and refuses an allowed program. That is wrong if only the instance is new. */
+  #judgeOffer({ calmMs, changedMs, upset }: Route, { createdMs, path }: Attempts): void {
+    const others = [changedMs, upset?.atMs, this.#writtenMs.get(path.service), this.#lostMs.get(machineAt(path))];
+    const wasCalm = calmMs - (this.#site.timeline.nowMs - createdMs) > recoverMs;
+    const isOnlyNews = wasCalm && others.every((atMs = 0) => atMs < createdMs - admitMs);
+    demand(!isOnlyNews, () => `${rules.awaits}: ${pathText(path)}`);
   }
 
   #judgeAllowed(route: Route, attempts: Attempts, isIn: boolean): void {

@@ -6,6 +6,7 @@ import { HostMemory } from '../../../../network/intentions/host-memory.ts';
 import { type Gathered, Knowledge, type LocalFacts } from '../../../../network/intentions/knowledge.ts';
 import { KnownServices } from '../../../../network/intentions/known-services.ts';
 import type { KnownService } from '../../../../network/intentions/make-plan.ts';
+import { ReportedGuards } from '../../../../network/intentions/reported-guards.ts';
 import { Sightings } from '../../../../network/intentions/sightings.ts';
 import type { Inside, Mutation } from '../../../harness/mutation.ts';
 import { intentionRules as rules } from './rules.ts';
@@ -49,6 +50,18 @@ export const intentionMutations: readonly IntentionMutation[] = [
     faults: ['partition'],
     changes: ['intention', 'move'],
     ...withKnown(({ callers }) => ({ callers: callers?.map((it) => ({ ...it, isWhole: true })) })),
+  },
+  {
+    title: 'a new instance does not wait for its callers',
+    breaks: rules.awaits,
+    faults: [],
+    changes: ['move'],
+    target: ReportedGuards,
+    member: 'choose',
+    mutate: (original) =>
+      function (this: Inside, effects: object, ...rest: never[]) {
+        return original.call(this, { ...effects, awaited: [] } as never, ...rest);
+      },
   },
   {
     title: 'a filter from before a revocation counts again',

@@ -2,6 +2,7 @@
 
 export const intentionRules = {
   admits: 'an allowed caller gets in within the stated time',
+  awaits: 'a new instance is offered only when its callers can get in',
   keeps: 'an admitted caller is never refused',
   denies: 'a denied caller stays out after the confirmation',
   spares: 'only an enforced intention refuses, and only at its own ports',
