@@ -31,9 +31,10 @@ export function guardedContainers(
     // A container that is paused or stopping has no registration, but its port is still open.
     return isRunning ? aside : [...aside, offer(definition.address || '0.0.0.0', definition.port)];
   });
-  const bypass = bypassOf(container, hostAddress?.());
+  const cause = bypassOf(container, hostAddress?.());
+  const bypass = cause && `container ${name} ${cause}`;
   const gaps = services.flatMap(({ definition: { address: host, port, service } }): Gap[] =>
-    bypass ? [{ service: labelOfService(service), text: `container ${name} ${bypass}`, instance: { host, port } }] : [],
+    bypass ? [{ service: labelOfService(service), text: bypass, instance: { host, port } }] : [],
   );
   for (const [port, plain] of suffixed) {
     const [service, unless] = [labelOfService(plain), labelOfService(`${plain}-${port}`)];
@@ -41,8 +42,9 @@ export function guardedContainers(
     if (!services.some((it) => labelOfService(it.definition.service) === service)) gaps.push({ service, text, unless });
   }
   const names = [...variables].flatMap(([key, value]) => (/^SERVICE_(\d+_)?NAME$/i.test(key) && value) || []);
+  const callers = names.map(labelOfService);
   return [
-    { addresses, isRouted: internal, callers: addresses.length > 0 ? names.map(labelOfService) : [], offers, gaps },
-    { addresses: hidden, isRouted: false, callers: names.map(labelOfService), offers: [], gaps: [] },
+    { addresses, isRouted: internal, callers: addresses.length > 0 ? callers : [], offers, gaps, bypass },
+    { addresses: hidden, isRouted: false, callers, offers: [], gaps: [] },
   ].filter((it) => it.addresses.length + it.offers.length + it.gaps.length > 0);
 }

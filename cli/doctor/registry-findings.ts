@@ -66,6 +66,7 @@ export function agentFindings(nodes: readonly Node[]): Finding[] {
 /** Undefined for a problem. */
 function adviceForWarning(text: string): string | undefined {
   if (text.includes(': has no effect: ')) return 'remove it on that host';
+  if (text.startsWith('NAT leads')) return 'if it is a container, start that host with --docker';
   if (text.includes('install the package conntrack')) return 'install it on that host';
   if (!text.startsWith('--docker-internal:')) return undefined;
   return 'if other machines call these services, use a routed network and publish their ports; see docs/containers.md';

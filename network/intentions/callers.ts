@@ -44,6 +44,8 @@ export interface GuardedContainer {
   /** The ports that lead to its services, besides the registered ones. */
   readonly offers: readonly Offer[];
   readonly gaps?: readonly Gap[];
+  /** The text of a gap for any instance at its addresses, whoever has registered it. */
+  readonly bypass?: string | undefined;
 }
 
 /** Throws a UsageError. */

@@ -2,15 +2,19 @@
 
 import { grouped } from '../../common/runtime/grouped.ts';
 import { noNode, type Place } from '../../registry/model/guard-records.ts';
-import { distinct } from './callers.ts';
+import { distinct, type Gap, type GuardedContainer } from './callers.ts';
 import type { KnownPlace, KnownService, MachineFacts } from './make-plan.ts';
 import { tokenOf } from './plan.ts';
-import { type Holders, type Offer, offerText } from './port-claims.ts';
+import { type Claim, type Holders, type Offer, offerText } from './port-claims.ts';
 import { ownAddressTest } from './verdict.ts';
 
 const gapsMax = 10;
 
-export function gapsOf(machine: MachineFacts, { places, scope, service }: KnownService, { ofClaims }: Holders) {
+export function gapsOf(
+  machine: MachineFacts,
+  { places, scope, service }: KnownService,
+  { ofClaims, ofPorts }: Holders,
+) {
   const own = <T extends { readonly service: string }>(all: readonly T[]) => all.filter((it) => it.service === service);
   const [claims, ofContainers, isHeld] = [
     grouped(own(machine.claims), offerText),
@@ -27,7 +31,8 @@ export function gapsOf(machine: MachineFacts, { places, scope, service }: KnownS
     return [...holders.map((holder) => `port ${port} belongs to ${holder}`), ...bypasses.map(({ text }) => text)];
   };
   const offers = own(machine.offers).filter(({ host }) => host !== '');
-  const leads = machine.leads.filter(({ token }) => token === tokenOf(service));
+  const isOpen = (port: number): boolean => port !== 0 && ofPorts.get(port)?.service !== service;
+  const leads = machine.leads.filter(({ port, token }) => token === tokenOf(service) && isOpen(port));
   const ofLeads = leads.map(
     ({ port }) => `the firewall leads its port to port ${port}, which is open; register that too`,
   );
@@ -38,6 +43,14 @@ export function gapsOf(machine: MachineFacts, { places, scope, service }: KnownS
   const exposed = registered.filter((offer) => leads.length > 0 || !sound.includes(offer));
   const reported = { gaps: texts.slice(0, gapsMax), exposed: distinct(exposed.map((it) => `${it.host} ${it.port}`)) };
   return { reported, sound: sound.map(offerText) };
+}
+
+/** Also those of the instances that a file or the API has registered at the address of a container. */
+export function containerGaps(containers: readonly GuardedContainer[], claims: readonly Claim[]): Gap[] {
+  return containers.flatMap(({ addresses, bypass: text, gaps = [] }) => {
+    const inside = text ? claims.filter((it) => it.goneMs === undefined && addresses.includes(it.address)) : [];
+    return [...gaps, ...inside.map(({ host, port, service }) => ({ service, text: text!, instance: { host, port } }))];
+  });
 }
 
 /** Tests whether the machine or one of its containers has an address, or had it a moment ago. */

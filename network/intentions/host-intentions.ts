@@ -110,9 +110,11 @@ export class HostIntentions {
     this.#options = options;
     this.#memory = memory;
     const isReady = (): boolean => this.#isStarted && this.#local !== undefined;
+    // Only the plans of 0.5.0 lack this list.
+    const isOlder = last?.applied !== undefined && last.applied.sound === undefined;
     this.#knowledge = new Knowledge(
       { ...options, isReady, onChange: () => this.changed() },
-      { tolerated: last?.applied?.guarded ?? [], ...(last?.knowledge ?? noKnowledge) },
+      { ...(last?.knowledge ?? noKnowledge), ...(isOlder && { tolerated: last.applied.guarded }) },
     );
     this.#sightings = new Sightings(options);
     for (const sighting of last?.seen ?? []) this.#sightings.recall(sighting);

@@ -7,7 +7,7 @@ import type { Applied } from './host-memory.ts';
 import type { Gathered } from './knowledge.ts';
 import type { MachineFacts } from './make-plan.ts';
 import type { WantedRecord } from './own-records.ts';
-import { cannotClose } from './plan.ts';
+import { cannotClose, tokenOf } from './plan.ts';
 
 /** Places and filters follow from the plan that the kernel has, not from the one that it should have. */
 export function recordsOf(
@@ -67,6 +67,8 @@ export function problemsOf(
   if (refused.length > 0) problems.push(`its join token does not allow these callers: ${refused.join(', ')}`);
   for (const { gaps, service } of applied?.confirmed ?? []) {
     if (gaps.length > 0) problems.push(`cannot guard ${service}: ${gaps.join('; ')}`);
+    if (machine.leads.some(({ port, token }) => port === 0 && token === tokenOf(service)))
+      problems.push(`NAT leads a port of ${service} to a container or machine whose own address is not guarded`);
   }
   return problems;
 }

@@ -13,7 +13,7 @@ import {
   type GuardedContainer,
 } from './callers.ts';
 import type { Reads } from './footing.ts';
-import { isHeldElsewhere } from './gaps.ts';
+import { containerGaps, isHeldElsewhere } from './gaps.ts';
 import { type Circumstances, KnownServices } from './known-services.ts';
 import type { Listener } from './listeners.ts';
 import type { KnownPlace, KnownService, MachineFacts } from './make-plan.ts';
@@ -208,7 +208,7 @@ export class Knowledge {
       offers: all.filter(isPermitted),
       claims: claims.filter(isPermitted),
       reserved: [...ports.map((port) => ({ address: '', port })), ...survey.ownPlaces],
-      gaps: containers.flatMap(({ gaps = [] }) => gaps).filter(({ unless = '' }) => !this.#intentions.has(unless)),
+      gaps: containerGaps(containers, claims).filter(({ unless = '' }) => !this.#intentions.has(unless)),
       leads: guard?.leads ?? [],
       tolerated: this.saved.tolerated ?? [],
     };

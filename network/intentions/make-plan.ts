@@ -71,6 +71,8 @@ export interface Effects {
   readonly guarded: readonly string[];
   /** Those of them that an admitted machine does not filter yet. */
   readonly awaited?: readonly string[];
+  /** The `offerText` of each port that is still guarded after its deregistration. */
+  readonly lingering?: readonly string[];
   /** The `offerText` of each registered port without a gap. */
   readonly sound?: readonly string[];
   /** `intention` is a revision that nobody reads. It makes the host write its record again after each change. */
@@ -111,10 +113,15 @@ export function makePlan(machine: MachineFacts, services: readonly KnownService[
     callersCount: callers.length,
     ...(received.find((it) => it.service === service)?.reported ?? { gaps: [] }),
   }));
-  const all = (list: 'awaited' | 'guarded' | 'placeKeys' | 'sound' | 'standbyKeys'): string[] =>
+  const all = (list: 'awaited' | 'guarded' | 'lingering' | 'placeKeys' | 'sound' | 'standbyKeys'): string[] =>
     distinct(received.flatMap((it) => it[list]));
   const ofPlaces = { placeKeys: all('placeKeys'), standbyKeys: all('standbyKeys') };
-  const ofPorts = { guarded: all('guarded'), awaited: all('awaited'), sound: all('sound') };
+  const ofPorts = {
+    guarded: all('guarded'),
+    awaited: all('awaited'),
+    lingering: all('lingering'),
+    sound: all('sound'),
+  };
   return {
     plan: { doors, spared, tcpOnly, probers, trusted, stamped },
     effects: { ...ofPlaces, ...ofPorts, filters, wholeCallers, confirmed },

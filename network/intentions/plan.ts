@@ -75,7 +75,7 @@ export interface Knock {
   readonly ageMs: number;
 }
 
-/** A port of this machine that has no door, and to which NAT leads packets that have passed one. */
+/** A port of this machine that has no door, and to which NAT leads packets that have passed one. 0 stands for another address. */
 export interface Lead {
   /** That of the door's `detour`. */
   readonly token: number;

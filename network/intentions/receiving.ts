@@ -16,7 +16,8 @@ const unwritten = Number.POSITIVE_INFINITY;
 /** The lists are as in `Effects`. */
 export function receiving(machine: MachineFacts, known: KnownService, holders: Holders) {
   const { intention, places, service } = known;
-  const { admittedAt, keptAt, sourcesAt, users } = admissionOf(machine, known);
+  const here = admissionOf(machine, known, [...machine.published, '127.0.0.1']);
+  const { admittedAt, keptAt } = here;
   const own = new Map(
     places.flatMap((it) => (it.node === machine.node && !machine.isOut ? [[placeText(it), it.revision]] : [])),
   );
@@ -30,7 +31,7 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
   const everywhere = held.filter((it) => !it.isInner && holders.ofPorts.get(it.port)?.service === service);
   const placed = [...registered, ...atOtherAddresses(machine, everywhere)];
   const isEnforced = intention.mode === 'enforce';
-  const isAdmittedAnywhere = memberTest(sourcesAt(unwritten));
+  const isAdmittedAnywhere = memberTest(here.sourcesAt(unwritten));
   const detour = {
     token: tokenOf(service),
     machines: keptAt(unwritten).filter((address) => !isAdmittedAnywhere(address)),
@@ -38,20 +39,27 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
   };
   // The user who runs an instance has all that it serves anyway, and may check its health.
   const ownerOf = (claim: Claim): number | undefined => (claim.isInner ? undefined : ownerAt(machine.listeners, claim));
-  // At a standby, the place leads to the instance of another machine.
-  const ownerHere = (claim: Claim): number | undefined => (isHeld(claim.address) ? ownerOf(claim) : undefined);
-  const door = (kind: DoorKind, first: Claim, destinations: Partial<Pick<Door, 'places' | 'ports'>>): Door => ({
-    id: doorId(service, kind, isEnforced),
-    isEnforced,
-    isRemote: false,
-    places: placesOf(destinations.places ?? []),
-    ports: distinct(destinations.ports ?? []),
-    sources: sourcesAt(kind === 'address' ? revisionOf(first) : unwritten),
-    kept: known.isUnread ? everybody : kind === 'address' ? keptAt(revisionOf(first)) : [],
-    // Root passes every door in the kernel, and must not pass the proxy for that.
-    users: users && distinct([users, (destinations.ports ? ownerOf : ownerHere)(first) || []].flat()),
-    detour,
-  });
+  // At a standby, the place leads to another machine, where its own programs have no special right.
+  const isAway = (claim: Claim): boolean => !isHeld(claim.address);
+  const door = (
+    kind: DoorKind,
+    first: Claim,
+    { places = [], ports = [] }: Partial<Pick<Door, 'places' | 'ports'>>,
+  ): Door => {
+    const isElsewhere = places.length > 0 && isAway(first);
+    const { sourcesAt, users } = isElsewhere ? admissionOf(machine, known, machine.published) : here;
+    return {
+      ...{ id: doorId(service, kind, isEnforced), isEnforced, isRemote: false },
+      places: placesOf(places),
+      ports: distinct(ports),
+      sources: sourcesAt(kind === 'address' ? revisionOf(first) : unwritten),
+      kept: known.isUnread ? everybody : kind === 'address' ? keptAt(revisionOf(first)) : [],
+      // Root passes every door in the kernel, and must not pass the proxy for that.
+      users: users && distinct([users, (!isElsewhere && ownerOf(first)) || []].flat()),
+      detour,
+    };
+  };
+  const ownerHere = (claim: Claim): unknown => isAway(claim) || ownerOf(claim);
   const alike = (claims: readonly Claim[], keyOf: (claim: Claim) => unknown): Claim[][] => [
     ...grouped(claims, keyOf).values(),
   ];
@@ -76,17 +84,22 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
     service,
     doors,
     placeKeys: placed.map(keyOf),
-    standbyKeys: placed.filter(({ address }) => !isHeld(address)).map(keyOf),
+    standbyKeys: placed.filter(isAway).map(keyOf),
     guarded: guarded.map(offerText),
     awaited: guarded.filter(({ port }) => unfiltered.has(port)).map(offerText),
+    lingering: registered.filter((it) => it.goneMs !== undefined && own.has(placeText(it))).map(offerText),
     sound,
     reported,
   };
 }
 
-/** Who passes at the place that was created at a revision. */
-function admissionOf(machine: MachineFacts, { callers = [], intention, service }: KnownService) {
-  const { containers, users } = programsOf(machine, intention, [...machine.published, '127.0.0.1']);
+/** Who passes at the place that was created at a revision. All programs do if the intention lists one of `addresses`. */
+function admissionOf(
+  machine: MachineFacts,
+  { callers = [], intention, service }: KnownService,
+  addresses: readonly string[],
+) {
+  const { containers, users } = programsOf(machine, intention, addresses);
   const near = [...intention.networks, ...containers, ...(users === undefined ? machine.innerAddresses : [])];
   const isShared = memberTest(machine.shared);
   const others = callers
@@ -104,7 +117,7 @@ function admissionOf(machine: MachineFacts, { callers = [], intention, service }
 
 /** These ports at the addresses of the machine for which nobody has a claim. */
 function atOtherAddresses(machine: MachineFacts, claims: readonly Claim[]): Claim[] {
-  const taken = new Set(machine.claims.map(placeText));
+  const taken = new Set(machine.claims.filter((it) => claims.some(({ port }) => port === it.port)).map(placeText));
   return claims
     .flatMap((claim) => machine.outward.map((address) => ({ ...claim, address })))
     .filter((claim) => !taken.has(placeText(claim)) && !isReserved(machine, claim));

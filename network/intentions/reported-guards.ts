@@ -1,6 +1,7 @@
 // Owns which instances of a host report their guard, and lets a new one wait for its callers (rule 11 of DESIGN.md).
 // Ports are named by their `offerText`, and times are of the monotonic clock.
 
+import { distinct } from './callers.ts';
 import type { View } from './footing.ts';
 import type { Effects } from './make-plan.ts';
 
@@ -30,12 +31,13 @@ export class ReportedGuards {
     this.onChange();
   }
 
-  /** The ports that report their guard once the kernel has the plan. One that does so already waits for nobody. */
-  choose({ awaited = [], guarded }: Effects, view: View, nowMs: number): string[] {
+  /** The ports that report their guard once the kernel has the plan. One that does so already, or did before a restart, waits for nobody. */
+  choose({ awaited = [], guarded, lingering = [] }: Effects, view: View, nowMs: number): string[] {
     const fresh = awaited.filter((text) => !this.has(text));
     this.#waiting = new Map(fresh.map((text) => [text, this.#waiting.get(text) ?? nowMs + callersMsMax]));
     this.dueAtMs = Math.min(...[...this.#waiting.values()].filter((untilMs) => untilMs > nowMs));
     // Saved knowledge may have a place that the cluster has lost, and no command would wait for this host then.
-    return guarded.filter((text) => this.has(text) || (view === 'current' && (this.#waiting.get(text) ?? 0) <= nowMs));
+    const isReady = (text: string): boolean => view === 'current' && (this.#waiting.get(text) ?? 0) <= nowMs;
+    return distinct([...guarded.filter(isReady), ...[...guarded, ...lingering].filter((text) => this.has(text))]);
   }
 }

@@ -220,6 +220,11 @@ test('a redirect is closed like its port, also for connections that it has led i
   await apply(planOf({ ports: [80], sources: ['10.1.0.2'], detour }));
   t.deepEqual(await surprises(neighbor, [{ ...front, passes: true }]), []);
   t.deepEqual((await ask()).leads, [{ token: detour.token, port: 5432 }]);
+  await machine.shell(`nft 'add rule ip site in_prerouting tcp dport 81 dnat to 10.2.0.2:5432'`);
+  const wider = planOf({ ports: [80, 81], sources: ['10.1.0.2'], detour });
+  await apply(wider);
+  await surprises(neighbor, [{ ...db, port: 81, passes: false }]);
+  t.deepEqual((await ask(wider)).leads.map(({ port }) => port).sort(), [0, 5432]);
 });
 
 test('the mode log notes a check that resets its handshake, and neither mode notes a probe', async (t) => {

@@ -4,18 +4,9 @@
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { Task, type TaskEnvironment } from '../../../common/runtime/task.ts';
 import { tableWatch } from '../../nft/nft.ts';
-import {
-  digestOf,
-  emptyPlan,
-  filtersOf,
-  type GuardStatus,
-  type Knock,
-  type Lead,
-  type Plan,
-  sshPort,
-} from '../plan.ts';
+import { digestOf, emptyPlan, filtersOf, type GuardStatus, type Knock, type Plan, sshPort } from '../plan.ts';
 import { type GuardFiles, readSshPorts } from './guard-files.ts';
-import { ensureRuleset, readNotes } from './kernel-table.ts';
+import { ensureRuleset, type Leads, readKnocks, readLeads } from './kernel-table.ts';
 import { closeDenied } from './open-connections.ts';
 import { rulesetOf, table } from './ruleset.ts';
 
@@ -53,7 +44,8 @@ export class Guard {
   #status: Omit<GuardStatus, 'knocks'> = { digest: '', isOpen: false, sshPorts: [] };
   #limitation: string | undefined;
   #unclosed: readonly number[] = [];
-  #leads: readonly Lead[] = [];
+  /** Each sweep has them read again. */
+  #leads: Leads | undefined;
   #knocks: Knock[] = [];
   #knocksReadMs = Number.NEGATIVE_INFINITY;
   #sweptMs = Number.NEGATIVE_INFINITY;
@@ -83,9 +75,11 @@ export class Guard {
     // Before the change, which may remove the doors with their notes.
     const doors = this.#status.isOpen ? [] : (this.#plan?.doors ?? []);
     const withinMs = isFirst ? Number.POSITIVE_INFINITY : nowMs - this.#knocksReadMs + 1_000;
-    const { knocks: noted = [], leads = [] } =
-      doors.length > 0 ? await readNotes(doors, { withinMs, hadLeads: this.#leads.length > 0 }) : {};
-    [this.#knocksReadMs, this.#leads] = [nowMs, leads];
+    const noted = doors.length > 0 ? await readKnocks(doors, withinMs) : [];
+    // A host that confirms an intention asks twice in a row.
+    if (withinMs < 2_000 || this.#leads === undefined) this.#leads = await readLeads(doors, this.#leads);
+    this.#knocksReadMs = nowMs;
+    const leads = this.#leads.all;
     this.#offered = plan;
     if (plan !== undefined || this.#files.isOpen !== this.#status.isOpen) await this.#keeping.runNow();
     const knocks = [...noted, ...this.#knocks.splice(0)].slice(0, knocksMax);
@@ -140,7 +134,7 @@ export class Guard {
     const { clock, log } = this.#environment;
     const { closed, knocks, limitation, unclosed } = await closeDenied(plan);
     if (limitation !== undefined && limitation !== this.#limitation) log.warn(limitation);
-    [this.#limitation, this.#unclosed] = [limitation, unclosed];
+    [this.#limitation, this.#unclosed, this.#leads] = [limitation, unclosed, undefined];
     this.#knocks = [...knocks, ...this.#knocks].slice(0, knocksMax);
     if (closed > 0) log.warn('closed connections that an intention denies', { connections: closed });
     if (unclosed.length === 0) this.#sweptMs = clock.monotonicMs();

@@ -28,6 +28,8 @@ interface Element {
   readonly expires?: number;
 }
 
+export type Leads = Readonly<{ ports: string; all: readonly Lead[] }>;
+
 /** Resolves with false if the kernel has these rules already. If it rejects, the kernel keeps what it had. */
 export async function ensureRuleset(ruleset: Ruleset): Promise<boolean> {
   const listed = await listTable(table);
@@ -49,13 +51,10 @@ function isSame({ chains }: Ruleset, listed: ListedTable | undefined): boolean {
   return rules.includes(chains.get('plan_digest')![0]!) && rules.length === [...chains.values()].flat().length;
 }
 
-/** The refused senders at the doors whose ports have had one within `withinMs`, and the leads. */
-export async function readNotes(
-  doors: readonly Door[],
-  { hadLeads, withinMs }: { readonly hadLeads: boolean; readonly withinMs: number },
-): Promise<{ knocks: Knock[]; leads: Lead[] }> {
+/** The refused senders at the doors whose ports have had one within `withinMs`. */
+export async function readKnocks(doors: readonly Door[], withinMs: number): Promise<Knock[]> {
   const ageOf = ({ expires = 0 }: Element): number => Math.max(0, notedSeconds - expires - 1) * 1_000;
-  const [knocks, leads]: [Knock[], Lead[]] = [[], []];
+  const knocks: Knock[] = [];
   const ages = new Map((await elementsOf('knocked')).map((each) => [each.val, ageOf(each)]));
   const detours = doors.flatMap((door) => (door.detour?.machines.length ? { ...door, id: door.detour.id } : []));
   for (const [door, same] of grouped([...doors, ...detours], ({ id }) => id)) {
@@ -66,13 +65,27 @@ export async function readNotes(
       if (senders.length >= sendersMax) knocks.push({ door, ageMs });
     }
   }
-  // A lead knocks at a port without a door, so most machines read no further set.
-  for (const port of portsOf(doors.filter(({ isRemote }) => !isRemote))) ages.delete(port);
-  const mayHaveLeads = hadLeads || [...ages.values()].some((ageMs) => ageMs < withinMs);
-  for (const token of mayHaveLeads ? tokensOf(doors) : []) {
-    for (const { val } of await elementsOf(leadsOf(token))) if (ages.has(val)) leads.push({ token, port: Number(val) });
+  return knocks;
+}
+
+/** `ports` names those of all leads. While they stay the same, `last` is returned, which saves two calls for each service. */
+export async function readLeads(doors: readonly Door[], last?: Leads): Promise<Leads> {
+  const [tokens, all] = [tokensOf(doors), [] as Lead[]];
+  const ports =
+    tokens.length === 0
+      ? ''
+      : (await elementsOf('led'))
+          .map(({ val }) => val)
+          .sort()
+          .join();
+  if (ports === last?.ports) return last;
+  for (const token of ports === '' ? [] : tokens) {
+    const [near = [], far = []] = await Promise.all(leadsOf(token).map(elementsOf));
+    all.push(
+      ...[...near.map(({ val }) => Number(val)), ...(far.length > 0 ? [0] : [])].map((port) => ({ token, port })),
+    );
   }
-  return { knocks, leads };
+  return { ports, all };
 }
 
 /** The connections whose guarded port is that of their client, each as `SERVER SERVER_PORT CLIENT_PORT`. */

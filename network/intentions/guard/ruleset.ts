@@ -49,9 +49,9 @@ export function notesOf(id: number): readonly string[] {
   return ['ip', 'ip6', 'user'].map((kind) => `seen_${kind}_${id}`);
 }
 
-/** The set in which the kernel notes the ports to which NAT leads from the doors with this token. */
-export function leadsOf(token: number): string {
-  return `leads_${token}`;
+/** The sets in which the kernel notes where NAT leads from the doors with this token: to this machine, and beyond it. */
+export function leadsOf(token: number): readonly string[] {
+  return [`leads_${token}`, `exits_${token}`];
 }
 
 export function rulesetOf(plan: Plan): Ruleset {
@@ -114,7 +114,8 @@ class Rules implements Ruleset {
 }
 
 function addCommon(rules: Rules, plan: Plan): void {
-  rules.notes('knocked', 'inet_service', { size: 65_535 });
+  // These two say which other sets are worth reading.
+  for (const name of ['knocked', 'led']) rules.notes(name, 'inet_service', { size: 65_535 });
   const high = portsOf(plan.doors.filter(({ isRemote }) => !isRemote)).filter((port) => port >= ephemeralPortMin);
   for (const { ip, type } of families) {
     const [pair, answer] = [`${type} . inet_service . inet_service`, `${ip} saddr . tcp sport . tcp dport`];
@@ -152,12 +153,12 @@ function addHooks(rules: Rules, plan: Plan): void {
     detour ? `goto arrivals_${at}` : isRemote ? `goto machines_${at}` : 'accept',
   );
   for (const token of tokensOf(plan.doors)) {
-    rules.notes(leadsOf(token), 'inet_service');
-    rules.add(
-      'doorless',
-      `meta priority ${token} ${syn} fib daddr type local update @${leadsOf(token)} { th dport } ${knock}`,
-      `meta priority ${token} meta priority set none`,
-    );
+    for (const [at, set] of leadsOf(token).entries()) {
+      const notes = [set, 'led'].map((name) => `update @${name} { th dport }`).join(' ');
+      rules.notes(set, 'inet_service');
+      rules.add('doorless', `meta priority ${token} ${syn} fib daddr type ${at === 0 ? '' : '!= '}local ${notes}`);
+    }
+    rules.add('doorless', `meta priority ${token} meta priority set none`);
   }
   rules.add('doorless', 'accept');
 }

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { containerGaps } from '../../../network/intentions/gaps.ts';
 import { lostPlaces } from '../../../network/intentions/lost-places.ts';
 import { type KnownService, type MachineFacts, makePlan } from '../../../network/intentions/make-plan.ts';
 import { checkedPlan, type Sender, tokenOf } from '../../../network/intentions/plan.ts';
@@ -210,4 +211,21 @@ test('a gap is always reported, and withdraws its instance unless it was found l
   t.deepEqual(outcomeOf({ gaps }), [0, [`${own} 5432`], 1]);
   t.deepEqual(outcomeOf({ gaps, tolerated: [`db ${own} 5432`] }), [1, [`${own} 5432`], 1]);
   t.deepEqual(outcomeOf({ leads: [{ token: tokenOf('db'), port: 8080 }] }), [1, [`${own} 5432`], 1]);
+});
+
+test('an instance that a file has registered at the address of a macvlan container has its gap', (t) => {
+  const claims = [{ ...offer({ host: 'vault' }), address: ofDb, isInner: true }];
+  const container = { addresses: [ofDb], callers: [], offers: [], isRouted: false };
+  t.deepEqual(containerGaps([container], claims), []);
+  t.deepEqual(containerGaps([{ ...container, bypass: 'macvlan' }], claims), [
+    { service: 'db', text: 'macvlan', instance: { host: 'vault', port: 5432 } },
+  ]);
+});
+
+test('127.0.0.1 admits the programs of a standby only to its own instance', (t) => {
+  const floating = '10.0.0.100';
+  const intention = { mode: 'enforce', callers: ['billing'], networks: ['127.0.0.1'], revision: 5 };
+  const { admitted } = planned([offer({ host: floating })], { intention });
+  t.deepEqual(admitted(floating), [0, 1001, ofBilling]);
+  t.deepEqual(admitted(own), [0, 1001, 1002, ofBilling, ofNobody]);
 });

@@ -46,6 +46,14 @@ test('a new instance waits five seconds at most for its callers, and one that is
   t.deepEqual(choose([], 6_000, 'away'), ['old']);
 });
 
+test('an instance that restarts at its port waits for nobody, unless it had no guard before', (t) => {
+  const reported = new ReportedGuards();
+  reported.set(['restarts']);
+  reported.set(reported.choose({ guarded: [], lingering: ['exposed', 'restarts'] }, 'current', 0));
+  t.deepEqual(reported.all, ['restarts']);
+  t.deepEqual(reported.choose({ guarded: ['restarts'], awaited: ['restarts'] }, 'away', 1), ['restarts']);
+});
+
 test('a connection that cannot be closed holds back the confirmation of its own service only', (t) => {
   const at = (revision) => ['cache', 'db'].map((service) => ({ service, revision, callersRevision: 0, gaps: [] }));
   const [cache, db] = confirmationsOf({ confirmed: at(9) }, at(4), ['db']);
