@@ -109,7 +109,7 @@ export function keepsIntentions(step: Step, { engine, firewall, furtherWays = []
     const { guest } = site;
     await guest.outside.shell(`ip address add ${stranger}/24 dev lan; ip address add ${strangerIpv6}/64 dev lan nodad
       ip route add ${containerAddress} via ${guestAddress}`);
-    await guest.shell(`apt install -y ./rollcall.deb; useradd alice; useradd mallory; useradd db
+    await guest.shell(`apt install -y ./rollcall.deb nftables; useradd alice; useradd mallory; useradd db
       echo ROLLCALL_HOST_CALLERS=billing=alice >> /etc/rollcall/rollcall-host.env
       echo '{service: db, port: 5432}' > /etc/rollcall/services/db.yaml
       echo '{service: front, port: 80}' > /etc/rollcall/services/front.yaml
