@@ -49,7 +49,9 @@ export function receiving(machine: MachineFacts, known: KnownService, holders: H
     const isElsewhere = places.length > 0 && isAway(first);
     const { sourcesAt, users } = isElsewhere ? admissionOf(machine, known, machine.published) : here;
     return {
-      ...{ id: doorId(service, kind, isEnforced), isEnforced, isRemote: false },
+      id: doorId(service, kind, isEnforced),
+      isEnforced,
+      isRemote: false,
       places: placesOf(places),
       ports: distinct(ports),
       sources: sourcesAt(kind === 'address' ? revisionOf(first) : unwritten),

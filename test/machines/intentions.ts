@@ -191,7 +191,8 @@ export function keepsIntentions(step: Step, { engine, firewall, furtherWays = []
     await guest.shell(`${engine} kill vault`);
   });
 
-  step('the verdicts survive a reload of the firewall', async (t, site) => {
+  step('the verdicts survive a reload of the firewall, and a saved copy of the table loads', async (t, site) => {
+    await site.guest.shell('nft list table inet rollcall_guard > saved; unshare --net nft -f saved');
     await site.guest.shell(reload);
     t.deepEqual(await settled(site, enforced), enforced);
   });
