@@ -57,8 +57,11 @@ export async function readTracked(plan: Plan): Promise<TrackedConnections | unde
   const [verdicts, isOwn] = [new Verdicts(plan, addresses), ownAddressTest(addresses)];
   const { forwarded, translated }: TrackedConnections = { forwarded: [], translated: [] };
   for await (const line of lines) {
-    const [, dialedPort, reachedPort] = / ESTABLISHED .*? dport=(\d+).*? sport=(\d+)/.exec(line) ?? [];
-    if (!verdicts.hasPort(Number(dialedPort)) && !verdicts.hasPort(Number(reachedPort))) continue;
+    // The second port is the one that was dialed, and the third the one that was reached.
+    const ports = line.includes(' ESTABLISHED ')
+      ? Array.from(line.matchAll(/ [sd]port=(\d+)/g), ([, it]) => Number(it))
+      : [];
+    if (!ports.slice(1, 3).some((port) => verdicts.hasPort(port))) continue;
     const [client, server] = endsOf(line);
     if (client === undefined || server === undefined) continue;
     if (isOwn(client.place.address) || isOwn(server.place.address)) {
