@@ -12,7 +12,7 @@ import { Task } from '../../common/runtime/task.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { get, put, remove } from '../../common/wire/api/txn.ts';
-import { backlogKey, jitterKey, leaseCountKey, leasesPrefix, progressKey } from '../model/key-kinds.ts';
+import { backlogKey, jitterKey, keeperKey, leaseCountKey, leasesPrefix, progressKey } from '../model/key-kinds.ts';
 import { hasPrefix, registryRange } from '../model/key-layout.ts';
 import { formatLeaseCount, formatProgress, progressOf } from '../model/progress.ts';
 import { changesOf, expiries, type RegistryChange } from '../model/registry-change.ts';
@@ -204,9 +204,15 @@ export class ChangeStream {
     const hasCaughtUp = this.#isCatchingUp && revision >= this.#options.term.revision;
     // Readers wait for these.
     this.#isSaveDue ||= hasCaughtUp || changes.some(({ cause }) => cause === 'expired');
+    // If an operator has deleted the key of this term, the save is refused, which ends the term.
+    this.#isSaveDue ||= events.some(({ kv, type }) => type === m.EventEventType.DELETE && this.#isOwnKey(kv!));
     this.#isSaveDue ||= Math.max(revision - this.#saved, this.#unsavedEvents) >= unsavedMax;
     // A reader that has missed the deletion itself cannot tell it from an expiry.
     if (steps.length > 0 || changes.some(deletesLeasedInstance)) this.#saveSoon();
+  }
+
+  #isOwnKey({ key, modRevision }: m.KeyValue): boolean {
+    return modRevision > this.#options.term.revision && key.toString() === keeperKey(this.#options.prefix);
   }
 
   /** The revision up to which all duties are done. */

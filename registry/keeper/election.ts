@@ -78,7 +78,7 @@ export interface Term {
   /** The write that tells readers that all changes up to `revision` are decided. */
   readonly caughtUp: m.RequestOp;
   /**
-   * Carries out all writes, or none if another process has become the keeper. Resolves with their
+   * Carries out all writes, or none if the key of this term is gone, which ends the term. Resolves with their
    * responses, or with undefined.
    */
   write(operations: readonly m.RequestOp[]): Promise<readonly m.ResponseOp[] | undefined>;
@@ -290,7 +290,7 @@ export class Election {
       this.#office.status?.worked();
       this.#backoff.reset();
       const caughtUp = put(key, JSON.stringify(record), leaseId);
-      this.#term = new ElectedTerm(service, this.#createdAt(header?.revision ?? 0), caughtUp);
+      this.#term = new ElectedTerm(service, this.#createdAt(header?.revision ?? 0), caughtUp, () => this.stepDown());
       log.info(`this process is now ${title}`);
       onElected(this.#term);
     } catch (error) {
@@ -338,11 +338,13 @@ export class Election {
 class ElectedTerm implements Term {
   readonly #service: Service;
   readonly #isKeeper: m.Compare;
+  readonly #onRefused: () => void;
   readonly revision: number;
   readonly caughtUp: m.RequestOp;
   isOver = false;
 
-  constructor(service: Service, isKeeper: m.Compare, caughtUp: m.RequestOp) {
+  constructor(service: Service, isKeeper: m.Compare, caughtUp: m.RequestOp, onRefused: () => void) {
+    this.#onRefused = onRefused;
     this.caughtUp = caughtUp;
     this.#service = service;
     this.#isKeeper = isKeeper;
@@ -353,6 +355,7 @@ class ElectedTerm implements Term {
     if (this.isOver) return undefined;
     const request = m.TxnRequest.create({ compare: [this.#isKeeper], success: [...operations] });
     const { succeeded, responses } = await this.#service.txn(request, call());
+    if (!succeeded && !this.isOver) this.#onRefused();
     return succeeded ? responses : undefined;
   }
 }

@@ -231,3 +231,25 @@ test('a candidate whose watch shows a keeper reads nothing, and takes over soon 
   t.true(keeper.isKeeper);
   await clock.outcome(keeper.close());
 });
+
+for (const isSeen of [true, false]) {
+  test(`a keeper whose key is deleted gives way, ${isSeen ? 'each time' : 'also if its watch is silent'}`, async (t) => {
+    const { clock, etcd, candidate, seen } = cluster();
+    const keeper = candidate();
+    for (let round = 0; round < 3; round++) {
+      await clock.runFor(10_000);
+      etcd.grant(1n, 1_000);
+      etcd.put(web, '{}', 1n);
+      // The keeper saves its progress a moment after such a deletion.
+      if (!isSeen) etcd.delete(web);
+      await clock.runFor(100);
+      for (const stream of etcd.watchStreams) stream.silent = !isSeen;
+      etcd.delete(keeperKey());
+      await clock.runFor(10_000);
+      t.true(keeper.isKeeper && etcd.rows.has(keeperKey()));
+    }
+    const revision = etcd.put(`${web}2`, '{}');
+    await clock.runFor(1_000);
+    t.regex(seen.at(-1)!, new RegExp(`@${revision}$`));
+  });
+}
