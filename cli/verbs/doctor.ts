@@ -44,7 +44,7 @@ import { type Finding, problem, warning } from '../doctor/finding.ts';
 import { intentionFindings } from '../doctor/intention-findings.ts';
 import { limitFindings, memberLimitFindings } from '../doctor/limit-findings.ts';
 import { loadFindings } from '../doctor/load-findings.ts';
-import { nodeFindings, serviceFindings, vacancyFindings } from '../doctor/loss-findings.ts';
+import { absentHostFindings, nodeFindings, serviceFindings, vacancyFindings } from '../doctor/loss-findings.ts';
 import { namesakeFindings } from '../doctor/namesake-findings.ts';
 import { ownCertificates } from '../doctor/own-certificates.ts';
 import { refusalAdvice } from '../doctor/refusals.ts';
@@ -360,7 +360,8 @@ async function rotationCheck(session: Session, nodes: readonly Node[]): Promise<
   const records = new KnownRecords(await readRowsIfAllowed(session, joinPrefix));
   if (records.authority === undefined) return [];
   const registered = new Set(nodes.map(({ name }) => name));
-  return [rotationFinding(records.authority, rotationReport(records, await readMembers(session)), registered)];
+  const report = rotationReport(records, await readMembers(session));
+  return [rotationFinding(records.authority, report, registered), ...absentHostFindings(records.hosts, registered)];
 }
 
 async function keeperFindings(session: Session, isRefused: boolean): Promise<Finding[]> {
