@@ -1,8 +1,9 @@
 // The keeper's duty of removing the marks of drained processes that were deregistered: one that
 // starts again at the same place must be returned. A mark stays while it covers another instance, and
 // also if it was set after the deregistration, because it is for the next process then.
+// It also ends the lease of a drain with the last of its marks.
 
-import { isApiError } from '../../common/wire/api/errors.ts';
+import { isApiError, unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, isOlder, onlyIf, remove } from '../../common/wire/api/txn.ts';
@@ -12,6 +13,7 @@ import {
   type DrainMark,
   drainedKey,
   drainedPrefix,
+  drainedTtlSeconds,
   parseMark,
   processOf,
   processOfSlot,
@@ -44,6 +46,7 @@ export class ForgetDrains implements Duty {
       if (type === m.EventEventType.PUT) this.#note(marks, kv!);
       else marks.delete(kv!.key.toString());
     }
+    await this.#endLeases(events);
     const byProcess = new Map<string, DrainMark[]>();
     for (const mark of changes.length === 0 ? [] : marks.values()) {
       if (mark.process !== undefined) byProcess.set(mark.process, [...(byProcess.get(mark.process) ?? []), mark]);
@@ -62,6 +65,21 @@ export class ForgetDrains implements Duty {
     }
     for (const part of callsOf(over)) {
       await term.write(part.map(([key, revision]) => onlyIf([isOlder(key, revision)], remove(key))));
+    }
+  }
+
+  async #endLeases(events: readonly m.Event[]): Promise<void> {
+    const below = drainedPrefix(undefined, this.#prefix);
+    const left = events.flatMap(({ kv, prevKv }) =>
+      prevKv?.lease && prevKv.lease !== kv!.lease && prevKv.key.toString().startsWith(below) ? prevKv.lease : [],
+    );
+    for (const id of new Set(left)) {
+      await unless(['leaseNotFound', 'permissionDenied'], async () => {
+        const request = m.LeaseTimeToLiveRequest.create({ id, keys: true });
+        const { grantedTtl, keys } = await this.#service.leaseTimeToLive(request, keeperCall());
+        if (grantedTtl === drainedTtlSeconds && keys.length === 0)
+          await this.#service.leaseRevoke(m.LeaseRevokeRequest.create({ id }), keeperCall());
+      });
     }
   }
 
