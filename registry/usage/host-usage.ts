@@ -94,14 +94,14 @@ export class HostUsage {
   }
 
   /** Notes the time of what was asked for since the last call. */
-  sweep(nowMs: number): Counted {
+  sweep(nowMs: number, forgets = true): Counted {
     const idle = this.#programs.sweep(nowMs);
     const lost = idle.uses.filter((tally) => !this.#uses.addPast(tally.demand, tally));
     for (const tally of idle.listings) this.#scanners.addPast(tally.demand, tally);
     // A flood has filled it, so nearly all new names are random.
     const isLost = ({ demand, isOngoing }: Tally): boolean => isOngoing && this.#wasFound(demand);
     if (this.#missing.isFull) this.#missing.remove((tally) => tally.lastMs === 0 && !isLost(tally));
-    for (const table of [this.#uses, this.#missing, this.#scanners]) table.sweep(nowMs);
+    for (const table of [this.#uses, this.#missing, this.#scanners]) table.sweep(nowMs, forgets);
     this.#missing.remove(({ lastMs }) => nowMs - lastMs > missingAgeMaxMs);
     // A name that a program keeps asking for is not random, so it goes last.
     this.#missing.trim(missingMax * (1 - freeShare), (it) => !(it.isOngoing && it.isRepeated) && !isLost(it));

@@ -35,6 +35,8 @@ const otherNews = { burst: 8, perSecond: 1 / 120 } as const;
 const endedMs = inUseMs - idleMs - sweepMs;
 /** A shorter time without a report is a restart. */
 const gapMs = 3_600_000;
+/** A wall clock that has jumped is usually corrected within this time. */
+const distrustMs = 86_400_000;
 const timeoutMs = 5_000;
 const lastWriteMs = 1_000;
 const retry = { minMs: 4_000, maxMs: 60_000 } as const;
@@ -70,6 +72,8 @@ export class UsageReporter {
   #written: Written | undefined;
   #timer: Timer | undefined;
   #gathering: Timer | undefined;
+  /** The wall clock minus the monotonic one, and since when on the latter it has been about that. */
+  #offset: { readonly ms: number; readonly sinceMs: number };
 
   constructor(options: UsageReporterOptions) {
     const { clock, datacenter, prefix, reporter } = options;
@@ -79,6 +83,7 @@ export class UsageReporter {
     this.#budgets = { newUses: new TokenBucket(newUses, nowMs), otherNews: new TokenBucket(otherNews, nowMs) };
     this.#task = new Task(options, { name: 'report which services are used', retry, run: () => this.#write() });
     this.#sinceMs = clock.wallMs();
+    this.#offset = { ms: this.#sinceMs - nowMs, sinceMs: Number.NEGATIVE_INFINITY };
     this.usage = new HostUsage({ datacenter, onNews: () => this.#gather() });
   }
 
@@ -108,9 +113,15 @@ export class UsageReporter {
 
   #review(): void {
     const { clock, jitterMs, random } = this.#options;
-    const counted = this.usage.sweep(clock.wallMs());
+    const counted = this.#sweep(clock.wallMs());
     const spreadMs = jitterMs?.() ?? 0;
     if (this.#task.isIdle && this.#isDue(counted)) this.#task.want(spreadMs && spreadMs * random.next());
+  }
+
+  #sweep(wallMs: number): Counted {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (Math.abs(wallMs - nowMs - this.#offset.ms) > gapMs) this.#offset = { ms: wallMs - nowMs, sinceMs: nowMs };
+    return this.usage.sweep(wallMs, nowMs - this.#offset.sinceMs >= distrustMs);
   }
 
   #isDue(counted: Counted): boolean {
@@ -139,7 +150,7 @@ export class UsageReporter {
   async #replace(withinMs: number, isLast: boolean): Promise<boolean> {
     const { clock, datacenter, random, service } = this.#options;
     const writtenMs = clock.wallMs();
-    const counted = this.usage.sweep(writtenMs);
+    const counted = this.#sweep(writtenMs);
     const record = { datacenter, sinceMs: this.#sinceMs, writtenMs, ...(isLast ? stopped(counted) : counted) };
     const [key, modRevision] = [Buffer.from(this.#key), this.#modRevision];
     const request = m.TxnRequest.create({

@@ -60,12 +60,13 @@ export class UseTable {
     return true;
   }
 
-  sweep(nowMs: number): void {
+  /** `forgets`: the clock can be trusted with old uses. */
+  sweep(nowMs: number, forgets = true): void {
     for (const tally of this.#tallies.values()) {
       if (tally.isSeen) Object.assign(tally, { isSeen: false, isRepeated: tally.lastMs > 0, lastMs: nowMs });
       else if (nowMs - tally.lastMs >= idleMs) tally.isOngoing = false;
     }
-    this.remove(({ lastMs }) => nowMs - lastMs > usageAgeMaxMs);
+    if (forgets) this.remove(({ lastMs }) => nowMs - lastMs > usageAgeMaxMs);
   }
 
   /** Returns what it has removed. */
