@@ -129,10 +129,12 @@ async function serve(setup: Setup): Promise<RunningRole> {
     opened.agent.publisher.onRecords = (records) => setup.registry.setOwn(records);
     if (setup.acls) closers.add(setup.acls.rules.onReport((report) => opened.agent.publisher.setAcls(report)));
     let stopping: Promise<void> | undefined;
-    const stopServices = (handsOver: boolean): Promise<void> => (stopping ??= opened.stop({ handsOver }));
+    let api: ReturnType<typeof serveApi> | undefined;
+    const stopServices = (handsOver: boolean): Promise<void> =>
+      (stopping ??= Promise.all([opened.stop({ handsOver }), handsOver || api?.leave()]).then(() => {}));
     closers.add(() => stopServices(expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate));
     await setup.acls?.logins.start();
-    const api = serveApi({
+    api = serveApi({
       ...setup,
       agent: opened.agent,
       listeners,

@@ -5,11 +5,13 @@
 import { followKeys } from '../../common/client/follow-keys.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { WatchStream } from '../../common/client/watch-stream.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { isEndless, markSessionsOf } from '../../registry/kv/node-sessions.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { nodeSessionsPrefix } from '../../registry/model/kv-layout.ts';
 import { renewLeases } from '../../registry/publish/renew-leases.ts';
@@ -19,6 +21,7 @@ import type { SessionStore } from './session-store.ts';
 
 const renewPeriodMs = agentSessionTtlMs / 3;
 const renewTimeoutMs = 5000;
+const leaveTimeoutMs = 1000;
 /** A renewal that waited for the next period would leave a holder too little time to notice a later loss. */
 const renewRetryMs = 1000;
 /**
@@ -112,6 +115,15 @@ export class SessionKeeper {
       }
     }
     this.#healthy = healthy;
+  }
+
+  /** This host leaves. Never rejects. */
+  async leave(): Promise<void> {
+    const { log, node, service } = this.#options;
+    if (![...this.#sessions.values()].some(isEndless)) return;
+    await markSessionsOf({ service, call: () => outgoingCall({ timeoutMs: leaveTimeoutMs }) }, node).catch(
+      (error: unknown) => log.warn('sessions without a TTL or a check outlive this host', { error: messageOf(error) }),
+    );
   }
 
   /** Somebody has created a session through this agent, so it must have the permission by now. */

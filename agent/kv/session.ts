@@ -31,6 +31,8 @@ export interface SessionSettings {
   readonly endsWithNodeMs?: number;
   /** The boot of its node's machine in which it was created, if that node's agent has created it and keeps it alive. */
   readonly bootId?: string;
+  /** It has neither a TTL nor a check, and its host has left on purpose since it was created. */
+  readonly hasLeft?: true;
   /** The program that has created it, for the limit of sessions. Releases up to 0.4.0 do not record it. */
   readonly client?: Holder;
 }
@@ -53,7 +55,7 @@ const checksMax = 64;
 export const agentSessionTtlMs = 30_000;
 /** No session ends with its host sooner after that has fallen silent, so its holder has stopped. */
 export const hostSilenceMs = 18_000;
-/** Ten years, for sessions that only their clients end. */
+/** Ten years, for sessions that only their clients or the removal of their node end. */
 const endlessTtlMs = 10 * 365 * 86_400_000;
 
 /** `problem` names the field. */
