@@ -5,6 +5,7 @@ import type { HostAcls } from '../access/acl/host-acls.ts';
 import { audienceOf } from '../access/acl/operations-sight.ts';
 import type { FetchKeys } from '../access/login/fetch-keys.ts';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
+import { outgoingCall } from '../common/client/outgoing-call.ts';
 import type { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { BodyReader } from '../common/port/gateway/request-body.ts';
 import { BrowserPolicy } from '../common/port/routes/browser-policy.ts';
@@ -19,7 +20,8 @@ import type { Declaration } from '../common/runtime/route-declaration.ts';
 import { UnreadSockets } from '../common/wire/unread-output.ts';
 import { type ListedAddress, listAddresses } from '../network/virtual/listed-addresses.ts';
 import { readSetup } from '../network/virtual/network-tools.ts';
-import { sweepOnHost } from '../registry/kv/kept-sweep.ts';
+import { callTimeoutMs } from '../registry/kv/kv-reads.ts';
+import { Sweep } from '../registry/sweep/sweep.ts';
 import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { addAclRoutes } from './acl/acl-routes.ts';
 import { rulesConfirmation } from './acl/acl-store.ts';
@@ -77,6 +79,8 @@ export interface AgentApi {
   readonly routes: readonly Declaration[];
   /** Until then, requests wait. */
   serve(): void;
+  /** This host leaves, and its sessions end unless it is back soon. Never rejects. */
+  leave(): Promise<void>;
   /** Answers the requests in progress. `hasSuccessor`: the next agent gets the same port. */
   close(options: { readonly hasSuccessor: boolean }): Promise<void>;
 }
@@ -122,7 +126,12 @@ export function serveApi(parts: ApiParts): AgentApi {
   const onChanged = (name: string): Promise<void> => kv.remoteSessions.nodeChanged(name);
   const room = new CatalogRoom({ ...parts, registeredBytesMax: values.maxRegisteredBytes });
   const catalogParts = { node, service: client, clock, registry, ignored, onChanged, room };
-  const sweep = sweepOnHost(client, parts);
+  const sweep = new Sweep({
+    ...parts,
+    service: client,
+    call: () => outgoingCall({ timeoutMs: callTimeoutMs }),
+    role: 'kv',
+  });
   const streams: { close(): void }[] = [];
   const routes = agentRequestListener({
     access,
@@ -173,9 +182,10 @@ export function serveApi(parts: ApiParts): AgentApi {
         });
       }
     },
+    leave: () => kv.keeper.leave(),
     async close(options) {
       agent.polls.close(options);
-      void sweep.stop();
+      sweep.close();
       for (const stream of streams) stream.close();
       await Promise.all(listeners.map((listener) => listener.close()));
       // The next agent has a whole TTL to start before the sessions of this one end.

@@ -73,28 +73,29 @@ function pageWith(path: string, tables: ReadonlyMap<string, string>): GeneratedF
 
 /** Keys that hold an operator's data get a row each. Of Rollcall's own state, an operator needs only the writers. */
 function kindTables(): Map<string, string> {
-  const isState = ({ lifetime, restore }: KeyKind): boolean => lifetime !== 'data' && restore === 'never';
+  const isState = ({ restore, secrets }: KeyKind): boolean => restore === 'never' && secrets.length === 0;
   return new Map([
     ['kinds of keys', kindTable(keyKinds.filter((kind) => !isState(kind)))],
-    ['keys of state', writerTable(keyKinds.filter(isState))],
+    ['keys of state', groupTable('written by', keyKinds.filter(isState), ({ writers }) => writers.join(', '))],
+    ['ends of keys', groupTable('they end', keyKinds, ({ end }) => end.text)],
   ]);
 }
 
 function kindTable(kinds: readonly KeyKind[]): string {
   const rows = kinds.map((kind) => {
-    const { content, encoding, lifetime, rest, writers } = kind;
+    const { content, encoding, rest, writers } = kind;
     const secrets = kind.secrets.map((name) => `; \`${name}\` is secret`).join('');
-    return `| \`${kind.prefix}${rest}\` | ${encoding} | ${writers.join(', ')} | ${lifetime} | ${kind.restore} | ${content}${secrets} |\n`;
+    return `| \`${kind.prefix}${rest}\` | ${encoding} | ${writers.join(', ')} | ${kind.restore} | ${content}${secrets} |\n`;
   });
-  return `| key | value | written by | lifetime | restore | content |\n|---|---|---|---|---|---|\n${rows.sort().join('')}`;
+  return `| key | value | written by | restore | content |\n|---|---|---|---|---|\n${rows.sort().join('')}`;
 }
 
-function writerTable(kinds: readonly KeyKind[]): string {
-  const rows = [...grouped(kinds, ({ writers }) => writers.join(', '))].map(([who, own]) => {
+function groupTable(title: string, kinds: readonly KeyKind[], groupOf: (kind: KeyKind) => string): string {
+  const rows = [...grouped(kinds, groupOf)].map(([group, own]) => {
     const keys = own.map(({ prefix, rest }) => `\`${prefix}${rest}\``);
-    return `| ${who} | ${keys.sort().join(', ')} |\n`;
+    return `| ${group} | ${keys.sort().join(', ')} |\n`;
   });
-  return `| written by | keys |\n|---|---|\n${rows.sort().join('')}`;
+  return `| ${title} | keys |\n|---|---|\n${rows.sort().join('')}`;
 }
 
 function keyTable(keys: Readonly<Record<string, DefinitionKey>>): string {

@@ -4,16 +4,16 @@ import { JournalWriter } from './journal/journal-writer.ts';
 import type { Duty } from './keeper/duty.ts';
 import { FailedHosts } from './keeper/failed-hosts.ts';
 import { ForgetDrains } from './keeper/forget-drains.ts';
-import { ForgetUsage } from './keeper/forget-usage.ts';
 import { HoldInstances } from './keeper/hold-instances.ts';
 import { Keeper, type KeeperOptions } from './keeper/keeper.ts';
-import type { TermContext } from './keeper/keeper-calls.ts';
+import { keeperCall, type TermContext } from './keeper/keeper-calls.ts';
 import { ListAddresses } from './keeper/list-addresses.ts';
 import { ListLabels } from './keeper/list-labels.ts';
 import { ListNames } from './keeper/list-names.ts';
 import type { Probes } from './keeper/probe-queue.ts';
 import { ProbeRation } from './keeper/probe-ration.ts';
 import { type ProbePort, reachOf } from './keeper/tcp-reach.ts';
+import { Sweep } from './sweep/sweep.ts';
 import { ListVacancies, type VacancyListener } from './usage/list-vacancies.ts';
 import { TroubleEntries } from './usage/trouble-entries.ts';
 import { TroubleFeed } from './usage/trouble-feed.ts';
@@ -41,7 +41,7 @@ export function createKeeper(
     new ListNames(context),
     new ListLabels(context),
     new ListAddresses(context),
-    new ForgetUsage(context),
+    new Sweep({ ...context, call: keeperCall, role: 'keeper' }),
     ...reportingDuties(context, memberProbes, options.onVacant),
   ];
   return new Keeper({ ...options, duties, probes });

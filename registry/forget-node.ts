@@ -18,6 +18,7 @@ import type { Service } from '../common/wire/api/generated/service.ts';
 import { hasLease, hasValue, isAbsent, onlyIf, putWith, remove } from '../common/wire/api/txn.ts';
 import { goneForMs } from './journal/explanation.ts';
 import { batchesSince, parseBatch } from './journal/journal-batch.ts';
+import { endSessionsOf, markSessionsOf } from './kv/node-sessions.ts';
 import type { JournalEntry } from './model/journal-entry.ts';
 import { failedNodesPrefix, forgottenNodesPrefix, keyKinds, ownKeys } from './model/key-kinds.ts';
 import { nodeKey } from './model/key-layout.ts';
@@ -38,9 +39,11 @@ export async function forgetNode(service: Service, node: string, call: () => Cal
     const lease = (await grantDiscoveryLease(service, LeaseGrantRequest.create({ ttl: goneForMs / 1000 }), call())).id;
     await service.put(PutRequest.create({ key: Buffer.from(forgottenNodesPrefix() + node), lease }), call());
   });
+  // Without the right to Consul's KV, the sweep ends them.
+  await unless(['permissionDenied'], () => endSessionsOf({ service, call }, node));
   const kept: string[] = [];
   // The record of a joined host goes together with its user (join/end-access.ts).
-  for (const kind of keyKinds.filter(({ lifetime, writers }) => lifetime === 'node' && writers.includes('agent'))) {
+  for (const kind of keyKinds.filter(({ end, writers }) => end.withHost && writers.includes('agent'))) {
     const request = TxnRequest.create({ compare: [isAbsent(nodeKey(node))], success: [remove(ownKeys(kind, node))] });
     try {
       await service.txn(request, call());
@@ -70,7 +73,9 @@ export async function markAsLeft(service: Service, node: string, call: () => Cal
     return onlyIf([hasLease(key, lease), hasValue(key, value)], putWith({ key, value: marked, ignoreLease: true }));
   });
   const { responses } = await service.txn(TxnRequest.create({ success }), call());
-  return responses.some(({ responseTxn }) => responseTxn?.succeeded);
+  const isMarked = responses.some(({ responseTxn }) => responseTxn?.succeeded);
+  if (isMarked) await unless(['permissionDenied', 'noSpace'], () => markSessionsOf({ service, call }, node));
+  return isMarked;
 }
 
 /** Whether the journal knows this host, and nobody has removed it since. */

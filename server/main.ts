@@ -260,7 +260,7 @@ function running(
   const sweep = startSweep(node, environment);
   const freeing = returnFreeMemory(processMemory, environment);
   const stop = async (): Promise<void> => {
-    void sweep.stop();
+    sweep.close();
     void freeing.stop();
     await joined?.close();
     await node.handOver();

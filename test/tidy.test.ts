@@ -65,7 +65,7 @@ const order: Readonly<Record<string, string>> = {
   common: 'runtime host files config x509 tls metrics http wire snapshot client port consul|kubernetes',
   'common/wire': 'protobuf api http2 grpc',
   'common/port': 'listener routes operations gateway v2-api serve',
-  registry: 'model sites kv presence keeper journal catalog publish|resolve|follow usage queries overview',
+  registry: 'model sites kv presence sweep keeper journal catalog publish|resolve|follow usage queries overview',
   access: 'trust acl login etcd-roles identity join',
   network: 'nft virtual|intentions',
   agent:

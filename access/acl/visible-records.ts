@@ -107,6 +107,8 @@ export const recordRules: ReadonlyMap<string, Rule> = new Map([
   ...[
     kinds.notesPrefix(),
     kinds.agentsPrefix(),
+    kinds.calendarKey(),
+    kinds.wellKnownKey(),
     kinds.eventsPrefix,
     // A query may have a token.
     kinds.queriesPrefix(),

@@ -87,7 +87,9 @@ export function dependents(records: KnownRecords, id: string): string[] {
  * together with the leases. If it is gone for good, the ranges include what others have written about it.
  */
 export function leftBehind(node: string, services: readonly string[], cause: RemovalRecord['cause']): KeyRange[] {
-  const isWritten = ({ writers }: KeyKind): boolean => writers.includes('agent') || writers.includes('guard');
+  // What the host has used matters after its end.
+  const isWritten = ({ end, writers }: KeyKind): boolean =>
+    (end.by === 'lease' || end.withHost === true) && (writers.includes('agent') || writers.includes('guard'));
   const isDrain = ({ prefix }: KeyKind): boolean => prefix === allDrainedPrefix();
   const isGone = cause === 'forgotten' || cause === 'ephemeral';
   const kinds = keyKinds.filter(

@@ -6,7 +6,7 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { isApiError, unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { isAbsent } from '../../common/wire/api/txn.ts';
-import { clusterActor, noteKey } from '../../registry/model/change-note.ts';
+import { endSessionsOf } from '../../registry/kv/node-sessions.ts';
 import {
   claimsPrefix,
   departureKey,
@@ -122,12 +122,11 @@ export async function clearHost(
   if (cause !== 'renamed') await unless(['noSpace'], () => leavePlaces(store, node, guarded));
   if (!(await store.deleteAll(leftBehind(node, services, cause), [isAbsent(hostRecordKey(node))]))) return;
   await endLeases(service, node, call);
+  if (cause !== 'renamed') await endSessionsOf(store, node);
   if (role !== undefined)
     await unless(['roleNotFound'], () => service.roleDelete(m.AuthRoleDeleteRequest.create({ role: name }), call()));
   if (removed === undefined) return;
   const last = cause === 'forgotten' ? { ...removed, services: [], isClear: true, isFinal } : undefined;
   const writes = isFinal ? { [key]: last } : { [key]: { ...removed, services, isClear: true } };
   await store.commit(records, { writes });
-  if (isFinal)
-    await service.deleteRange(m.DeleteRangeRequest.create({ key: Buffer.from(noteKey(clusterActor)) }), call());
 }

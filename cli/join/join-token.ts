@@ -1,8 +1,6 @@
 // `join-token`: creates, lists and revokes the tokens with which machines join. The cluster gets
 // only the digest of a secret; the token itself is printed once.
 
-import type { KnownRecords } from '../../access/identity/known-records.ts';
-import { dependents } from '../../access/identity/removal.ts';
 import { revokeToken } from '../../access/join/end-access.ts';
 import { digestOf } from '../../access/trust/authority.ts';
 import * as records from '../../access/trust/join-records.ts';
@@ -14,12 +12,9 @@ import { syncNameProblem } from '../../registry/model/sync-records.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
 import { printService } from '../service-output.ts';
-import type { Session } from '../session.ts';
 import { defineVerb, durationFlag, flag, integerFlag, noOptions, textFlag } from '../verb.ts';
 import { joinStore, readJoinRecords, readMembers } from './cluster-records.ts';
 
-/** For so long, a machine with a dead token is told that it has expired or was revoked. */
-const deadKeptMs = 7 * 86_400_000;
 const tokensMax = 10_000;
 const patternsMax = 100;
 
@@ -69,7 +64,8 @@ export const joinTokenCreate = defineVerb({
     const endpoints = records.joinedEndpoints(await readMembers(session), (id) => known.coreOf(id) !== undefined);
     if (endpoints.length === 0)
       throw new ExitError(exitCodes.error, 'the first core node is still starting; try again');
-    await dropDeadTokens(session, known);
+    if (known.tokens.size >= tokensMax)
+      throw new ExitError(exitCodes.error, `the cluster has ${tokensMax} tokens; use one for several machines`);
     const [secret, nowMs] = [newSecret(session.random), session.clock.wallMs()];
     const use = { kind: core ? 'core' : 'host', sync, isReader: reader || undefined } as const;
     const record: records.TokenRecord = {
@@ -195,19 +191,4 @@ function patternsOf(services: readonly string[]): string[] {
   if (patterns.length > patternsMax)
     throw badArgs(`--services: more than ${patternsMax} names; use * to cover several`);
   return patterns;
-}
-
-/** The token of a sync or a link stays, or it could not be revoked any more. */
-async function dropDeadTokens(session: Session, known: KnownRecords): Promise<void> {
-  const sinceMs = session.clock.wallMs() - deadKeptMs;
-  const dead = [...known.tokens]
-    .filter(
-      ([id, { expiresMs, revokedMs }]) =>
-        (revokedMs ?? expiresMs ?? sinceMs) < sinceMs && dependents(known, id).length === 0,
-    )
-    .map(([id]) => ({ key: Buffer.from(records.tokenRecordKey(id)), rangeEnd: Buffer.alloc(0) }));
-  await orExit(joinStore(session).deleteAll(dead));
-  if (known.tokens.size - dead.length >= tokensMax) {
-    throw new ExitError(exitCodes.error, `the cluster has ${tokensMax} tokens; use one for several machines`);
-  }
 }

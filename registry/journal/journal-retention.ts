@@ -1,4 +1,4 @@
-// Decides what the journal forgets. Pure. Batches that are too old are deleted. If there are too
+// Decides what the journal forgets. Pure. The sweep deletes old batches. If there are too
 // many entries, one window of batches after the other is thinned: repeated changes of one subject
 // become one entry with a count. So instances that flap for hours do not push out the entry that
 // says who deregistered another one. Only if that is not enough, the oldest window is dropped.
@@ -6,8 +6,9 @@
 import { isReported, type JournalEntry, subjectOf } from '../model/journal-entry.ts';
 import { mergedEntry } from './pending-entries.ts';
 
+export { journalAgeMaxMs } from '../model/key-kinds.ts';
+
 export const journalEntriesMax = 20_000;
-export const journalAgeMaxMs = 7 * 86_400_000;
 /** A window is rewritten in one transaction, which etcd limits to 1.5 MiB: about 1 KiB an entry. */
 const windowEntriesMax = 1_500;
 /** The latest batches stay as they are: people look at them most, and one is being written. */

@@ -220,7 +220,7 @@ export class JournalWriter implements Duty {
       taken.rest = taken.rest.slice(batchEntriesMax);
       if (isLast) [this.#covered, this.#taken] = [taken.through, undefined];
     }
-    await this.#shorten(this.#batches.forgetOld(clock.wallMs()));
+    this.#batches.forgetOld(clock.wallMs());
     this.#lastMs = clock.monotonicMs();
     this.#nextMs = this.#lastMs + Math.min(pauseMaxMs, Math.max(pauseMinMs, count * pausePerEntryMs));
     return this.#dueInMs();

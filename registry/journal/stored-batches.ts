@@ -44,11 +44,10 @@ export class StoredBatches {
     this.#batches.push({ writtenMs, entries: batch.entries.length });
   }
 
-  /** Deletes what is too old, except the last batch, which says how far the journal reaches. */
-  async forgetOld(nowMs: number): Promise<void> {
+  /** Stops counting the batches that the sweep deletes. It leaves the last, which says how far the journal reaches. */
+  forgetOld(nowMs: number): void {
     const firstKept = this.#batches.findIndex(({ writtenMs }) => writtenMs >= nowMs - journalAgeMaxMs);
-    const old = this.#batches.slice(0, firstKept);
-    if (old.length > 0) await this.#drop(old);
+    this.#batches.splice(0, firstKept);
   }
 
   /** Forgets until `entries` more fit. Each step thins a later window, or drops one. */

@@ -11,8 +11,16 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import { put, type TxnParts } from '../../common/wire/api/txn.ts';
 import { areaOf, chargeOf, excessIn, keptLimits, nextValue, partsOf } from './kept-records.ts';
-import { bytesOf, historiesOf, isCopyOf, removalOf, requestLimits, type StoreAccess, sendAll } from './kept-store.ts';
-import { sweepArea } from './kept-sweep.ts';
+import {
+  bytesOf,
+  historiesBelow,
+  historiesOf,
+  isCopyOf,
+  removalOf,
+  requestLimits,
+  type StoreAccess,
+  sendAll,
+} from './kept-store.ts';
 
 /** The mean size of the copies between two sweeps. */
 const sweepEveryBytes = 1024 * 1024;
@@ -69,9 +77,14 @@ export async function commitKeeping(
     return { response: await commit(), isKept: false };
   }
   response ??= await commit();
-  // The client must learn of its change. The regular sweep repeats this, and reports a failure that lasts.
-  if (copies.mustSweep) await sweepArea(access, areaOf(ending[0]!.kv.key), noExpiry).catch(() => {});
+  // The client must learn of its change. A later writer makes up for a failure.
+  if (copies.mustSweep) await makeRoom(access, areaOf(ending[0]!.kv.key)).catch(() => {});
   return { response, isKept: copies.isWhole };
+}
+
+/** Deletes the values of an area that are purged, or beyond a limit of size. */
+async function makeRoom(access: StoreAccess, area: string): Promise<void> {
+  await sendAll(access, excessIn((await historiesBelow(access, area)).values(), noExpiry).map(removalOf));
 }
 
 function fitsOneRequest(operations: readonly RequestOp[]): boolean {

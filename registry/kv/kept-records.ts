@@ -5,12 +5,12 @@
 //     /rollcall-kv/versions/6462/1767225500000-purged
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { dataPrefix, entryVersionsPrefix, plainVersionsPrefix } from '../model/key-kinds.ts';
+import { dataPrefix, entryVersionsPrefix, keptAgeMaxMs, plainVersionsPrefix } from '../model/key-kinds.ts';
 
 const mebibyte = 1024 * 1024;
 
 export const keptLimits = {
-  ageMs: 30 * 86_400_000,
+  ageMs: keptAgeMaxMs,
   valuesOfKey: 100,
   bytesOfKey: 8 * mebibyte,
   /** For each of `keptAreas`. */

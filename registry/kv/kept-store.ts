@@ -1,5 +1,5 @@
 // Reads and purges the earlier values that are kept, for the dashboard, hosts and commands alike.
-// keep-values.ts writes them, and kept-sweep.ts removes them.
+// keep-values.ts writes them, and ../sweep removes them when they are old.
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Call } from '../../common/wire/api/call.ts';

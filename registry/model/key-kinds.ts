@@ -1,9 +1,10 @@
 // Every kind of key that Rollcall keeps in a cluster, declared once. The rights of users, the rules of
-// a restore, what `node forget` deletes and the table in docs/registry-keys.md follow from these
+// a restore, the end of each key and the tables in docs/registry-keys.md follow from these
 // declarations. Each returns the function for its prefix; other files of this directory have the values.
 
 import type { KeyRange } from '../../common/client/prefix-range.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { aged, dayMs, type End, hourMs, latest, lease, operator, orWithHost, ownedBy, replaced } from './key-ends.ts';
 
 export const defaultPrefix = '/rollcall/';
 /** Not below the registry, which every host may read. People keep passwords in Consul's KV. */
@@ -29,15 +30,9 @@ export interface KeyKind {
   readonly area: string;
   readonly encoding: 'JSON' | 'text' | 'bytes' | 'empty';
   readonly writers: readonly Writer[];
+  readonly end: End;
   /**
-   * - `lease`: it is under a lease, unless a client has written it without one.
-   * - `node`: it outlives the lease of its host, until `node forget`.
-   * - `state`: it describes the running cluster, and its writer replaces or deletes it.
-   * - `data`: it stays until somebody deletes it.
-   */
-  readonly lifetime: 'lease' | 'node' | 'state' | 'data';
-  /**
-   * What an online restore does with it. Default: `always` for data, and otherwise `never`.
+   * What an online restore does with it. Default: `never`.
    * - `named`: only if its prefix is named, because old records would let somebody in again.
    * - `registration`: it is restored, but never deleted.
    */
@@ -69,106 +64,149 @@ function declare(
   pattern: string,
   encoding: KeyKind['encoding'],
   writers: KeyKind['writers'],
-  lifetime: KeyKind['lifetime'],
-  {
-    content,
-    secrets = [],
-    restore = lifetime === 'data' ? 'always' : 'never',
-  }: Pick<KeyKind, 'content'> & Partial<KeyKind>,
+  end: End,
+  { content, secrets = [], restore = 'never' }: Pick<KeyKind, 'content'> & Partial<KeyKind>,
 ): (prefix?: string) => string {
   const path = /^[^A-Z]*/.exec(pattern)![0];
   const root = path.startsWith('/') ? '' : defaultPrefix;
   const area = root + path.slice(0, path.indexOf('/', 1) + 1);
   const at = (prefix: string = root): string => prefix + path;
   const rest = pattern.slice(path.length);
-  kinds.push({ prefix: at(), rest, area, encoding, writers, lifetime, restore, secrets, content });
+  kinds.push({ prefix: at(), rest, area, encoding, writers, end, restore, secrets, content });
   return at;
 }
 
-export const nodesPrefix = declare('nodes/NODE', 'JSON', ['agent'], 'lease', {
+/** For how long the cluster remembers what a host has used, or that a service has existed. It covers monthly jobs. */
+export const usageAgeMaxMs: number = 35 * dayMs;
+export const journalAgeMaxMs: number = 7 * dayMs;
+export const keptAgeMaxMs: number = 30 * dayMs;
+
+/** The process `NODE~ROLE` runs. */
+const running = { owners: ['nodes/NODE', 'answering/ROLE-on-NODE~'] };
+const withHost: End = { by: 'owner', text: 'when its host withdraws it, or is removed', withHost: true };
+const withService = ownedBy('what it lists; the keeper deletes it');
+const earlierValue = aged(keptAgeMaxMs, 'it was replaced');
+const sessionEnd: End = { ...lease, text: 'with its lease; one without a TTL also ends with its node' };
+
+export const nodesPrefix = declare('nodes/NODE', 'JSON', ['agent'], lease, {
   restore: 'registration',
   content: 'a host: its `address`, `meta`, checks, `problems`, and the `acls` that it enforces',
 });
-export const notesPrefix = declare('registry/notes/NODE', 'JSON', ['agent', 'sync', 'operator'], 'node', {
-  content: 'who made the change in the same revision, and why; commands use `cli-HOSTNAME` as their node',
-});
-export const agentsPrefix = declare('registry/agents/NODE', 'JSON', ['agent'], 'node', {
-  content: 'what the agent could not save on its disk',
-});
-export const leasesPrefix = declare('registry/leases/NODE~LEASE', 'JSON', ['agent', 'sync'], 'lease', {
+export const notesPrefix = declare(
+  'registry/notes/NODE',
+  'JSON',
+  ['agent', 'sync', 'operator'],
+  { ...ownedBy('the record of its node', { owners: ['nodes/NODE'] }), withHost: true },
+  {
+    content: 'who made the change in the same revision, and why; commands use `cli-HOSTNAME` as their node',
+  },
+);
+export const agentsPrefix = declare(
+  'registry/agents/NODE',
+  'JSON',
+  ['agent'],
+  orWithHost(aged(90 * dayMs, 'its host has gone', { owners: ['nodes/NODE'] })),
+  {
+    content: 'what the agent could not save on its disk',
+  },
+);
+export const leasesPrefix = declare('registry/leases/NODE~LEASE', 'JSON', ['agent', 'sync'], lease, {
   content: 'who holds a lease; `"isComplete":true` once an agent has registered everything under it',
 });
-export const keeperKey = declare('registry/keeper', 'JSON', ['keeper'], 'lease', {
+export const keeperKey = declare('registry/keeper', 'JSON', ['keeper'], lease, {
   content:
     '`name` and `since` of the keeper; `"isCatchingUp":true` until it has decided about all changes before its election; `"keepsIndexes":true` if it writes labels and addresses',
 });
-export const journalPrefix = declare('journal/TIME', 'JSON', ['keeper'], 'state', {
-  content: 'a batch of the [history](history.md)',
-});
-export const readersPrefix = declare('answering/ROLE-on-NODE~LEASE', 'JSON', ['agent', 'keeper'], 'lease', {
+export const journalPrefix = declare(
+  'journal/TIME',
+  'JSON',
+  ['keeper'],
+  aged(journalAgeMaxMs, 'it was written', { keepsLast: true }),
+  {
+    content: 'a batch of the [history](history.md)',
+  },
+);
+export const readersPrefix = declare('answering/ROLE-on-NODE~LEASE', 'JSON', ['agent', 'keeper'], lease, {
   content: 'which drains a DNS responder or proxy has seen, and what fails for it',
 });
-export const syncsPrefix = declare('registry/syncs/NODE/NAME', 'JSON', ['sync', 'operator'], 'state', {
+export const syncsPrefix = declare('registry/syncs/NODE/NAME', 'JSON', ['sync', 'operator'], ownedBy('its sync'), {
   content:
     '`leader` is the elected copy of a sync, and `status` has its source and problems; a bridge also has its `identity`, the `nodes/` that it has copied, the `drains/` that it has seen, and the steps of a move',
 })();
-export const dataPrefix = declare('/rollcall-kv/data/KEY', 'bytes', ['kv'], 'data', {
+export const dataPrefix = declare('/rollcall-kv/data/KEY', 'bytes', ['kv'], operator, {
+  restore: 'always',
   content: "an entry of [Consul's KV](kv.md)",
 })();
-export const sessionsPrefix = declare('/rollcall-kv/sessions/ID', 'JSON', ['kv'], 'lease', {
+export const sessionsPrefix = declare('/rollcall-kv/sessions/ID', 'JSON', ['kv'], sessionEnd, {
   content: 'a session',
 })();
-export const nodesOfSessionsPrefix = declare('/rollcall-kv/nodes/NODE/ID', 'JSON', ['kv'], 'lease', {
-  content: 'a session, for the agent of its node',
-})();
-export const locksPrefix = declare('/rollcall-kv/locks/ID/KEY', 'empty', ['kv'], 'lease', {
+export const nodesOfSessionsPrefix = declare(
+  '/rollcall-kv/nodes/NODE/ID',
+  'JSON',
+  ['kv'],
+  {
+    ...sessionEnd,
+    sweep: { owners: ['nodes/NODE', 'registry/failed-nodes/NODE', '/rollcall-join/hosts/NODE'], absentMs: 3 * dayMs },
+  },
+  {
+    content: 'a session, for the agent of its node',
+  },
+)();
+export const locksPrefix = declare('/rollcall-kv/locks/ID/KEY', 'empty', ['kv'], lease, {
   content: 'the session holds this key',
 })();
-export const delaysPrefix = declare('/rollcall-kv/delays/KEY', 'text', ['kv'], 'lease', {
+export const delaysPrefix = declare('/rollcall-kv/delays/KEY', 'text', ['kv'], lease, {
   content: 'nobody may lock this key yet',
 })();
-export const entryEditsPrefix = declare('/rollcall-kv/edits/HASH/ID', 'JSON', ['kv'], 'state', {
-  content: 'who changed an entry on the dashboard, in the same revision; the latest 1,000 are kept',
+export const entryEditsPrefix = declare('/rollcall-kv/edits/HASH/ID', 'JSON', ['kv'], latest(1_000), {
+  content: 'who changed an entry on the dashboard, in the same revision',
 })();
-export const plainEditsPrefix = declare('/rollcall-edits/HASH/ID', 'JSON', ['operator'], 'state', {
-  content: "who changed a key outside Consul's KV on the dashboard; the latest 1,000 are kept",
+export const plainEditsPrefix = declare('/rollcall-edits/HASH/ID', 'JSON', ['operator'], latest(1_000), {
+  content: "who changed a key outside Consul's KV on the dashboard",
 })();
-export const entryVersionsPrefix = declare('/rollcall-kv/versions/HEX/ID', 'bytes', ['kv'], 'state', {
+export const entryVersionsPrefix = declare('/rollcall-kv/versions/HEX/ID', 'bytes', ['kv'], earlierValue, {
   restore: 'registration',
   content: 'a part of an [earlier value](earlier-values.md) of an entry, or the mark of a purge',
 })();
-export const plainVersionsPrefix = declare('/rollcall-versions/HEX/ID', 'bytes', ['operator'], 'state', {
+export const plainVersionsPrefix = declare('/rollcall-versions/HEX/ID', 'bytes', ['operator'], earlierValue, {
   restore: 'registration',
   content: "a part of an earlier value of a key outside Consul's KV, or the mark of a purge",
 })();
-export const keptPrefixesKey = declare('/rollcall-kv/versions-for', 'JSON', ['operator'], 'data', {
+export const keptPrefixesKey = declare('/rollcall-kv/versions-for', 'JSON', ['operator'], operator, {
   restore: 'registration',
   content: "the `prefixes` for which changes through Consul's API keep the earlier value",
 })();
-export const sweptKey = declare('/rollcall-kv/versions-swept', 'text', ['kv', 'core'], 'state', {
-  content: 'when expired earlier values were last removed',
+export const sweptKey = declare('/rollcall-kv/versions-swept', 'text', ['kv', 'core'], replaced, {
+  content: 'when the keys of the KV were last swept',
 })();
-export const eventsPrefix = declare('events/ID', 'JSON', ['kv'], 'state', {
+export const eventsPrefix = declare('events/ID', 'JSON', ['kv'], latest(256), {
   content: 'one of the latest [events](kv.md#events)',
 })();
-export const aclPrefix = declare('acl/LIST/ID', 'JSON', ['acl', 'operator'], 'data', {
-  secrets: ['digest'],
-  restore: 'named',
-  content:
-    'a policy, role, token, auth method or binding rule of the [ACLs](acls.md); change them only with `rollcall acl` or `consul acl`',
-})();
-export const aclModeKey = declare('acl/mode', 'text', ['acl', 'operator'], 'data', {
+export const aclPrefix = declare(
+  'acl/LIST/ID',
+  'JSON',
+  ['acl', 'operator'],
+  { ...operator, text: 'when you delete it; a token that has expired goes with the next change' },
+  {
+    secrets: ['digest'],
+    restore: 'named',
+    content:
+      'a policy, role, token, auth method or binding rule of the [ACLs](acls.md); change them only with `rollcall acl` or `consul acl`',
+  },
+)();
+export const aclModeKey = declare('acl/mode', 'text', ['acl', 'operator'], operator, {
   restore: 'never',
   content: '`off`, `log-only` or `enforce`',
 })();
-export const aclVersionKey = declare('acl/version', 'text', ['acl', 'operator'], 'state', {
+export const aclVersionKey = declare('acl/version', 'text', ['acl', 'operator'], replaced, {
   content: 'every change of the ACLs puts it, and compares it; it repeats the mode, so that a loss of that is noticed',
 })();
-export const queriesPrefix = declare('routing/queries/ID', 'JSON', ['queries', 'operator'], 'data', {
+export const queriesPrefix = declare('routing/queries/ID', 'JSON', ['queries', 'operator'], operator, {
+  restore: 'always',
   secrets: ['Token'],
   content: 'a [prepared query](queries.md)',
 });
-export const servicesPrefix = declare('services/SERVICE/NODE~ID~MARK', 'JSON', ['agent', 'sync'], 'lease', {
+export const servicesPrefix = declare('services/SERVICE/NODE~ID~MARK', 'JSON', ['agent', 'sync'], lease, {
   restore: 'registration',
   content: 'an instance; other programs may choose any slot after the service',
 });
@@ -176,151 +214,217 @@ export const allDrainedPrefix = declare(
   'registry/drained/SERVICE/NODE~ID~MARK',
   'JSON',
   ['agent', 'sync', 'operator'],
-  'state',
+  { ...lease, text: 'with its instance, or with its lease after 30 days' },
   {
     content:
       'the mark of a drained instance, with its `process`; with more than 100 readers, `spreadMs` is the time over which they spread their confirmations',
   },
 );
-export const drainedNodesPrefix = declare('registry/drained-nodes/NODE', 'JSON', ['operator'], 'state', {
+export const drainedNodesPrefix = declare('registry/drained-nodes/NODE', 'JSON', ['operator'], operator, {
   content: 'the mark of a drained node, which stays until the drain is taken back',
 });
-export const denialsPrefix = declare('acl-use/denied/NODE~ROLE', 'JSON', ['agent', 'dns'], 'node', {
-  content: 'what the ACLs of one process have denied lately',
-})();
-export const lastUsesPrefix = declare('acl-use/tokens/ACCESSOR', 'text', ['agent', 'dns'], 'state', {
-  content: 'the day on which a token was last used, in UTC',
-})();
-export const callersPrefix = declare('usage/callers/NODE~ROLE', 'JSON', ['agent', 'keeper'], 'node', {
-  content: '[which services](usage.md) the clients of one process use',
-});
-export const trafficPrefix = declare('usage/traffic/NODE~ROLE', 'JSON', ['agent', 'keeper'], 'node', {
-  content: 'the latest traffic of a proxy, while somebody looks at it',
-});
-export const looksPrefix = declare('usage/looks/LEASE', 'JSON', ['agent', 'keeper', 'operator'], 'lease', {
+export const denialsPrefix = declare(
+  'acl-use/denied/NODE~ROLE',
+  'JSON',
+  ['agent', 'dns'],
+  orWithHost(aged(usageAgeMaxMs, 'its host has gone', running)),
+  {
+    content: 'what the ACLs of one process have denied lately',
+  },
+)();
+export const lastUsesPrefix = declare(
+  'acl-use/tokens/ACCESSOR',
+  'text',
+  ['agent', 'dns'],
+  ownedBy('its token', { owners: ['acl/tokens/ACCESSOR'] }),
+  {
+    content: 'the day on which a token was last used, in UTC',
+  },
+)();
+export const callersPrefix = declare(
+  'usage/callers/NODE~ROLE',
+  'JSON',
+  ['agent', 'keeper'],
+  aged(usageAgeMaxMs, 'its host has gone', { ...running, countMax: 10_000 }),
+  {
+    content: '[which services](usage.md) the clients of one process use',
+  },
+);
+export const trafficPrefix = declare(
+  'usage/traffic/NODE~ROLE',
+  'JSON',
+  ['agent', 'keeper'],
+  orWithHost(aged(hourMs, 'it was written')),
+  {
+    content: 'the latest traffic of a proxy, while somebody looks at it',
+  },
+);
+export const looksPrefix = declare('usage/looks/LEASE', 'JSON', ['agent', 'keeper', 'operator'], lease, {
   content: 'the service whose traffic somebody looks at',
 });
-export const vacantPrefix = declare('usage/vacant/LABEL', 'JSON', ['keeper'], 'state', {
-  content:
-    'the service has [lost all its instances](usage.md#services-without-instances); with `alarmMs`, it has callers',
+export const vacantPrefix = declare(
+  'usage/vacant/LABEL',
+  'JSON',
+  ['keeper'],
+  aged(usageAgeMaxMs, 'the loss, unless its alarm is on'),
+  {
+    content:
+      'the service has [lost all its instances](usage.md#services-without-instances); with `alarmMs`, it has callers',
+  },
+);
+export const retiredPrefix = declare(
+  'usage/retired/LABEL',
+  'JSON',
+  ['keeper', 'operator'],
+  aged(usageAgeMaxMs, 'it was written, once the service is forgotten', {
+    owners: ['usage/vacant/LABEL', 'registry/labels/LABEL'],
+  }),
+  {
+    content: 'the service is retired, until a new instance registers',
+  },
+);
+export const calendarKey = declare('usage/calendar', 'JSON', ['keeper', 'core'], replaced, {
+  content: 'which revision the store had at which time, from which the age of each key follows',
 });
-export const retiredPrefix = declare('usage/retired/LABEL', 'JSON', ['keeper', 'operator'], 'state', {
-  content: 'the service is retired, until a new instance registers',
+export const wellKnownKey = declare('usage/well-known', 'JSON', ['keeper'], replaced, {
+  content: 'in a large fleet, the instances whose [errors](usage.md) enough hosts have reported',
 });
-export const membersKey = declare('registry/members', 'text', ['keeper'], 'lease', {
+export const membersKey = declare('registry/members', 'text', ['keeper'], lease, {
   content: 'the member list as the keeper last read it; hosts read the list when this changes',
 });
-export const progressKey = declare('registry/progress', 'text', ['keeper'], 'state', {
+export const progressKey = declare('registry/progress', 'text', ['keeper'], replaced, {
   content: 'the revision up to which the keeper has decided about [holds](holds.md)',
 });
-export const leaseCountKey = declare('registry/progress-leases', 'text', ['keeper'], 'state', {
+export const leaseCountKey = declare('registry/progress-leases', 'text', ['keeper'], replaced, {
   content: 'that revision, and how many records of leases there were at it',
 });
-export const backlogKey = declare('registry/backlog', 'text', ['keeper'], 'state', {
+export const backlogKey = declare('registry/backlog', 'text', ['keeper'], replaced, {
   content: 'the revision up to which its other duties are done, while they lag',
 });
-export const allHeldPrefix = declare('registry/held/SERVICE/SLOT', 'JSON', ['keeper'], 'lease', {
+export const allHeldPrefix = declare('registry/held/SERVICE/SLOT', 'JSON', ['keeper'], lease, {
   content: 'a held instance, with the revision of its expiry and its agent',
 });
-export const allFailedPrefix = declare('registry/failed/SERVICE/SLOT', 'JSON', ['keeper'], 'lease', {
+export const allFailedPrefix = declare('registry/failed/SERVICE/SLOT', 'JSON', ['keeper'], lease, {
   content: 'the last value of an instance of a [failed host](holds.md#failed-hosts)',
 });
-export const failedNodesPrefix = declare('registry/failed-nodes/NODE', 'JSON', ['keeper'], 'lease', {
+export const failedNodesPrefix = declare('registry/failed-nodes/NODE', 'JSON', ['keeper'], lease, {
   content: 'the last value of a failed host, under the same lease as its instances',
 });
-export const forgottenNodesPrefix = declare('registry/forgotten-nodes/NODE', 'empty', ['operator'], 'lease', {
+export const forgottenNodesPrefix = declare('registry/forgotten-nodes/NODE', 'empty', ['operator'], lease, {
   content: 'for a day after `node forget`, so that commands leave out what the history has about this node',
 });
-export const namesPrefix = declare('registry/names/SERVICE', 'empty', ['keeper'], 'state', {
+export const namesPrefix = declare('registry/names/SERVICE', 'empty', ['keeper'], withService, {
   content: 'the service has an instance or a hold, or is undecided; the bare prefix marks the list as whole',
 });
-export const labelsPrefix = declare('registry/labels/LABEL', 'JSON', ['keeper'], 'state', {
+export const labelsPrefix = declare('registry/labels/LABEL', 'JSON', ['keeper'], withService, {
   content:
     'the `names` of the services with this DNS label, and the revision up to which the keeper has `decided` about their deleted instances',
 });
-export const labelHashesPrefix = declare('registry/label-hashes/NN', 'text', ['keeper'], 'state', {
+export const labelHashesPrefix = declare('registry/label-hashes/NN', 'text', ['keeper'], replaced, {
   content: 'four characters for each label',
 });
-export const addressesPrefix = declare('registry/addresses/HEX/KEY', 'empty', ['keeper'], 'state', {
+export const addressesPrefix = declare('registry/addresses/HEX/KEY', 'empty', ['keeper'], withService, {
   content: 'the record at `KEY` has this address; instances at the address of their node have no such key',
 });
-export const indexedPrefix = declare('registry/indexed/INDEX', 'empty', ['keeper'], 'state', {
+export const indexedPrefix = declare('registry/indexed/INDEX', 'empty', ['keeper'], replaced, {
   content: 'a keeper has written all `labels`, or all `addresses`',
 });
-export const jitterKey = declare('registry/jitter', 'text', ['keeper'], 'state', {
+export const jitterKey = declare('registry/jitter', 'text', ['keeper'], replaced, {
   content: 'in a large fleet, the milliseconds over which hosts spread their [reports](usage.md)',
 });
-export const formatKey = declare('registry/format', 'text', ['keeper'], 'state', {
+export const formatKey = declare('registry/format', 'text', ['keeper'], replaced, {
   content: 'the [format of the keys](upgrading.md), if it is not 1',
 });
-export const datacentersPrefix = declare('routing/datacenters/NAME', 'JSON', ['operator'], 'data', {
+export const datacentersPrefix = declare('routing/datacenters/NAME', 'JSON', ['operator'], operator, {
+  restore: 'always',
   secrets: ['link'],
   content: 'another [datacenter](datacenters.md)',
 });
-export const policiesPrefix = declare('routing/policies/SERVICE', 'JSON', ['operator'], 'data', {
+export const policiesPrefix = declare('routing/policies/SERVICE', 'JSON', ['operator'], operator, {
+  restore: 'always',
   content: 'where the clients of a service are sent',
 });
-export const rulesPrefix = declare('routing/rules/SERVICE', 'JSON', ['operator'], 'data', {
+export const rulesPrefix = declare('routing/rules/SERVICE', 'JSON', ['operator'], operator, {
+  restore: 'always',
   content: 'the [traffic rules](traffic-rules.md) of a service, with its split',
 });
-export const intentionsPrefix = declare('routing/intentions/SERVICE', 'JSON', ['operator'], 'data', {
+export const intentionsPrefix = declare('routing/intentions/SERVICE', 'JSON', ['operator'], operator, {
   restore: 'named',
   content:
     'the [intention](intentions.md) of a service: its `mode`, the `callers` and `networks` that it allows, and `createdMs`',
 });
-export const guardCallersPrefix = declare('guard/callers/SERVICE/NODE', 'JSON', ['guard'], 'node', {
+export const guardCallersPrefix = declare('guard/callers/SERVICE/NODE', 'JSON', ['guard'], withHost, {
   content: 'the `addresses` of a host that declares a caller of this name',
 })();
-export const guardPlacesPrefix = declare('guard/places/SERVICE/NODE~ADDRESS~PORT', 'empty', ['guard'], 'node', {
+export const guardPlacesPrefix = declare('guard/places/SERVICE/NODE~ADDRESS~PORT', 'empty', ['guard'], withHost, {
   content:
     'the host guards this port for the service; without `NODE`, the host is removed, and callers still filter it',
 })();
-export const guardReportsPrefix = declare('guard/reports/NODE', 'JSON', ['guard'], 'node', {
+export const guardReportsPrefix = declare('guard/reports/NODE', 'JSON', ['guard'], withHost, {
   content: 'the intentions that a host has `confirmed`, and the refused callers that it has `seen`',
 })();
-export const authorityKey = declare('/rollcall-join/authority', 'JSON', ['core'], 'state', {
+export const authorityKey = declare('/rollcall-join/authority', 'JSON', ['core'], replaced, {
   content: 'the CAs of the cluster, which joined hosts may read',
 })();
-export const rotationKey = declare('/rollcall-join/rotate', 'empty', ['operator'], 'state', {
+export const rotationKey = declare('/rollcall-join/rotate', 'empty', ['operator'], replaced, {
   content: 'asks the leader to replace the CA',
 })();
-export const tokensPrefix = declare('/rollcall-join/tokens/ID', 'JSON', ['core', 'operator'], 'data', {
-  secrets: ['digest'],
-  restore: 'never',
-  content: 'a join token, with the digest of its secret',
-})();
-export const hostsPrefix = declare('/rollcall-join/hosts/NODE', 'JSON', ['core'], 'node', {
-  restore: 'named',
-  content: 'the key and the rights of a joined host',
-})();
-export const claimsPrefix = declare('/rollcall-join/claims/NAME', 'JSON', ['core'], 'state', {
+export const tokensPrefix = declare(
+  '/rollcall-join/tokens/ID',
+  'JSON',
+  ['core', 'operator'],
+  aged(7 * dayMs, 'it has ceased to be valid; that of a sync or a link only after its revocation'),
+  {
+    secrets: ['digest'],
+    restore: 'never',
+    content: 'a join token, with the digest of its secret',
+  },
+)();
+export const hostsPrefix = declare(
+  '/rollcall-join/hosts/NODE',
+  'JSON',
+  ['core'],
+  { ...operator, text: 'by `node forget`, or when an ephemeral host has gone' },
+  {
+    restore: 'named',
+    content: 'the key and the rights of a joined host',
+  },
+)();
+export const claimsPrefix = declare('/rollcall-join/claims/NAME', 'JSON', ['core'], ownedBy('its machine'), {
   content:
     'the joined host that has this DNS label, if its name differs from that; with `~`, the one that has this key',
 })();
-export const removalsPrefix = declare('/rollcall-join/removals/NODE', 'JSON', ['core', 'operator'], 'state', {
-  content: 'a host that has lost this name, until its keys are deleted; after `node forget`, for a day',
-})();
-export const expulsionKey = declare('/rollcall-join/expulsion', 'JSON', ['operator'], 'state', {
+export const removalsPrefix = declare(
+  '/rollcall-join/removals/NODE',
+  'JSON',
+  ['core', 'operator'],
+  ownedBy('the removal that it records, after a day at most'),
+  {
+    content: 'a host that has lost this name, until its keys are deleted; after `node forget`, for a day',
+  },
+)();
+export const expulsionKey = declare('/rollcall-join/expulsion', 'JSON', ['operator'], replaced, {
   content: 'is put when an operator ends the access of a machine, so that links replace their keys',
 })();
-export const departureKey = declare('/rollcall-join/departure', 'JSON', ['core'], 'state', {
+export const departureKey = declare('/rollcall-join/departure', 'JSON', ['core'], replaced, {
   content: 'the cluster has removed a host by itself, and links have yet to replace their keys',
 })();
-export const handMadeKey = declare('/rollcall-join/hand-made', 'JSON', ['core'], 'state', {
+export const handMadeKey = declare('/rollcall-join/hand-made', 'JSON', ['core'], replaced, {
   content: 'the `certificates` in use that nothing renews, so that `cert rotate` can name them',
 })();
-export const passwordsKey = declare('/rollcall-join/passwords', 'JSON', ['core', 'operator'], 'state', {
+export const passwordsKey = declare('/rollcall-join/passwords', 'JSON', ['core', 'operator'], replaced, {
   content: 'exists if clients with a password need no certificate',
 })();
-export const signInsPrefix = declare('/rollcall-join/sign-ins/DIGEST', 'JSON', ['core', 'operator'], 'lease', {
+export const signInsPrefix = declare('/rollcall-join/sign-ins/DIGEST', 'JSON', ['core', 'operator'], lease, {
   secrets: ['user'],
   content: 'a link to the [dashboard](dashboard.md#signing-in), or a session there, by the digest of its secret',
 })();
-export const linksPrefix = declare('/rollcall-join/links/NAME', 'JSON', ['operator'], 'data', {
+export const linksPrefix = declare('/rollcall-join/links/NAME', 'JSON', ['operator'], operator, {
+  restore: 'always',
   secrets: ['secret'],
   content: 'the secret with which core nodes renew the link to another datacenter',
 })();
-export const coresPrefix = declare('/rollcall-join/cores/NAME', 'JSON', ['core'], 'state', {
+export const coresPrefix = declare('/rollcall-join/cores/NAME', 'JSON', ['core'], ownedBy('its machine'), {
   content: 'the key of a joined core node',
 })();
 

@@ -3,13 +3,13 @@
 
 import { countOf, type Fields, fieldsOf, listOf, parseFields, textOf } from './stored-json.ts';
 
+export { usageAgeMaxMs } from './key-kinds.ts';
+
 const hourMs = 3_600_000;
 /** A running process writes its record again within this time, even if nothing has changed. */
 export const usageRenewalMs = 6 * hourMs;
 /** A host reports within this time that a use has ended. */
 export const inUseMs = 20 * 60_000;
-/** Older uses are forgotten, and so are the records of hosts that have gone. It covers monthly jobs. */
-export const usageAgeMaxMs = 35 * 24 * hourMs;
 export const usesMax = 2_000;
 export const missingMax = 64;
 export const scannersMax = 16;

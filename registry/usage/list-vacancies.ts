@@ -4,14 +4,13 @@
 import { type FollowedKeys, followKeys } from '../../common/client/follow-keys.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { Task } from '../../common/runtime/task.ts';
-import { EventEventType } from '../../common/wire/api/generated/messages.ts';
-import { isUnchanged, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
+import { EventEventType, type RequestOp } from '../../common/wire/api/generated/messages.ts';
+import { eitherOr, isAbsent, isUnchanged, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import type { ChangeBatch, Duty } from '../keeper/duty.ts';
 import { eachBelow, type TermContext } from '../keeper/keeper-calls.ts';
 import { callsOf } from '../model/call-limits.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { namesPrefix, retiredPrefix, vacantPrefix } from '../model/key-kinds.ts';
-import { usageAgeMaxMs } from '../model/usage-record.ts';
 import {
   formatVacancy,
   parseRetirement,
@@ -33,7 +32,8 @@ const alarmsMax = 1_000;
 const gatherMs = 500;
 /** A new keeper has more urgent work than looking for losses that no keeper has listed. */
 const searchAfterMs = 20_000;
-const sweepMs = 3_600_000;
+/** The sweep deletes old vacancies. */
+const rereadMs = 3_600_000;
 const silenceMs = 60_000;
 
 type Vacancies = ReadonlyMap<string, Vacancy>;
@@ -65,6 +65,7 @@ export class ListVacancies implements Duty {
   readonly #silent = new Map<string, Set<string>>();
   /** Undefined until it is read, and after a write that may have failed. */
   #stored: Vacancies | undefined;
+  #readMs = 0;
   /** On the monotonic clock: since when an alarm has had no callers. */
   #quietSince = new Map<string, number>();
   #searchMs: number;
@@ -172,6 +173,7 @@ export class ListVacancies implements Duty {
 
   async #review(): Promise<number | undefined> {
     const { clock } = this.#context;
+    if (clock.monotonicMs() - this.#readMs >= rereadMs) this.#stored = undefined;
     const wanted = new Map(this.#stored ?? (await this.#read()));
     const left = [...this.#left];
     for (const [label, name] of left) wanted.set(label, wanted.get(label) ?? { name, sinceMs: clock.wallMs() });
@@ -199,7 +201,7 @@ export class ListVacancies implements Duty {
       atMs: clock.wallMs(),
       revision: this.#revision,
     });
-    return Math.min(counted.againMs, isWaiting ? settleMs : sweepMs, this.#searchMs - clock.monotonicMs());
+    return Math.min(counted.againMs, isWaiting ? settleMs : rereadMs, this.#searchMs - clock.monotonicMs());
   }
 
   /** `isWaiting`: an alarm is about to begin or to end. */
@@ -221,9 +223,9 @@ export class ListVacancies implements Duty {
         if (monotonicMs - sinceMs < quietMs) quietSince.set(label, sinceMs);
         else alarmMs = undefined;
       }
-      vacancies.set(label, { ...vacancy, alarmMs, isRetired: retired.has(label) || undefined });
-      if (alarmMs === undefined && !callers.has(label) && nowMs - vacancy.sinceMs > usageAgeMaxMs)
-        vacancies.delete(label);
+      const isRetired = retired.has(label) || undefined;
+      if (alarmMs !== vacancy.alarmMs || isRetired !== vacancy.isRetired)
+        vacancies.set(label, { ...vacancy, alarmMs, isRetired });
     }
     this.#quietSince = quietSince;
     return { vacancies, isWaiting: isWaiting || quietSince.size > 0 };
@@ -231,12 +233,10 @@ export class ListVacancies implements Duty {
 
   /** Resolves with the labels of the services that stay retired. */
   async #endRetirements(listed: Vacancies): Promise<ReadonlySet<string>> {
-    const { clock, prefix, term } = this.#context;
-    const isKnown = (label: string): boolean => this.#present.has(label) || listed.has(label) || this.#left.has(label);
+    const { prefix, term } = this.#context;
     const retired = new Set(this.#retired.values.keys());
     const ended = [...this.#retired.values].filter(
-      ([label, { atMs, revision }]) =>
-        (this.#registered.get(label) ?? 0) > revision || (!isKnown(label) && clock.wallMs() - atMs > usageAgeMaxMs),
+      ([label, { revision }]) => (this.#registered.get(label) ?? 0) > revision,
     );
     for (const label of this.#registered.keys())
       if (!this.#present.has(label) && !retired.has(label)) this.#registered.delete(label);
@@ -258,7 +258,7 @@ export class ListVacancies implements Duty {
       const label = key.toString().slice(below.length);
       stored.set(label, parseVacancy(value, label));
     });
-    this.#stored = stored;
+    [this.#stored, this.#readMs] = [stored, this.#context.clock.monotonicMs()];
     return stored;
   }
 
@@ -266,21 +266,24 @@ export class ListVacancies implements Duty {
   async #write(vacancies: Vacancies): Promise<Vacancies> {
     const { prefix, term } = this.#context;
     const rank = ({ alarmMs, sinceMs }: Vacancy): number => (alarmMs === undefined ? sinceMs : Number.MAX_SAFE_INTEGER);
-    const vacant = [...vacancies].filter(([label]) => !this.#present.has(label));
-    const [before, after] = [
-      this.#stored!,
-      new Map(vacant.sort(([, a], [, b]) => rank(b) - rank(a)).slice(0, vacanciesMax)),
-    ];
-    const writes = [...new Set([...before.keys(), ...after.keys()])].flatMap((label) => {
-      const [old, next] = [before, after].map((each) => each.get(label)).map((each) => each && formatVacancy(each));
-      if (old === next) return [];
-      return next === undefined ? remove(vacantPrefix(prefix) + label) : put(vacantPrefix(prefix) + label, next);
-    });
+    const [before, after] = [this.#stored!, new Map(vacancies)];
+    for (const label of vacancies.keys()) if (this.#present.has(label)) after.delete(label);
+    const ranked = after.size > vacanciesMax ? [...after].sort(([, a], [, b]) => rank(b) - rank(a)) : [];
+    for (const [label] of ranked.slice(vacanciesMax)) after.delete(label);
+    const writes: RequestOp[] = [];
+    for (const label of before.keys()) if (!after.has(label)) writes.push(remove(vacantPrefix(prefix) + label));
+    for (const [label, vacancy] of after) {
+      if (vacancy === before.get(label)) continue;
+      const write = put(vacantPrefix(prefix) + label, formatVacancy(vacancy));
+      // Only an alarm brings back a vacancy that the sweep has just deleted.
+      const isUpdate = before.has(label) && vacancy.alarmMs === undefined;
+      writes.push(isUpdate ? eitherOr([isAbsent(vacantPrefix(prefix) + label)], [], [write]) : write);
+    }
     if (writes.length > 0) this.#stored = undefined;
     for (const part of callsOf(writes)) await term.write(part);
     this.#stored = after;
     // An instance may have come during the write.
-    if (vacant.some(([label]) => this.#present.has(label))) this.#task.want();
+    if (writes.length > 0 && [...after.keys()].some((label) => this.#present.has(label))) this.#task.want();
     return after;
   }
 }

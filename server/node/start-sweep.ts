@@ -1,13 +1,14 @@
-// Lets a core node remove expired earlier values while it leads, by ordinary calls as root.
+// Lets a core node delete the keys that have ended while it leads, by ordinary calls as root.
 
 import { rootName } from '../../access/etcd-roles/wanted-access.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import type { Task, TaskEnvironment } from '../../common/runtime/task.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Call } from '../../common/wire/api/call.ts';
-import { sweepOnCore } from '../../registry/kv/kept-sweep.ts';
+import { Sweep } from '../../registry/sweep/sweep.ts';
 import type { CoreNode } from './core-node.ts';
 
-export function startSweep(node: CoreNode, environment: TaskEnvironment): Task {
+export function startSweep(node: CoreNode, environment: TaskEnvironment): Sweep {
   const call = (): Call => Object.assign(outgoingCall({ peer: 'sweep' }), { localUser: rootName });
-  return sweepOnCore({ service: node.service, call }, () => node.raft.role === 'leader', environment);
+  const isInCharge = (): boolean => node.raft.role === 'leader';
+  return new Sweep({ ...environment, service: node.service, call, role: 'core', isInCharge });
 }

@@ -45,7 +45,7 @@ export class RegistryEtcd extends Etcd {
   /** The keys that end with a lease, and those of no declared kind. */
   async registered(): Promise<Readonly<Record<string, string>>> {
     const keys = Object.entries(await this.keys('/rollcall/'));
-    return Object.fromEntries(keys.filter(([key]) => (kindOf(key)?.lifetime ?? 'lease') === 'lease'));
+    return Object.fromEntries(keys.filter(([key]) => (kindOf(key)?.end.by ?? 'lease') === 'lease'));
   }
 
   async revision(): Promise<number> {

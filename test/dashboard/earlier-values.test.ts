@@ -13,9 +13,9 @@ import { plainBytesMax } from '../../dashboard/key-messages.ts';
 import { readKey } from '../../dashboard/key-reader.ts';
 import { keptLimits } from '../../registry/kv/kept-records.ts';
 import { historiesBelow, purgeKeys } from '../../registry/kv/kept-store.ts';
-import { sweepArea, sweepOnHost } from '../../registry/kv/kept-sweep.ts';
 import { entryVersionsPrefix, keptPrefixesKey, plainVersionsPrefix } from '../../registry/model/key-kinds.ts';
 import { dataKey } from '../../registry/model/kv-layout.ts';
+import { Sweep } from '../../registry/sweep/sweep.ts';
 import { startSweep } from '../../server/node/start-sweep.ts';
 import { KvAgents, operation } from '../agent/kv/kv-agents.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
@@ -68,21 +68,26 @@ for (const sweeper of ['the leader', 'a host']) {
   test(`a value is hidden after 30 days, and ${sweeper} deletes it`, async (t) => {
     const { node, clock, access, set, earlier, kept } = await start();
     const key = dataKey('k');
+    const environment = { clock, random: seededRandom(1), log: silentLogger };
+    const sweep =
+      sweeper === 'a host' ? new Sweep({ ...environment, ...access, role: 'kv' }) : startSweep(node.node, environment);
+    const pass = async (ms: number) => {
+      clock.pause(ms);
+      await clock.runFor(0);
+      await node.clock.runUntil(() => !sweep.isRunning, 10_000);
+    };
     for (const value of ['old', 'new']) await set(key, value);
-    clock.advance(keptLimits.ageMs - 1);
+    await pass(keptLimits.ageMs - 1);
     await set(key);
     await node.compact(node.revision);
     t.deepEqual(await earlier(key), ['new', 'old']);
-    clock.advance(1);
+    clock.pause(1);
     t.deepEqual(await earlier(key), ['new']);
-    const environment = { clock, random: seededRandom(1), log: silentLogger };
     if (sweeper === 'the leader') {
       await node.answer(() => new JoinStore(node.service, access.call).grant(rootAccess));
       await node.answer(() => node.service.authEnable(AuthEnableRequest.create(), testCall));
     }
-    const task = sweeper === 'a host' ? sweepOnHost(node.service, environment) : startSweep(node.node, environment);
-    await clock.runFor(dayMs);
-    await node.clock.runUntil(() => !task.isRunning, 10_000);
+    await pass(dayMs);
     t.is((await kept(entryVersionsPrefix))[0]?.values.length, 1);
   });
 }
@@ -144,8 +149,12 @@ test('a purge hides copies and revisions until they are compacted, but no later 
   await t.throwsAsync(whole(String(copy!.key), copy!.modRevision), { message: /not have this value/ });
   await set('k');
   t.deepEqual([await earlier('k'), await earlier('k2')], [['public'], ['secret']]);
-  clock.advance(keptLimits.ageMs + dayMs);
-  const sweep = () => node.answer(() => sweepArea(access, plainVersionsPrefix, clock.wallMs()));
+  const task = new Sweep({ ...access, clock, random: seededRandom(1), log: silentLogger, role: 'core' });
+  const sweep = async () => {
+    clock.pause(keptLimits.ageMs + dayMs);
+    await clock.runFor(0);
+    await node.clock.runUntil(() => !task.isRunning, 10_000);
+  };
   await sweep();
   t.deepEqual(await earlier('k'), ['public']);
   await node.compact(node.revision);

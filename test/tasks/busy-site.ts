@@ -2,6 +2,7 @@
 // something to do, and `fault` decides what becomes of each write.
 
 import { buffer } from 'node:stream/consumers';
+import { aclKey } from '../../access/acl/acl-records.ts';
 import { AclTable, aclRowOf } from '../../access/acl/acl-table.ts';
 import { SavedAcls } from '../../access/acl/saved-acls.ts';
 import { UseReports } from '../../access/acl/use-reports.ts';
@@ -141,6 +142,7 @@ export class BusySite {
       opened.setFiles(new Map(['a.json', 'b.json'].map((name) => [name, file])));
       const registered = opened.agent.registrations.register({ Name: 'web', Port: 80 }, { replacesChecks: true });
       void registered.catch(() => {}); // a full disk is reported to the client, and the service is registered
+      etcd.put(aclKey('tokens', 'accessor'), '{}');
       uses.used('accessor', clock.wallMs());
       uses.denied({ need: 'read web', token: 'accessor', via: 'DNS', wasEnforced: true });
       acls.save({

@@ -17,7 +17,7 @@ const faults = {
   RESOURCE_EXHAUSTED: () => apiError('noSpace'),
 };
 
-/** Only a command, a client, a large fleet or a later release makes a host, a keeper or a sync write these. */
+/** Only a command, a client, a large fleet, an hour or a later release makes a host, a keeper or a sync write these. */
 const notWritten = [
   '/rollcall/registry/notes/',
   '/rollcall/registry/drained/',
@@ -26,6 +26,8 @@ const notWritten = [
   '/rollcall/registry/format',
   '/rollcall/registry/backlog',
   '/rollcall/registry/jitter',
+  '/rollcall/usage/well-known',
+  '/rollcall/usage/calendar',
 ];
 const kinds = keyKinds.filter(
   ({ prefix, writers }) =>
@@ -59,7 +61,7 @@ test('without faults, each kind of key is written as it is declared, and no task
     const text = value.toString();
     t.is(text === '' ? 'empty' : /^[[{]/.test(text) ? 'JSON' : 'text', kind?.encoding, key);
     if (!notWritten.includes(kind!.prefix) && kind!.prefix !== '/rollcall/registry/syncs/')
-      t.is(lease !== 0n, kind?.lifetime === 'lease', key);
+      t.is(lease !== 0n, kind?.end.by === 'lease', key);
   }
 });
 

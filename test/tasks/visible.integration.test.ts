@@ -40,7 +40,7 @@ test.serial('doctor and the metrics name a task that is denied, until the right 
     await core.run('put', key, '{}');
   }
   await core.run('node', 'forget', 'a');
-  const ofNodes = (await keys()).filter((key) => kindOf(key)?.lifetime === 'node' && /\/ab?(~|$)/.test(key));
+  const ofNodes = (await keys()).filter((key) => kindOf(key)?.end.withHost && /\/ab?(~|$)/.test(key));
   t.deepEqual(ofNodes, [`${denialsPrefix}ab~host`, agentMemoryKey('ab')]);
 });
 

@@ -2,6 +2,8 @@
 
 import test from 'ava';
 import { endsWithNodeMs, readSettings } from '../../../agent/kv/session.ts';
+import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { forgetNode } from '../../../registry/forget-node.ts';
 import { type Serving, serving, whileTimePasses } from '../api/serving-agent.ts';
 import { KvAgents } from './kv-agents.ts';
 
@@ -161,4 +163,43 @@ test('a host that returns in time keeps its sessions', async (t) => {
     await agents.clock.runFor(7_000);
   }
   t.is(await passesAfter(), undefined);
+});
+
+async function endlessLock(t) {
+  const agents = new KvAgents(t);
+  const [a, b] = [agents.start('host-a'), agents.start('host-b')];
+  const session = await agents.session(a, { NodeChecks: [] });
+  await agents.locks(a, session);
+  await agents.clock.runFor(1_000);
+  const isHeldAfter = async (ms: number) => {
+    await agents.holder(b);
+    await agents.clock.runFor(ms);
+    return (await agents.holder(b)) === session;
+  };
+  return { a, agents, isHeldAfter };
+}
+
+test('a session without a TTL or a check outlives the failure of its host, but not its removal', async (t) => {
+  const { a, agents, isHeldAfter } = await endlessLock(t);
+  const renewed = await agents.session(a, { TTL: '1h' });
+  a.close();
+  for (const state of [true, 'gone'] as const) {
+    agents.setFailed(state);
+    t.true(await isHeldAfter(600_000));
+  }
+  await agents.clock.outcome(forgetNode(agents.etcd.service, 'host-a', () => outgoingCall({})));
+  t.false(await isHeldAfter(0));
+  t.true(agents.etcd.rows.has(`/rollcall-kv/sessions/${renewed}`));
+});
+
+test('such a session ends 30 s after its host has left, unless that is back', async (t) => {
+  const { a, agents, isHeldAfter } = await endlessLock(t);
+  a.close();
+  await agents.clock.outcome(a.keeper.leave());
+  agents.setFailed('gone');
+  t.true(await isHeldAfter(25_000));
+  agents.setFailed(false);
+  t.true(await isHeldAfter(600_000));
+  agents.setFailed('gone');
+  t.false(await isHeldAfter(31_000));
 });

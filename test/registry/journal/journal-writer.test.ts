@@ -9,12 +9,14 @@ import { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../../
 import { batchKey, parseBatch } from '../../../registry/journal/journal-batch.ts';
 import { JournalWriter } from '../../../registry/journal/journal-writer.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
+import { keeperCall } from '../../../registry/keeper/keeper-calls.ts';
 import { noteOperation } from '../../../registry/model/change-note.ts';
 import { drainedKey } from '../../../registry/model/drained-instances.ts';
 import { formatHeldRecord, heldKey } from '../../../registry/model/held-record.ts';
 import { isLost, type JournalEntry, keeperName, stateWord } from '../../../registry/model/journal-entry.ts';
 import { journalPrefix } from '../../../registry/model/key-kinds.ts';
 import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
+import { Sweep } from '../../../registry/sweep/sweep.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
@@ -494,9 +496,18 @@ test('flaps are merged before anything is dropped, and what came before them sti
   await world.clock.runFor(5_000);
   t.true(world.journal().length <= 20_000);
   t.is(world.journal()[0]?.name, 'j0-0');
-  await world.clock.runFor(301_000);
-  t.is(world.journal().length, 1);
   await world.clock.outcome(writer.close());
+  const { clock, etcd } = world;
+  new Sweep({
+    clock,
+    log: silentLogger,
+    random: seededRandom(1),
+    service: etcd.service,
+    call: keeperCall,
+    role: 'core',
+  });
+  await clock.runFor(8 * 86_400_000);
+  t.is(world.journal().length, 1);
 });
 
 test('an idle cluster gets no writes, but the journal follows the revision of a busy one', async (t) => {

@@ -228,16 +228,18 @@ test('a host that uses more than a report holds says so, and still writes nothin
 
 test('the keeper deletes the report of a host that has been gone for 35 days', async (t) => {
   const world = new UsageWorld();
-  const record = (ageMs: number) => JSON.stringify({ writtenMs: world.clock.wallMs() - ageMs });
-  world.etcd.put('/rollcall/usage/callers/old~host', record(36 * day));
-  world.etcd.put('/rollcall/usage/callers/young~host', record(34 * day));
-  world.etcd.put('/rollcall/usage/traffic/young~host', '{}');
   world.startKeeper();
-  await world.clock.runFor(hour + minute);
-  t.deepEqual(
-    world.rowsBelow('/rollcall/usage/').map(({ key }) => String(key)),
-    ['/rollcall/usage/callers/young~host'],
-  );
+  await world.clock.runFor(minute);
+  world.etcd.put('/rollcall/usage/callers/old~host', JSON.stringify({ writtenMs: world.clock.wallMs() }));
+  // The model would end the lease of a keeper that pauses.
+  for (const lease of world.etcd.leases.values()) lease.ttl = 1e9;
+  const countAfter = async (days: number) => {
+    await world.clock.runFor(2 * minute);
+    world.clock.pause(days * day);
+    await world.clock.runFor(minute);
+    return world.rowsBelow('/rollcall/usage/callers/').length;
+  };
+  t.deepEqual([await countAfter(34), await countAfter(2)], [1, 0]);
 });
 
 test('a host of another datacenter uses a service of ours if it names us or may fail over to us', async (t) => {
@@ -266,4 +268,16 @@ test('a damaged or oversized report is cut to its limits', (t) => {
   const record = parseUsageRecord(Buffer.from(JSON.stringify({ writtenMs: 1, uses, missing: 'no' })));
   t.is(record?.uses.length, usesMax - 3);
   t.is(record?.uses[0]?.name.length, 255);
+});
+
+test('a jump of its clock does not make a host forget a use', async (t) => {
+  const world = new UsageWorld();
+  world.register('db', '1');
+  (await world.startHost('batch')).ask('db.service');
+  await world.clock.runFor(hour);
+  const wallMs = world.clock.wallMs.bind(world.clock);
+  world.clock.wallMs = () => wallMs() + 400 * day;
+  await world.clock.runFor(7 * hour);
+  world.clock.wallMs = wallMs;
+  t.deepEqual((await world.index()).unused(wallMs() - day), []);
 });

@@ -131,7 +131,7 @@ test('an instance that returns after its lease has expired does not end a retire
   t.false(store.etcd.rows.has('/rollcall/usage/retired/web'));
 });
 
-test('a vacancy and its retirement are forgotten after 35 days', async (t) => {
+test('a vacancy and its retirement are forgotten after 35 days, but not after a jump of the clock', async (t) => {
   const { retire, world } = await fleet();
   world.deregister('Db', '1');
   retire();
@@ -141,5 +141,9 @@ test('a vacancy and its retirement are forgotten after 35 days', async (t) => {
   const wallMs = world.clock.wallMs.bind(world.clock);
   world.clock.wallMs = () => wallMs() + 36 * day;
   await world.clock.runFor(3 * hour);
+  t.deepEqual(stored(), [1, 1]);
+  for (const lease of world.etcd.leases.values()) Object.assign(lease, { ttl: 1e9, expiresMs: 1e15 });
+  world.clock.pause(35 * day);
+  await world.clock.runFor(minute);
   t.deepEqual(stored(), [0, 0]);
 });

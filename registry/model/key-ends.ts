@@ -1,0 +1,54 @@
+// What ends a key. key-kinds.ts gives each kind one of these, and ../sweep enforces those that have a
+// `sweep`. The others need no task: the store ends a lease, or the writer deletes the key with its owner.
+
+export const hourMs = 3_600_000;
+export const dayMs = 24 * hourMs;
+
+export interface SweepRule {
+  /**
+   * Patterns of keys with the words of the kind, such as `nodes/NODE`. The key stays while one of them exists.
+   * A pattern that ends with `~` stands for all keys that begin so.
+   */
+  readonly owners?: readonly string[];
+  /** For how long all owners must have been absent. Default: 0. */
+  readonly absentMs?: number;
+  /** The key stays for at least this long. Default: 0. */
+  readonly ageMs?: number;
+  /** The last key of the kind stays. */
+  readonly keepsLast?: true;
+  /** Above this number of keys, those end early that are not the latest evidence of anything. */
+  readonly countMax?: number;
+}
+
+export interface End {
+  readonly by: 'lease' | 'owner' | 'age' | 'operator';
+  /** Completes "it ends …". */
+  readonly text: string;
+  /** It also ends when its host is removed. */
+  readonly withHost?: true;
+  readonly sweep?: SweepRule;
+}
+
+/** A client may write such a key without a lease. Only an operator ends it then. */
+export const lease: End = { by: 'lease', text: 'with its lease' };
+export const operator: End = { by: 'operator', text: 'when you delete it' };
+/** The number of such keys is fixed, and their writer replaces them. */
+export const replaced: End = { by: 'owner', text: 'with the cluster; its value is replaced' };
+
+export function ownedBy(owner: string, sweep?: SweepRule): End {
+  return { by: 'owner', text: `with ${owner}`, ...(sweep && { sweep }) };
+}
+
+export function latest(count: number): End {
+  return { by: 'age', text: `when it is not among the latest ${count.toLocaleString('en')}` };
+}
+
+/** `since` completes "35 days after …". */
+export function aged(ageMs: number, since: string, sweep?: SweepRule): End {
+  const time = ageMs > dayMs ? `${ageMs / dayMs} days` : `${ageMs / 60_000} minutes`;
+  return { by: 'age', text: `${time} after ${since}`, sweep: { ...sweep, ageMs } };
+}
+
+export function orWithHost(end: End): End {
+  return { ...end, text: `${end.text}, or when its host is removed`, withHost: true };
+}

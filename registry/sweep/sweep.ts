@@ -1,0 +1,196 @@
+// The one task that ends keys by their age or their owner, as key-kinds.ts declares. It keeps the calendar,
+// reads each kind, and deletes what due-keys.ts finds. DESIGN.md has the rules, and says who runs it.
+
+import { eachKey } from '../../common/client/pages.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import { unless } from '../../common/wire/api/errors.ts';
+import { LeaseRevokeRequest, RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { get, hasLease, isAbsent, isUnchanged, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
+import { sendAll } from '../kv/kept-store.ts';
+import { callsOf } from '../model/call-limits.ts';
+import { dayMs, hourMs } from '../model/key-ends.ts';
+import { formatRefusal } from '../model/key-format.ts';
+import type { KeyKind } from '../model/key-kinds.ts';
+import { calendarKey, defaultPrefix, formatKey, keyKinds, kvPrefix, sweptKey } from '../model/key-kinds.ts';
+import { advanced, type Calendar, formatCalendar, parseCalendar } from './calendar.ts';
+import { dueKeys, keyReader, type SweptKey } from './due-keys.ts';
+import { termsReaderOf } from './key-terms.ts';
+
+/** A process that has just started, or has just been elected, has more urgent work. */
+const firstMs = 60_000;
+const retry = { minMs: 30_000, maxMs: 60_000 } as const;
+/** Most values have 1 kB, but one may have hundreds. */
+const valuesPerPage = 200;
+
+export interface SweepOptions extends TaskEnvironment {
+  readonly service: Pick<Service, 'leaseRevoke' | 'range' | 'txn'>;
+  readonly call: () => Call;
+  /** The prefix of the registry. */
+  readonly prefix?: string;
+  /** `core` sweeps all kinds, `keeper` those of the registry, and `kv` those of Consul's KV. */
+  readonly role: 'core' | 'keeper' | 'kv';
+  /** Default: always. */
+  readonly isInCharge?: () => boolean;
+}
+
+const areas = { core: '/', keeper: defaultPrefix, kv: kvPrefix } as const;
+
+export class Sweep {
+  readonly name = 'delete the keys that have ended';
+  readonly #options: SweepOptions;
+  readonly #root: string;
+  readonly #task: Task;
+  /** The calendar had this revision at this time, on the monotonic clock. */
+  #calendar: { readonly revision: number; readonly atMs: number };
+  /** The revision of `sweptKey` at the last look. */
+  #sweptRevision = 0;
+  /** By kind and key: since when each sweep has found no owner, on the monotonic clock. */
+  readonly #orphans = new Map<KeyKind, ReadonlyMap<string, number>>();
+
+  constructor(options: SweepOptions) {
+    const { clock, prefix = defaultPrefix, random, role } = options;
+    this.#options = options;
+    this.#root = prefix;
+    this.#calendar = { revision: 0, atMs: clock.monotonicMs() };
+    // A host without the right to Consul's KV asks only once.
+    const run = () => (role === 'kv' ? unless(['permissionDenied'], () => this.#runAsHost()) : this.#run());
+    this.#task = new Task(options, { name: this.name, retry, run, isPatient: true });
+    this.#task.want(role === 'kv' ? hourMs + random.next() * (dayMs - hourMs) : firstMs);
+  }
+
+  get isRunning(): boolean {
+    return this.#task.isRunning;
+  }
+
+  close(): void {
+    void this.#task.stop();
+  }
+
+  /** Costs one read a day while others sweep. */
+  async #runAsHost(): Promise<number> {
+    const [swept] = await sendAll(this.#options, [get(sweptKey)]);
+    const before = this.#sweptRevision;
+    this.#sweptRevision = swept?.responseRange?.kvs[0]?.modRevision ?? 0;
+    if (this.#sweptRevision === before) await this.#run();
+    else this.#orphans.clear();
+    return dayMs;
+  }
+
+  async #run(): Promise<number> {
+    const { clock, isInCharge, role } = this.#options;
+    const turn = isInCharge?.() === false ? undefined : await this.#readCalendar();
+    if (turn === undefined) {
+      this.#orphans.clear();
+      return hourMs;
+    }
+    const found: KeyKind[] = [];
+    for (const kind of keyKinds.filter(({ end, prefix }) => end.sweep && prefix.startsWith(areas[role]))) {
+      if (await unless(['permissionDenied'], () => this.#sweep(kind, turn.calendar))) found.push(kind);
+    }
+    if (found.some(({ end }) => end.by === 'age')) await turn.save();
+    else this.#calendar = { ...this.#calendar, atMs: clock.monotonicMs() };
+    if (found.some(({ area }) => area === kvPrefix))
+      this.#sweptRevision = (await this.#write(sweptKey, String(clock.wallMs()))) ?? this.#sweptRevision;
+    return hourMs;
+  }
+
+  /** Undefined if the keys have a newer format. */
+  async #readCalendar(): Promise<{ calendar: Calendar; save(): Promise<void> } | undefined> {
+    const { clock } = this.#options;
+    const key = calendarKey(this.#root);
+    const askedMs = clock.monotonicMs();
+    const [format, stored] = (await sendAll(this.#options, [get(formatKey(this.#root)), get(key)])).map(
+      ({ responseRange }) => responseRange!,
+    );
+    if (format!.kvs.some(formatRefusal)) return undefined;
+    const revision = stored!.kvs[0]?.modRevision ?? 0;
+    // Another process has counted at least a part of the time since the last look.
+    if (revision !== this.#calendar.revision) this.#calendar = { revision, atMs: clock.monotonicMs() };
+    const elapsedMs = askedMs - this.#calendar.atMs;
+    const before = parseCalendar(stored!.kvs[0]);
+    if (elapsedMs < hourMs / 2) return { calendar: before, save: async () => {} };
+    const calendar = advanced(before, elapsedMs, stored!.header!.revision);
+    const save = async (): Promise<void> => {
+      const written = await this.#write(key, formatCalendar(calendar), revision);
+      if (written !== undefined) this.#calendar = { revision: written, atMs: askedMs };
+    };
+    return { calendar, save };
+  }
+
+  /** Resolves with the revision of the write. Undefined if the key has changed, or the write is refused. */
+  async #write(key: string, value: string, revision?: number): Promise<number | undefined> {
+    const { call, service } = this.#options;
+    const compare = revision === undefined ? [] : [isUnchanged(key, revision)];
+    const request = TxnRequest.create({ compare, success: [put(key, value)] });
+    const response = await unless(['noSpace', 'permissionDenied'], () => service.txn(request, call()));
+    return response?.succeeded ? response.header!.revision : undefined;
+  }
+
+  /** Resolves with whether the kind had keys. */
+  async #sweep(kind: KeyKind, calendar: Calendar): Promise<boolean> {
+    const { call, clock, log, service } = this.#options;
+    const rule = kind.end.sweep!;
+    const below = kind.prefix.replace(defaultPrefix, () => this.#root);
+    const [read, keys] = [keyReader(kind, below, this.#root), [] as SweptKey[]];
+    const page = termsReaderOf(kind).needsValue ? { limit: valuesPerPage } : { keysOnly: true };
+    await eachKey(
+      (request) => service.range(request, call()),
+      { ...prefixRange(below), ...page },
+      (kv) => {
+        const key = read(kv);
+        if (key !== undefined) keys.push(key);
+      },
+    );
+    const [before, orphans] = [this.#orphans.get(kind), new Map<string, number>()];
+    let count = 0;
+    for (const part of callsOf(dueKeys(keys, rule, calendar, clock.wallMs()))) {
+      if (this.#task.isStopped) break;
+      const ended = (await this.#unkept(part)).filter(({ key }) => {
+        if (rule.absentMs === undefined) return true;
+        orphans.set(String(key), before?.get(String(key)) ?? clock.monotonicMs());
+        return clock.monotonicMs() - orphans.get(String(key))! >= rule.absentMs;
+      });
+      await this.#end(ended);
+      count += ended.length;
+    }
+    this.#orphans.set(kind, orphans);
+    if (count > 0) log.debug('deleted keys that have ended', { below, count });
+    return keys.length > 0;
+  }
+
+  /** Those that neither an owner nor the store's history keeps. */
+  async #unkept(keys: readonly SweptKey[]): Promise<SweptKey[]> {
+    const reads = keys.flatMap(({ owners }) => owners.map((owner) => get({ ...owner, countOnly: true })));
+    const counts = (await sendAll(this.#options, reads)).map(({ responseRange }) => responseRange!.count);
+    const unkept: SweptKey[] = [];
+    for (const key of keys) {
+      const hasOwner = counts.splice(0, key.owners.length).some((count) => count > 0);
+      if (!hasOwner && !(key.hidesHistory && (await this.#hasRevisionBefore(key)))) unkept.push(key);
+    }
+    return unkept;
+  }
+
+  async #hasRevisionBefore({ key, modRevision }: SweptKey): Promise<boolean> {
+    const { call, service } = this.#options;
+    const request = RangeRequest.create({ key, revision: modRevision - 1, countOnly: true });
+    return (await unless(['compacted'], () => service.range(request, call()))) !== undefined;
+  }
+
+  async #end(keys: readonly SweptKey[]): Promise<void> {
+    const { call, log, service } = this.#options;
+    // etcd leaves the lease out of a read of keys alone.
+    const deletions = keys.flatMap(({ key, lease, modRevision, owners }) =>
+      lease === 0n
+        ? onlyIf([isUnchanged(key, modRevision), hasLease(key, 0n), ...owners.map(isAbsent)], remove(key))
+        : [],
+    );
+    await sendAll(this.#options, deletions);
+    for (const { key, lease: id } of keys.filter(({ lease }) => lease !== 0n)) {
+      log.info('ending the lease of a key whose owner is gone', { key: String(key) });
+      await unless(['leaseNotFound'], () => service.leaseRevoke(LeaseRevokeRequest.create({ id }), call()));
+    }
+  }
+}
