@@ -61,6 +61,7 @@ export function followServices(
       random,
       isAvailable,
       jitterMs: () => registry.jitterMs,
+      readWellKnown: () => registry.status.readWellKnown(),
       onChange: () => registry.status.complain(),
     });
   const traffic = registry.reportTraffic();

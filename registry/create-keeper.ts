@@ -19,6 +19,7 @@ import { TroubleEntries } from './usage/trouble-entries.ts';
 import { TroubleFeed } from './usage/trouble-feed.ts';
 import { UsageCache } from './usage/usage-cache.ts';
 import { type Alarms, VacancyEntries } from './usage/vacancy-entries.ts';
+import { WellKnownList } from './usage/well-known.ts';
 
 /** `Probes` before the ration. */
 export interface RawProbes extends Pick<Probes, 'failsCheck'> {
@@ -74,14 +75,17 @@ function reportingDuties(
       if (alarms !== undefined) alarmEntries.see(alarms);
       const open = begun.filter(({ kind }) => kind === 'traffic');
       const [usage, entries] = [new UsageCache(context), new TroubleEntries({ ...context, open, onEntries })];
+      const wellKnown = new WellKnownList(context);
       const feed = new TroubleFeed({
         ...context,
         usage,
+        onReports: (reports) => wellKnown.see(reports),
         onTroubles: (troubles, revision) => entries.see(troubles, revision),
       });
       return {
         close() {
           feed.close();
+          wellKnown.close();
           entries.close();
           usage.clear();
         },

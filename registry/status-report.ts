@@ -12,6 +12,7 @@ import { ProblemList } from './model/problem-list.ts';
 import type { Complaint } from './model/proxy-reports.ts';
 import { type DnsLack, type OpenTraffic, openField, type ReaderState } from './model/reader-record.ts';
 import { ReaderPresence, type ReaderPresenceOptions } from './presence/reader-presence.ts';
+import { readWellKnown } from './usage/well-known.ts';
 
 /** Limits change with every request, so they are looked at instead of followed. */
 const limitsEveryMs = 5_000;
@@ -74,6 +75,11 @@ export class StatusReport {
   /** A role's `complaints` have changed. */
   complain(): void {
     this.#presence.report();
+  }
+
+  /** See `readWellKnown`. */
+  readWellKnown(): Promise<(complaint: Complaint) => boolean> {
+    return readWellKnown(this.#options.service, this.#options.prefix);
   }
 
   /** Says why the DNS responder cannot answer, or with undefined that it can. */

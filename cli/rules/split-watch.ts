@@ -137,7 +137,8 @@ async function readInstances(session: Session, { change, instances, service }: W
 /** One host alone may have a fault of its network. */
 async function readFrozen(session: Session, instances: readonly Instance[]): Promise<Set<string>> {
   const troubles = await readTroubles(session, instances, { isLocal: true });
-  return new Set(troubles.filter((it) => it.kind === 'frozen' && 2 * it.avoidedBy > it.usedBy).map(reportedKey));
+  const avoided = troubles.filter((it) => 2 * it.avoidedBy > (it.isSample ? it.seenBy : it.usedBy));
+  return new Set(avoided.filter(({ kind }) => kind === 'frozen').map(reportedKey));
 }
 
 async function finish(session: Session, watch: Watch, { instances, judgements }: Result): Promise<void> {

@@ -1,5 +1,6 @@
 // Decides when this proxy tells the cluster which instances fail for it. All hosts of a fleet may see
-// the same failure at once, so each writes at a random moment, and hardly again while it lasts.
+// the same failure at once, so each writes at a random moment, and hardly again while it lasts. In a large
+// fleet, it leaves out what enough other hosts have reported (registry/usage/well-known.ts).
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
@@ -16,6 +17,8 @@ const suspectsMax = 1_000;
 const writes = { burst: 3, perSecond: 1 / 60 } as const;
 /** Better figures for the same news wait this long, and twice as long each time. */
 const refinement = { minMs: 60_000, maxMs: 1_800_000, share: 0.1 } as const;
+/** The hosts that have reported a failure may cease to see it. */
+const withheldMs = 120_000;
 
 export interface ComplaintsOptions {
   readonly clock: Clock;
@@ -24,6 +27,8 @@ export interface ComplaintsOptions {
   readonly isAvailable: (instance: Instance) => boolean;
   /** Over which time a large fleet spreads its reports. Default: 0. */
   readonly jitterMs?: () => number;
+  /** Only used in a large fleet. Never rejects. */
+  readonly readWellKnown?: () => Promise<(complaint: Complaint) => boolean>;
   /** `reported` has changed. */
   readonly onChange: () => void;
 }
@@ -33,6 +38,8 @@ export class Complaints {
   readonly #options: ComplaintsOptions;
   readonly #suspects = new Map<InstanceLoad, Suspect>();
   readonly #budget: TokenBucket;
+  /** Those of the last turn, including the ones that were left out. */
+  #seen: readonly Complaint[] = [];
   /** Runs only while there is something to review. */
   #timer: Timer | undefined;
   /** These are on the monotonic clock. */
@@ -63,25 +70,43 @@ export class Complaints {
   }
 
   #review(): void {
-    const { clock, jitterMs, onChange, random } = this.#options;
+    const { clock, jitterMs, random } = this.#options;
     const nowMs = clock.monotonicMs();
     const complaints = this.#present(nowMs);
-    const isNews = headline(complaints) !== headline(this.reported);
-    const isBetter = nowMs - this.#reportedAtMs >= this.#refineAfterMs && differs(complaints, this.reported);
+    const isNews = headline(complaints) !== headline(this.#seen);
+    const isBetter = nowMs - this.#reportedAtMs >= this.#refineAfterMs && differs(complaints, this.#seen);
+    const isWithheld = this.#seen.length > this.reported.length && nowMs - this.#reportedAtMs >= withheldMs;
     this.#turnAtMs =
-      isNews || isBetter
+      isNews || isBetter || isWithheld
         ? (this.#turnAtMs ?? nowMs + Math.max(spreadMs, jitterMs?.() ?? 0) * random.next())
         : undefined;
     if (this.#turnAtMs !== undefined && nowMs >= this.#turnAtMs && this.#budget.take(nowMs)) {
       this.#turnAtMs = undefined;
       this.#refineAfterMs = isNews ? refinement.minMs : Math.min(refinement.maxMs, 2 * this.#refineAfterMs);
       this.#reportedAtMs = nowMs;
-      this.reported = complaints;
-      onChange();
+      this.#seen = complaints;
+      void this.#report(complaints);
     }
-    if (this.#suspects.size > 0 || this.reported.length > 0) return;
+    if (this.#suspects.size > 0 || this.#seen.length > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
+  }
+
+  async #report(complaints: readonly Complaint[]): Promise<void> {
+    const { jitterMs, onChange, readWellKnown } = this.#options;
+    let news = complaints;
+    if (complaints.length > 0 && jitterMs?.() && readWellKnown) {
+      const isWellKnown = await readWellKnown();
+      if (this.#isClosed || this.#seen !== complaints) return;
+      // The others rely on the hosts that have reported a failure.
+      const own = new Set(this.reported.map(reportedKey));
+      news = complaints.flatMap((it) =>
+        isWellKnown(it) && !own.has(reportedKey(it)) ? [] : { ...it, isSample: true },
+      );
+    }
+    if (news.length + this.reported.length === 0) return;
+    this.reported = news;
+    onChange();
   }
 
   #present(nowMs: number): Complaint[] {

@@ -5,6 +5,8 @@ import { countOf, type Fields, fieldsOf, listOf, parseFields, textOf } from './s
 
 /** Instances in the report of one proxy. The worst and the busiest come first. */
 export const complaintsMax = 50;
+/** In a large fleet, a host does not report a failure that so many others have reported. */
+export const enoughReporters = 10;
 export const trafficInstancesMax = 1_000;
 /** Services that may be looked at together. */
 export const lookedAtMax = 20;
@@ -40,6 +42,8 @@ export interface Complaint extends ReportedInstance {
   readonly portName?: string | undefined;
   /** Wall-clock ms. */
   readonly sinceMs: number;
+  /** Its host is in a large fleet, so other hosts may see the same without reporting it. */
+  readonly isSample?: true | undefined;
 }
 
 export interface InstanceTraffic extends ReportedInstance {
@@ -89,7 +93,8 @@ export function complaintsIn(list: unknown): readonly Complaint[] {
     const [instance, kind] = [instanceIn(fields), faultKinds.find((each) => each === fields.kind)];
     if (instance === undefined || kind === undefined) return [];
     const portName = textOf(fields.portName) || undefined;
-    return { ...instance, kind, portName, isAvoided: fields.isAvoided === true, sinceMs: countOf(fields.sinceMs) };
+    const facts = { isAvoided: fields.isAvoided === true, sinceMs: countOf(fields.sinceMs) };
+    return { ...instance, kind, portName, ...facts, ...(fields.isSample === true && { isSample: true }) };
   });
 }
 

@@ -25,6 +25,8 @@ export interface TroubleFeedOptions extends TaskEnvironment {
   readonly usage: UsageCache;
   /** Called with all troubles: once when they are known, and then whenever they change. */
   readonly onTroubles: (troubles: readonly Trouble[], revision: number) => void;
+  /** Called at once with each change of the complaints. */
+  readonly onReports?: (reports: ReadonlyMap<string, HostComplaints>) => void;
 }
 
 export class TroubleFeed {
@@ -43,7 +45,10 @@ export class TroubleFeed {
       silenceMs,
       prefix: readersPrefix(prefix),
       parse: (kv) => hostComplaints(kv, prefix),
-      onChange: () => this.#task.want(Math.max(gatherMs, this.#reports.values.size * gatherMsPerHost)),
+      onChange: () => {
+        options.onReports?.(this.#reports.values);
+        this.#task.want(Math.max(gatherMs, this.#reports.values.size * gatherMsPerHost));
+      },
     });
   }
 

@@ -8,6 +8,7 @@ import { labelOfService } from '../model/dns-label.ts';
 import {
   type Complaint,
   complaintsIn,
+  enoughReporters,
   type FaultKind,
   type ReportedInstance,
   reportedKey,
@@ -43,6 +44,8 @@ export interface Trouble extends ReportedInstance {
   readonly seenBy: number;
   readonly avoidedBy: number;
   readonly usedBy: number;
+  /** More hosts than `seenBy` may see errors, without reporting them. */
+  readonly isSample?: true;
   /** The first of the hosts that see errors. */
   readonly hosts: readonly string[];
   /** `3 of 4 hosts see errors: 52 % 5xx` */
@@ -80,6 +83,8 @@ function troubleOf(
   const votes = (wanted: FaultKind): number => sum(({ failed, kind }) => (kind === wanted ? failed + 1 : 0));
   const { datacenter, id, node, service, slot } = all[0]!;
   const users = proxying.get(labelOfService(service)) ?? new Set();
+  const usedBy = users.size + hosts.filter((host) => !users.has(host)).length;
+  const isSample = hosts.length >= enoughReporters && hosts.length < usedBy && all.some((each) => each.isSample);
   const figures = {
     requests: sum(({ requests }) => requests),
     failed: sum(({ failed }) => failed),
@@ -88,7 +93,8 @@ function troubleOf(
     sinceMs: all.reduce((first, { sinceMs }) => Math.min(first, sinceMs), Infinity),
     seenBy: hosts.length,
     avoidedBy: sum(({ isAvoided }) => Number(isAvoided)),
-    usedBy: users.size + hosts.filter((host) => !users.has(host)).length,
+    usedBy,
+    ...(isSample && { isSample }),
   };
   return {
     service,
@@ -105,11 +111,11 @@ function troubleOf(
 function textOf(
   trouble: Omit<Trouble, keyof ReportedInstance | 'hosts' | 'text'> & Pick<Trouble, 'failed' | 'requests'>,
 ): string {
-  const { avoidedBy, failed, kind, portName, requests, seenBy, usedBy } = trouble;
+  const { avoidedBy, failed, isSample, kind, portName, requests, seenBy, usedBy } = trouble;
   const who = `${seenBy} of ${usedBy} ${usedBy === 1 ? 'host' : 'hosts'} ${seenBy === 1 ? 'sees' : 'see'} errors`;
   const share = kind === 'frozen' || failed === 0 ? '' : `${Math.round((100 * failed) / requests)} % `;
   const avoided = avoidedBy === 0 ? '' : `; ${avoidedBy} ${avoidedBy === 1 ? 'avoids' : 'avoid'} it`;
   const port = portName === undefined ? '' : ` at the port ${portName}`;
   const sample = share !== '' && failed < requests && requests < reliableRequestsMin ? ` in ${requests} requests` : '';
-  return `${who}: ${share}${kindTexts[kind]}${port}${sample}${avoided}`;
+  return `${isSample ? 'at least ' : ''}${who}: ${share}${kindTexts[kind]}${port}${sample}${avoided}`;
 }

@@ -196,3 +196,18 @@ test('the more hosts there are, the less often each reports its traffic', async 
 test('a latency is reported to within a tenth', (t) => {
   for (let ms = 0.06; ms < 600_000; ms *= 1.07) t.true(Math.abs(latencyMsOf(latencyBucket(ms)) / ms - 1) < 0.1);
 });
+
+test('in a large fleet, hosts leave out what ten have reported, and take over when those recover', async (t) => {
+  const { hosts, send, world } = await canary(30);
+  world.etcd.put('/rollcall/registry/jitter', '32768');
+  const reporters = () =>
+    world.rowsBelow('/rollcall/answering/').flatMap(({ key, value }) => {
+      return value.includes('"complaints"') ? Number(/-on-h(\d+)~/.exec(String(key))![1]) - 1 : [];
+    });
+  await send(minute, failsWith(1), 500);
+  const first = reporters();
+  t.true(first.length >= 10 && first.length < 15, `${first.length} of ${hosts.length} report`);
+  t.regex((await world.troubles()).join(), /^canary: at least 1\d of 30 hosts see errors/);
+  await send(8 * minute, (id, host) => (id === 'canary' && !first.includes(host) ? 500 : 200), 1_000);
+  t.true(reporters().length >= 10 && reporters().every((host) => !first.includes(host)));
+});
