@@ -1,6 +1,7 @@
-// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--api] [--sites] [--join] [--intentions]:
+// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--api] [--sites] [--join] [--intentions] [--year]:
 // runs seeds N, N+1, …, with a proxy in front of the cluster, with users, with agents and readers,
-// with clients of the hosts' HTTP API, with two sites of agents and readers, with machines that join, or with guards.
+// with clients of the hosts' HTTP API, with two sites of agents and readers, with machines that join, with guards,
+// or through a year of turnover.
 // Prints what happened in them and, for the first failure, the reason, the last events and the
 // command that replays it. It also fails if the seeds together use an excuse too often (excuse-counts.ts).
 
@@ -14,11 +15,12 @@ import type { JoinOutcome } from './join/simulation.ts';
 import { simulateJoin } from './join/simulation.ts';
 import { crowdedWorld, greedyWorld, proxiedWorld, securedWorld } from './options.ts';
 import { defaultSteps, type RunOutcome, SimulationFailure, simulate } from './simulation.ts';
+import type { YearOutcome } from './year/simulation.ts';
 
 await enterOwnNetwork();
 
 const values = developerOptions(
-  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--api] [--sites] [--join] [--intentions] [--keep-going]',
+  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--api] [--sites] [--join] [--intentions] [--year] [--keep-going]',
   {
     seed: { type: 'string', default: '1' },
     steps: { type: 'string', default: String(defaultSteps) },
@@ -32,6 +34,7 @@ const values = developerOptions(
     sites: { type: 'boolean', default: false },
     join: { type: 'boolean', default: false },
     intentions: { type: 'boolean', default: false },
+    year: { type: 'boolean', default: false },
     'keep-going': { type: 'boolean', default: false },
   },
 );
@@ -43,7 +46,7 @@ const world = {
   ...(values.secured ? securedWorld : {}),
   ...(values.crowd && crowdedWorld),
 };
-const edgeFlag = (['intentions', 'join', 'sites', 'api', 'edge'] as const).find((flag) => values[flag]);
+const edgeFlag = (['year', 'intentions', 'join', 'sites', 'api', 'edge'] as const).find((flag) => values[flag]);
 const isEdge = edgeFlag !== undefined;
 /** With --edge, one seed in so many also runs the API, which takes a little longer than the fleet. */
 const seedsPerApiRun = 5;
@@ -87,10 +90,11 @@ function report(failure: SimulationFailure, failed: number): void {
   console.error(`replay: npm run simulate -- --seed ${failed}${flags}\n`);
 }
 
-type Outcome = RunOutcome | EdgeOutcome | ApiOutcome | JoinOutcome | IntentionsOutcome;
+type Outcome = RunOutcome | EdgeOutcome | ApiOutcome | JoinOutcome | IntentionsOutcome | YearOutcome;
 
 async function run(next: number): Promise<readonly Outcome[]> {
   if (edgeFlag === 'join') return [await simulateJoin(next, count === 1 ? 5_000 : undefined)];
+  if (edgeFlag === 'year') return [await (await import('./year/simulation.ts')).simulateYear(next)];
   if (edgeFlag === 'intentions')
     return [await (await import('./edge/intentions/simulation.ts')).simulateIntentions(next)];
   if (!isEdge)
