@@ -11,13 +11,13 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, isAbsent, isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import { clusterActor, noteOperation } from '../../registry/model/change-note.ts';
 import { departureKey, expulsionKey } from '../../registry/model/key-kinds.ts';
-import { planAccess } from '../etcd-roles/access-plan.ts';
+import { type ExistingAccess, planAccess } from '../etcd-roles/access-plan.ts';
 import { takeStep } from '../etcd-roles/change-access.ts';
 import type { WantedAccess } from '../etcd-roles/wanted-access.ts';
 import type { Change } from '../identity/known-records.ts';
 import { KnownRecords } from '../identity/known-records.ts';
 
-/** Bounds what one log entry makes a member write: the changes in it, times the size of their role. */
+/** Bounds what one log entry costs a member: the changes in it, times the size of their role. */
 const permissionsPerEntryMax = 8_000;
 /** Well below the default of --max-txn-ops. */
 const rangesPerCall = 32;
@@ -54,6 +54,19 @@ export class JoinStore {
 
   async has(range: KeyRange): Promise<boolean> {
     return (await this.service.range(m.RangeRequest.create({ ...range, countOnly: true }), this.call())).count > 0;
+  }
+
+  /** For each list of ranges, whether one of them has a key. */
+  async haveKeys(lists: readonly (readonly KeyRange[])[]): Promise<boolean[]> {
+    const found = lists.map(() => false);
+    const reads = lists.flatMap((ranges, list) => ranges.map(({ key, rangeEnd }) => ({ key, rangeEnd, list })));
+    for (let start = 0; start < reads.length; start += rangesPerCall) {
+      const slice = reads.slice(start, start + rangesPerCall);
+      const success = slice.map(({ key, rangeEnd }) => get({ key, rangeEnd, countOnly: true }));
+      const { responses } = await this.service.txn(m.TxnRequest.create({ success }), this.call());
+      for (const [at, { list }] of slice.entries()) found[list] ||= responses[at]!.responseRange!.count > 0;
+    }
+    return found;
   }
 
   /** False, without any effect, if a key that it writes or depends on has changed since `records` had it. */
@@ -96,6 +109,11 @@ export class JoinStore {
 
   /** Adds what is missing, and tells whether anything was. New users have no password, unless one is given. */
   async grant(wanted: WantedAccess, password?: string): Promise<boolean> {
+    return this.grantBeyond(await this.accessOf(wanted), wanted, password);
+  }
+
+  /** What exists of these users and roles. */
+  async accessOf(wanted: WantedAccess): Promise<ExistingAccess> {
     const found = async <T>(names: Iterable<string>, read: (name: string) => Promise<T | undefined>) => {
       const rows = await Promise.all([...names].map(async (name) => [name, await read(name)] as const));
       return new Map(rows.flatMap(([name, value]) => (value === undefined ? [] : [[name, value] as const])));
@@ -104,8 +122,13 @@ export class JoinStore {
       found(wanted.roles.keys(), (role) => this.permissionsOf(role)),
       found(new Set(wanted.users.map(({ name }) => name)), (user) => this.rolesOf(user)),
     ]);
-    const steps = planAccess(wanted, { roles, users });
-    const roleSize = Math.max(0, ...[...roles.values()].map(({ length }) => length)) + steps.length;
+    return { roles, users };
+  }
+
+  /** Like `grant`, for a caller that has just read what exists. */
+  async grantBeyond(existing: ExistingAccess, wanted: WantedAccess, password?: string): Promise<boolean> {
+    const steps = planAccess(wanted, existing);
+    const roleSize = Math.max(0, ...[...existing.roles.values()].map(({ length }) => length)) + steps.length;
     for (const isCreation of [true, false]) {
       const group = steps.filter(({ kind }) => kind.startsWith('add') === isCreation);
       await inSlices(group, roleSize, (step) =>
@@ -119,7 +142,9 @@ export class JoinStore {
   revoke(role: string, roleSize: number, ranges: readonly KeyRange[]): Promise<void> {
     return inSlices(ranges, roleSize, (range) => {
       const request = m.AuthRoleRevokePermissionRequest.create({ role, ...range });
-      return unless(['permissionNotGranted'], () => this.service.roleRevokePermission(request, this.call()));
+      return unless(['permissionNotGranted', 'roleNotFound'], () =>
+        this.service.roleRevokePermission(request, this.call()),
+      );
     });
   }
 }

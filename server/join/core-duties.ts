@@ -20,6 +20,7 @@ import { Entrance } from './entrance.ts';
 import type { HostConnections } from './host-connections.ts';
 import { JoinView } from './join-view.ts';
 import { linkRounds, linksEveryMs } from './links.ts';
+import { RoleSweeps } from './role-sweeps.ts';
 import type { UpkeepParts } from './upkeep.ts';
 import { questionPauses, Upkeep } from './upkeep.ts';
 
@@ -62,7 +63,8 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
   const view = new JoinView();
   connections.store = store;
   const endpoints = () => joinedEndpoints(node.membership.members, (id) => view.records.coreOf(id) !== undefined);
-  const parts = { ...options, store, view, endpoints };
+  const parts = { ...options, store, view, endpoints, onLargeRole: (name: string): void => sweeps.note(name) };
+  const sweeps: RoleSweeps = new RoleSweeps(parts);
   const upkeep = new Upkeep(parts);
   let hostKeys: Mirror | undefined;
   const onRecords = (keys: readonly string[] | undefined): void => {
@@ -115,6 +117,7 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
     store,
     close() {
       for (const loop of loops) void loop.stop();
+      sweeps.close();
       view.close();
       hostKeys?.close();
       return identity.files.close();

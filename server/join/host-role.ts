@@ -1,39 +1,41 @@
 // Gives a joined host its user and role, the right to each service that it asks for, and takes away what an
 // earlier token gave. They are the same that `rollcall auth setup` would make.
-// access/identity/host-rights.ts decides.
+// access/identity/host-rights.ts and unused-rights.ts decide.
 
+import type { ExistingAccess } from '../../access/etcd-roles/access-plan.ts';
 import { agentUser, guardAccess, type WantedAccess } from '../../access/etcd-roles/wanted-access.ts';
 import { notRecorded } from '../../access/identity/admit-host.ts';
 import type { Received } from '../../access/identity/host-case.ts';
-import {
-  afterGrant,
-  allowsGuarded,
-  dueAccess,
-  excessIn,
-  guardedIn,
-  servicesIn,
-} from '../../access/identity/host-rights.ts';
+import { afterGrant, allowsGuarded, dueAccess, excessIn, servicesIn } from '../../access/identity/host-rights.ts';
+import { type NamedRight, rangesOf, rightsIn, roomFor, spareRights } from '../../access/identity/unused-rights.ts';
 import { changeRecords } from '../../access/join/end-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
 import type { HostRecord } from '../../access/trust/join-records.ts';
 import { allowsService, hostRecordKey, removalKey, serviceNamesLimit } from '../../access/trust/join-records.ts';
 import type { RightsAnswer, RightsRequest } from '../../access/trust/join-routes.ts';
 import { JoinRefused } from '../../access/trust/join-routes.ts';
-import type { KeyRange } from '../../common/client/prefix-range.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
-import { drainedKey } from '../../registry/model/drained-instances.ts';
-import { instancePrefix } from '../../registry/model/instance-slot.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';
 import { syncServicesMax } from '../../registry/model/sync-records.ts';
 
 const hostServicesMax = serviceNamesLimit.max + serviceNamesLimit.reserve;
+/** So many rights are checked, revoked and checked again together. */
+export const rightsPerStep = 32;
 
 export interface RoleParts {
   readonly store: JoinStore;
   readonly clock: Clock;
   readonly foreignPrefixes: readonly string[];
+  /** Is told of a role that may have rights to give back. */
+  readonly onLargeRole: (node: string) => void;
+}
+
+/** A host, and what its role has. */
+export interface HostRole {
+  readonly node: string;
+  readonly host: HostRecord;
+  readonly role: readonly Permission[];
 }
 
 export async function settleRole(parts: RoleParts, node: string, host: HostRecord): Promise<void> {
@@ -44,7 +46,10 @@ export async function settleRole(parts: RoleParts, node: string, host: HostRecor
   await store.deleteAll(keys);
   await store.revoke(agentUser(node), role.length, permissions);
   await store.deleteAll(keys);
-  await grant(parts, node, host, dueAccess(node, host, [], parts.foreignPrefixes));
+  const due = dueAccess(node, host, [], parts.foreignPrefixes);
+  const existing = await store.accessOf(due);
+  if (rightsIn(existing.roles.get(agentUser(node)) ?? [], node).length > spareRights) parts.onLargeRole(node);
+  await grant(parts, { node, host }, due, existing);
 }
 
 export async function grantServices(
@@ -52,70 +57,97 @@ export async function grantServices(
   { guarded, key, node, services }: Received<RightsRequest>,
 ): Promise<RightsAnswer> {
   const { store } = parts;
-  const records = await store.read([hostRecordKey(node), removalKey(node)]);
+  const name = agentUser(node);
+  // Together, so that they share one round of the leader.
+  const [records, existing] = await Promise.all([
+    store.read([hostRecordKey(node), removalKey(node)]),
+    store.accessOf({ roles: new Map([[name, []]]), users: [{ name, role: name }] }),
+  ]);
   const host = records.hosts.get(node);
   if (host?.key !== key) throw notRecorded(records, node, key);
-  const role = (await store.permissionsOf(agentUser(node))) ?? [];
-  if (guarded !== undefined) return grantGuarded(parts, { node, host, role }, guarded);
+  if (guarded !== undefined && (host.delegate !== undefined || isSyncNode(node)))
+    throw new JoinRefused('only a host can take part in intentions');
+  const role = existing.roles.get(agentUser(node)) ?? [];
   const granted = servicesIn(role, node);
-  const wanted = services.filter((service) => allowsService(host, service));
-  await makeRoom(store, node, { granted, wanted });
-  await grant(parts, node, host, dueAccess(node, host, wanted, parts.foreignPrefixes));
+  const wanted =
+    guarded?.filter((name) => allowsGuarded(host, granted, name)) ??
+    services.filter((service) => allowsService(host, service));
+  await makeRoom(parts, { node, host, role }, guarded === undefined ? 'service' : 'guarded', wanted);
+  const due = guarded === undefined ? dueAccess(node, host, wanted, parts.foreignPrefixes) : guardAccess(node, wanted);
+  await grant(parts, { node, host }, due, existing);
   // An operator may have granted more than the token allows.
-  const refused = services.filter((service) => !wanted.includes(service) && !granted.includes(service));
-  return { refused, allowed: host.services };
-}
-
-/** At the limit, it first takes back the permissions under which the host has no record. */
-async function grantGuarded(
-  parts: RoleParts,
-  { host, node, role }: { readonly node: string; readonly host: HostRecord; readonly role: readonly Permission[] },
-  names: readonly string[],
-): Promise<RightsAnswer> {
-  const { store } = parts;
-  if (host.delegate !== undefined || isSyncNode(node)) throw new JoinRefused('only a host can take part in intentions');
-  const granted = servicesIn(role, node);
-  const wanted = names.filter((name) => allowsGuarded(host, granted, name));
-  const others = guardedIn(role).filter(({ name }) => !wanted.includes(name));
-  if (others.length > hostServicesMax) {
-    const used = await Promise.all(others.map(({ range }) => store.has(range)));
-    const unused = others.flatMap(({ range }, index) => (used[index] ? [] : range));
-    await store.revoke(agentUser(node), role.length, unused);
-    await store.deleteAll(unused);
-    if (others.length - unused.length > hostServicesMax) {
-      throw new JoinRefused(`a host can have at most ${hostServicesMax} callers and guarded services`);
-    }
-  }
-  await grant(parts, node, host, guardAccess(node, wanted));
-  return { refused: names.filter((name) => !wanted.includes(name)), allowed: host.services };
+  const isRefused = (name: string): boolean =>
+    !wanted.includes(name) && (guarded !== undefined || !granted.includes(name));
+  return { refused: (guarded ?? services).filter(isRefused), allowed: host.services };
 }
 
 /** Users and roles have no transactions, so this looks afterwards whether the host still had these rights. */
-async function grant({ clock, store }: RoleParts, node: string, host: HostRecord, access: WantedAccess): Promise<void> {
-  if (!(await store.grant(access))) return;
+async function grant(
+  { clock, store }: RoleParts,
+  { host, node }: Omit<HostRole, 'role'>,
+  access: WantedAccess,
+  existing?: ExistingAccess,
+): Promise<void> {
+  if (!(await store.grantBeyond(existing ?? (await store.accessOf(access)), access))) return;
   await changeRecords(store, [hostRecordKey(node), removalKey(node)], (records) =>
     afterGrant(records, node, host, clock.wallMs()),
   );
 }
 
-/** At the limit, takes back the rights to the services that the host does not run any more. */
+/** At the limit, takes back only as many unused rights as this request needs. role-sweeps.ts does the rest. */
 async function makeRoom(
-  store: JoinStore,
-  node: string,
-  { granted, wanted }: Record<'granted' | 'wanted', readonly string[]>,
+  parts: RoleParts,
+  holder: HostRole,
+  kind: NamedRight['kind'],
+  wanted: readonly string[],
 ): Promise<void> {
-  const servicesMax = isSyncNode(node) ? syncServicesMax : hostServicesMax;
-  const all = new Set([...granted, ...wanted]);
-  if (all.size <= servicesMax) return;
-  const isUsed = async (service: string): Promise<boolean> =>
-    wanted.includes(service) || store.has(prefixRange(instancePrefix(service, node)));
-  const used = await Promise.all(granted.map(isUsed));
-  const unused = granted.filter((_, index) => !used[index]);
-  const rangesOf = (service: string): KeyRange[] =>
-    [instancePrefix(service, node), drainedKey(service, `${node}~`)].map((prefix) => prefixRange(prefix));
-  await store.revoke(agentUser(node), granted.flatMap(rangesOf).length, unused.flatMap(rangesOf));
-  // It may have written one in the meantime, and only its role says where its instances are.
-  await store.deleteAll(unused.map((service) => prefixRange(instancePrefix(service, node))));
-  if (all.size - unused.length > servicesMax)
-    throw new JoinRefused(`a host that has joined can run at most ${servicesMax} services`);
+  const { host, node, role } = holder;
+  const rights = rightsIn(role, node);
+  const others = rights.filter((right) => right.kind !== kind || !wanted.includes(right.name));
+  if (others.length > spareRights) parts.onLargeRole(node);
+  const max = isSyncNode(node) ? syncServicesMax : hostServicesMax;
+  let { candidates, lacking } = roomFor(host, rights, { kind, max, wanted });
+  for (let start = 0; lacking > 0 && start < candidates.length; start += rightsPerStep) {
+    const unused = await without(parts, node, candidates.slice(start, start + rightsPerStep), 'keys');
+    const taken = unused.slice(0, lacking);
+    await revokeRights(parts, holder, taken);
+    await restoreUsed(parts, holder, taken);
+    lacking -= taken.length;
+  }
+  if (lacking === 0) return;
+  throw new JoinRefused(
+    kind === 'service'
+      ? `a host that has joined can run at most ${max} services`
+      : `a host can have at most ${max} callers and guarded services`,
+  );
+}
+
+/** Those of the rights for which the store has no such key. */
+export async function without(
+  { store }: RoleParts,
+  node: string,
+  rights: readonly NamedRight[],
+  which: 'keys' | 'traces',
+): Promise<NamedRight[]> {
+  const found = await store.haveKeys(rights.map((right) => rangesOf(node, right)[which]));
+  return rights.filter((_, index) => !found[index]);
+}
+
+/** `restoreUsed` must follow. */
+export function revokeRights(
+  { store }: RoleParts,
+  { node, role }: HostRole,
+  rights: readonly NamedRight[],
+): Promise<void> {
+  const permissions = rights.flatMap((right) => rangesOf(node, right).permissions);
+  return store.revoke(agentUser(node), role.length, permissions);
+}
+
+/** The host may have used a right just before it went. It gets that one back, so its instance stays. */
+export async function restoreUsed(parts: RoleParts, holder: HostRole, revoked: readonly NamedRight[]): Promise<void> {
+  const { node } = holder;
+  const unused = await without(parts, node, revoked, 'keys');
+  const permissions = revoked.flatMap((right) => (unused.includes(right) ? [] : rangesOf(node, right).permissions));
+  if (permissions.length > 0)
+    await grant(parts, holder, { roles: new Map([[agentUser(node), permissions]]), users: [] });
 }

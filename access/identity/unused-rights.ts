@@ -1,0 +1,90 @@
+// Decides which rights a host's role gives back, so that its size follows the names in use. A right goes only if the
+// host can ask for it again, and no key depends on it. server/join/role-sweeps.ts looks at the keys. Pure.
+
+import type { KeyRange } from '../../common/client/prefix-range.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { Permission } from '../../common/wire/api/generated/messages.ts';
+import { drainedKey } from '../../registry/model/drained-instances.ts';
+import { callerKey } from '../../registry/model/guard-records.ts';
+import { instancePrefix } from '../../registry/model/instance-slot.ts';
+import { allFailedPrefix, allHeldPrefix, guardPlacesPrefix } from '../../registry/model/key-kinds.ts';
+import type { WantedPermission } from '../etcd-roles/wanted-access.ts';
+import { below, only } from '../etcd-roles/wanted-access.ts';
+import type { HostRecord } from '../trust/join-records.ts';
+import { allowsService } from '../trust/join-records.ts';
+import { guardedIn, servicesIn } from './host-rights.ts';
+
+/** A role keeps this many unused rights, so that a few jobs that come back cause no work. */
+export const spareRights = 16;
+
+/** What a role has for one name. */
+export interface NamedRight {
+  readonly kind: 'service' | 'guarded';
+  readonly name: string;
+}
+
+export interface RightRanges {
+  /** In the order in which they go. The last one shows that the role has this right. */
+  readonly permissions: readonly WantedPermission[];
+  /** The host could neither delete such a key nor renew its lease without the right. */
+  readonly keys: readonly KeyRange[];
+  /** These outlive an instance, and the removal of the host finds them by its role. */
+  readonly traces: readonly KeyRange[];
+}
+
+/** All that a role has for services and for intentions. */
+export function rightsIn(role: readonly Permission[], node: string): NamedRight[] {
+  const guarded = new Set(guardedIn(role).map(({ name }) => name));
+  return [
+    ...servicesIn(role, node).map((name) => ({ kind: 'service', name }) as const),
+    ...[...guarded].map((name) => ({ kind: 'guarded', name }) as const),
+  ];
+}
+
+/** What an operator has granted stays, because the host could not get it back. */
+export function isRegainable(host: HostRecord, { kind, name }: NamedRight): boolean {
+  return kind === 'guarded' || (allowsService(host, name) && host.granted?.services.includes(name) !== true);
+}
+
+export function rangesOf(node: string, { kind, name }: NamedRight): RightRanges {
+  if (kind === 'guarded') {
+    const permissions = [only(callerKey(name, node)), below(`${guardPlacesPrefix}${name}/${node}~`)];
+    return { permissions, keys: permissions, traces: [] };
+  }
+  const [marks, instances] = [below(drainedKey(name, `${node}~`)), below(instancePrefix(name, node))];
+  const kept = [allHeldPrefix(), allFailedPrefix()].map((prefix) => prefixRange(`${prefix}${name}/${node}~`));
+  return { permissions: [marks, instances], keys: [instances], traces: [marks, ...kept] };
+}
+
+export function idOfRight({ kind, name }: NamedRight): string {
+  return `${kind} ${name}`;
+}
+
+/**
+ * A host writes a while after it has asked, so a right goes only when two looks in a row have found it unused.
+ * `before` is the `waiting` of the last look. Without any waiting right, the role needs no further look.
+ */
+export function sweepOf(
+  unused: readonly NamedRight[],
+  before: ReadonlySet<string>,
+): { due: NamedRight[]; waiting: Set<string> } {
+  const due = unused.filter((right) => before.has(idOfRight(right)));
+  const young = unused.map(idOfRight).filter((id) => !before.has(id));
+  return { due, waiting: new Set(young.length > spareRights ? young : []) };
+}
+
+/**
+ * What a request for the names `wanted` needs at the limit: `lacking` of the `candidates` must go first. A role that
+ * is too large already only has to stop growing.
+ */
+export function roomFor(
+  host: HostRecord,
+  rights: readonly NamedRight[],
+  { kind, max, wanted }: Pick<NamedRight, 'kind'> & { readonly max: number; readonly wanted: readonly string[] },
+): { lacking: number; candidates: NamedRight[] } {
+  const ofKind = rights.filter((right) => right.kind === kind);
+  const total = new Set([...ofKind.map(({ name }) => name), ...wanted]).size;
+  const lacking = Math.max(0, total - Math.max(max, ofKind.length));
+  const mayGo = (right: NamedRight): boolean => !wanted.includes(right.name) && isRegainable(host, right);
+  return { lacking, candidates: lacking === 0 ? [] : ofKind.filter(mayGo) };
+}
