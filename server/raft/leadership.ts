@@ -5,6 +5,7 @@
 import { assert } from '../../common/runtime/assert.ts';
 import type { AppendAccepted, AppendRejected } from './message.ts';
 import type { Progress } from './progress.ts';
+import { quorumSize } from './quorum.ts';
 import type { RaftLog } from './raft-log.ts';
 import { type PendingRead, ReadRounds } from './read-index.ts';
 import { Replication, type ReplicationOptions } from './replication.ts';
@@ -111,6 +112,18 @@ export class Leadership {
   addRead(read: PendingRead): void {
     assert(this.#reads.hasRoom, 'a read was added although there is no room for it');
     this.#reads.add(read);
+  }
+
+  /**
+   * Answers the read of a voter without a round, if that voter and the leader are a majority. Its request shows
+   * what its answer to a heartbeat would: it was still in this term after the read had begun. The thesis (6.4)
+   * always has a round.
+   */
+  answersAtOnce({ context, from }: PendingRead): boolean {
+    const { members, outbox } = this.#options;
+    if (!this.hasCommittedInTerm || !members.isVoter(from) || quorumSize(members.voters.size) > 2) return false;
+    outbox.send(from, { kind: 'readAnswer', context, index: this.#log.commitIndex });
+    return true;
   }
 
   get hasWork(): boolean {

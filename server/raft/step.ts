@@ -207,5 +207,6 @@ function takeHeartbeat(state: MemberState, { from, commit, round }: Heartbeat & 
  * rest.
  */
 function takeReadRequest({ members, leadership }: MemberState, { from, context }: ReadRequest & Envelope): void {
-  if (members.has(from) && leadership?.hasRoomForRead === true) leadership.addRead({ from, context });
+  if (!members.has(from) || leadership === null || leadership.answersAtOnce({ from, context })) return;
+  if (leadership.hasRoomForRead) leadership.addRead({ from, context });
 }

@@ -285,17 +285,30 @@ test('an answer to a later round confirms the earlier ones too', (t) => {
 });
 
 test('waiting reads are limited', (t) => {
-  const raft = leader({ limits: { readsMax: 2 } });
+  const raft = leader({ learners: [4n], limits: { readsMax: 2 } });
   t.deepEqual(
     [1, 2, 3].map((id) => raft.requestRead(id)),
     [true, true, false],
   );
-  hear(raft, 2n, 1, { kind: 'readRequest', context: 5n });
+  hear(raft, 4n, 1, { kind: 'readRequest', context: 5n });
   t.deepEqual(
     hear(raft, 2n, 1, answered(1)).reads.map(({ id }) => id),
     [1, 2],
   );
   t.true(raft.requestRead(4));
+});
+
+test('the read of a voter needs no round if the two are a majority, and its request has the term of the leader', (t) => {
+  const request = { kind: 'readRequest', context: 7n } as const;
+  const kinds = (raft: Raft, term: number) => hear(raft, 2n, term, request).messages.map(({ kind }) => kind);
+  t.deepEqual(hear(leader(), 2n, 1, request).messages, [
+    { from: 1n, to: 2n, term: 1, kind: 'readAnswer', context: 7n, index: 1 },
+  ]);
+  t.deepEqual(kinds(leader(), 0), []);
+  t.false(kinds(leader({ voters: [1n, 2n, 3n, 4n] }), 1).includes('readAnswer'));
+  const uncommitted = loneRaft();
+  makeLeader(uncommitted);
+  t.deepEqual(kinds(uncommitted, 1), []);
 });
 
 test('reads of members are answered, those of unknown members are not', (t) => {
