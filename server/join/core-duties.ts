@@ -15,6 +15,7 @@ import { decorated, withCaller } from '../../common/wire/api/decorated-service.t
 import { staleCallersEveryMs, withdrawStaleCallers } from '../../network/intentions/stale-callers.ts';
 import { authorityKey, coresPrefix, expulsionKey } from '../../registry/model/key-kinds.ts';
 import type { CoreNode } from '../node/core-node.ts';
+import { joinPeer } from '../service/fleet-calls.ts';
 import type { CoreParts } from './core-admission.ts';
 import { Entrance } from './entrance.ts';
 import type { HostConnections } from './host-connections.ts';
@@ -59,7 +60,7 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
     unary: (handler) => async (request, call) => handler(request, asRoot(call)),
     stream: (open) => (call, out) => open(asRoot(call), out),
   });
-  const store = new JoinStore(service, () => outgoingCall({ peer: 'join' }), log);
+  const store = new JoinStore(service, () => outgoingCall({ peer: joinPeer }), log);
   const view = new JoinView();
   connections.store = store;
   const endpoints = () => joinedEndpoints(node.membership.members, (id) => view.records.coreOf(id) !== undefined);

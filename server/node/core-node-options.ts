@@ -48,7 +48,7 @@ export const defaultBudgets: NodeBudgets = {
   valueCacheBytesMax: 256 * mebibyte,
   indexPageBytes: 64 * 1024,
   unwrittenBytesMax: 64 * mebibyte,
-  gatherMs: 100,
+  gatherMs: 500,
   releaseBytes: 64 * mebibyte,
   segmentBytes: 64 * mebibyte,
   /** etcd: 5,000. */

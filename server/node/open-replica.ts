@@ -10,6 +10,8 @@ import type { Compactor } from '../mvcc/compactor.ts';
 import { Raft } from '../raft/raft.ts';
 import type { Answerer } from '../replica/forwarder.ts';
 import { Replica } from '../replica/replica.ts';
+import { fleetLeasesMin } from '../service/background-tick.ts';
+import { fleetGapMs, isFleetCommand } from '../service/fleet-calls.ts';
 import type { WatchHub } from '../watch/watch-hub.ts';
 import type { CoreNodeOptions, NodeBudgets } from './core-node-options.ts';
 import type { DurableState } from './durable-state.ts';
@@ -104,6 +106,7 @@ export function openReplica(parts: OpenReplicaOptions): OpenedReplica {
     requestTimeoutMs: 5_000 + 2 * electionMs,
     requestBytesMax,
     limits,
+    gapMsOf: (command) => (state.lessor.size >= fleetLeasesMin && isFleetCommand(command) ? fleetGapMs : 0),
     releaseBytes: budgets.releaseBytes,
     retainedEntries: budgets.retainedEntries,
     members: () => membership,

@@ -51,6 +51,10 @@ export class ProposalQueue {
     return this.#bytes;
   }
 
+  get queued(): number {
+    return this.#queued.length;
+  }
+
   get hasQueued(): boolean {
     return this.#queued.length > 0;
   }

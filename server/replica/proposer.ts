@@ -1,8 +1,8 @@
 // Takes commands from callers and returns their results. A leader appends them to its log, in one
-// entry per event-loop turn; a follower forwards them to the leader. Without a leader they wait.
+// entry per event-loop turn, or per gap if all of them may wait; a follower forwards them to the leader. Without a leader they wait.
 // When the core is run and when entries are applied is decided by the driver (replica.ts).
 
-import type { Clock } from '../../common/runtime/clock.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { ownBytes } from '../../common/runtime/own-bytes.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
@@ -21,6 +21,8 @@ export interface ProposerOptions {
   readonly clock: Clock;
   readonly forwarder: Pick<Forwarder, 'propose'>;
   readonly limits: ProposalLimits;
+  /** See `ReplicaOptions`. */
+  readonly gapMsOf: (command: Command) => number;
   readonly requestBytesMax: number;
   readonly requestTimeoutMs: number;
   /** How long a command waits before it looks for the next leader. */
@@ -47,6 +49,10 @@ export class Proposer {
   readonly #proposals: ProposalQueue;
   readonly #membershipChanges: MembershipChanges;
   #batchScheduled = false;
+  /** When the last entry was proposed, and the shortest gap after it that a queued command allows. */
+  #proposedAtMs = Number.NEGATIVE_INFINITY;
+  #gapMs: number | undefined;
+  #gapTimer: Timer | undefined;
   #stopped = false;
 
   constructor(options: ProposerOptions) {
@@ -122,7 +128,14 @@ export class Proposer {
       proposal.reject(error as Error);
       return;
     }
+    if (this.#gapMs !== 0) this.#gapMs = this.#gapWith(proposal.command);
     this.#scheduleBatch();
+  }
+
+  #gapWith(command: Command): number {
+    const { gapMsOf, limits } = this.#options;
+    if (this.#raft.role !== 'leader' || this.#proposals.queued >= limits.batchCommandsMax) return 0;
+    return Math.min(this.#gapMs ?? Number.POSITIVE_INFINITY, gapMsOf(command));
   }
 
   // ---- proposing, as the leader
@@ -136,12 +149,25 @@ export class Proposer {
 
   #scheduleBatch(): void {
     if (this.#batchScheduled || this.#raft.leader === 0n) return;
+    const { clock } = this.#options;
+    const waitMs = this.#gapMs ? this.#proposedAtMs + this.#gapMs - clock.monotonicMs() : 0;
+    if (waitMs > 0) {
+      this.#gapTimer ??= clock.after(waitMs, () => this.#endTurn());
+      return;
+    }
     this.#batchScheduled = true;
-    this.#options.clock.atTurnEnd(() => {
+    clock.atTurnEnd(() => {
       this.#batchScheduled = false;
-      if (this.#raft.role === 'leader') this.#proposeBatches();
-      this.#options.onTurnEnd();
+      this.#endTurn();
     });
+  }
+
+  #endTurn(): void {
+    this.#gapTimer?.cancel();
+    this.#gapTimer = undefined;
+    this.#gapMs = undefined;
+    if (this.#raft.role === 'leader') this.#proposeBatches();
+    this.#options.onTurnEnd();
   }
 
   #proposeBatches(): void {
@@ -156,6 +182,7 @@ export class Proposer {
         break;
       }
       this.#proposals.placed(position, batch);
+      this.#proposedAtMs = this.#options.clock.monotonicMs();
     }
     if (!this.#stopped)
       this.#membershipChanges.propose((position, proposal) => this.#proposals.adopt(position, proposal));
@@ -247,6 +274,7 @@ export class Proposer {
   /** Rejects all pending commands; those in the log stay there. */
   stop(): void {
     this.#stopped = true;
+    this.#gapTimer?.cancel();
     const stopped = apiError('stopped');
     this.#proposals.failAll(stopped);
     this.#membershipChanges.failAll(stopped);

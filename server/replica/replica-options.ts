@@ -4,6 +4,7 @@ import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { Applier } from '../apply/applier.ts';
+import type { Command } from '../commands/generated/commands.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Position } from '../raft/types.ts';
@@ -50,6 +51,8 @@ export interface ReplicaOptions {
   readonly requestTimeoutMs: number;
   readonly requestBytesMax: number;
   readonly limits: ProposalLimits;
+  /** A command may wait for others until the last entry is this old. */
+  readonly gapMsOf: (command: Command) => number;
   /** Log bytes after which the store is flushed and old segments are deleted. */
   readonly releaseBytes: number;
   /** Applied entries that stay in memory for followers that are slightly behind. */

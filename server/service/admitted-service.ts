@@ -1,7 +1,8 @@
 // Puts the writes of clients through admission (common/port/serve/admission.ts), and charges every call to
 // its client. What a member proposes itself, Raft's messages and keepalives do not come here, so they
 // never wait for more than the window. Long reads take turns in read-turns.ts. Background calls wait for
-// the next tick, and their writes are refused while others wait or the tick is behind.
+// the next tick, and their writes are refused while others wait or the tick is behind. The reads of a fleet share
+// rounds (fleet-calls.ts).
 
 import type { Logger } from '../../common/log.ts';
 import type { Admission } from '../../common/port/serve/admission.ts';
@@ -17,6 +18,7 @@ import { keyRange } from '../mvcc/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { BackgroundTick } from './background-tick.ts';
 import type { ClientShares } from './client-shares.ts';
+import { isFleetRead, ReadBeat } from './fleet-calls.ts';
 
 /** A larger range takes the whole window anyway. */
 const countedKeysMax = 4_096;
@@ -24,6 +26,7 @@ const countedKeysMax = 4_096;
 const crowdedCalls = 200;
 const linePeriodMs = 60_000;
 const backgroundCalls: ReadonlySet<MethodName> = new Set(['range', 'put', 'txn', 'memberList']);
+const fleetReads: ReadonlySet<MethodName> = new Set(['range', 'txn', 'roleGet', 'userGet']);
 
 export interface AdmittedOptions {
   readonly admission: Admission;
@@ -38,6 +41,7 @@ export interface AdmittedOptions {
 export function admittedService(service: Service, options: AdmittedOptions): Service {
   const { admission, clock, log, shares, tick } = options;
   const sizes = sizesOf(options);
+  const beat = new ReadBeat(clock, () => options.lessor.size);
   let nextLineMs = 0;
   const complain = (): void => {
     if (clock.monotonicMs() < nextLineMs) return;
@@ -59,9 +63,10 @@ export function admittedService(service: Service, options: AdmittedOptions): Ser
         if (admission.waiting > 0 || tick.isBehind) throw apiError('tooManyRequests');
         return tick.write(() => admission.run(call, cost, handle));
       };
-      if (!backgroundCalls.has(name)) return admit;
+      if (!backgroundCalls.has(name) && !fleetReads.has(name)) return admit;
       return (request, call) => {
-        const ticked = isBackground(call) ? tick.next() : undefined;
+        const isTicked = backgroundCalls.has(name) && isBackground(call);
+        const ticked = isTicked ? tick.next() : isFleetRead(name, request, call) ? beat.next() : undefined;
         return ticked === undefined ? admit(request, call) : ticked.then(() => admit(request, call));
       };
     },

@@ -7,7 +7,7 @@ import type { MaybePromise } from '../../common/wire/api/call.ts';
 
 const tickMs = 250;
 /** With fewer leases, hardly any two calls would share a tick, so none waits. */
-const leasesMin = 200;
+export const fleetLeasesMin = 200;
 /** A keepalive is routine if the last one of its stream is this old, and a tick is little of its TTL. */
 const routine = { afterMs: 1_000, ttlSecondsMin: 10 } as const;
 
@@ -25,7 +25,7 @@ export class BackgroundTick {
 
   /** Undefined if background work need not wait. */
   next(): Promise<void> | undefined {
-    if (this.#leaseCount() < leasesMin) return undefined;
+    if (this.#leaseCount() < fleetLeasesMin) return undefined;
     this.#next ??= new Promise((resolve) =>
       this.#clock.after(tickMs, () => {
         this.#next = undefined;
