@@ -26,6 +26,7 @@ import {
 } from '../requests/read-sources.ts';
 import type { ReadUse, ReadUses } from '../requests/read-uses.ts';
 import { holdRequest } from '../requests/request-holder.ts';
+import { RowTexts } from '../requests/row-texts.ts';
 import { AnswerCache, type CachedAnswer, compressedOctetsMin } from './answer-cache.ts';
 import { AnswerRests } from './answer-rests.ts';
 import type { HotAnswers } from './hot-answers.ts';
@@ -57,6 +58,7 @@ export function addCatalogRoutes(
 ): void {
   const waiting = new WaitingReads(polls);
   const rests = new AnswerRests(clock);
+  const texts = new RowTexts();
   const caches = new WeakMap<Catalog, AnswerCache>();
   const filtered = new WeakSet<CachedAnswer>();
   const cacheOf = (catalog: Catalog): AnswerCache => {
@@ -129,17 +131,12 @@ export function addCatalogRoutes(
         ...ageHeaders(context, query, { ageMs: age.ageMs, lostForMs }),
       };
       context.set(headers);
-      const build = (): string =>
-        JSON.stringify(
-          answerTo(read, catalog, name, {
-            ...query,
-            datacenter: state.datacenter,
-            chosen: chosen?.selection,
-            sees: view.sees,
-          }),
-          null,
-          pretty ? 4 : 0,
-        );
+      const build = (): string => {
+        const whole = { ...query, datacenter: state.datacenter, chosen: chosen?.selection, sees: view.sees };
+        const isPlainWait = query.index > 0 && !pretty && query.filter === undefined;
+        const text = isPlainWait ? read.text?.(catalog, name, whole, texts) : undefined;
+        return text ?? JSON.stringify(answerTo(read, catalog, name, whole), null, pretty ? 4 : 0);
+      };
       const answer = cacheOf(catalog).get(catalog.version, keyOf(state), () =>
         query.index > 0 ? rests.build(subject, build) : build(),
       );

@@ -22,6 +22,7 @@ import {
   serviceEntry,
 } from './catalog-shapes.ts';
 import { type ReadQuery, readOption } from './read-query.ts';
+import type { RowText, RowTexts } from './row-texts.ts';
 
 export interface CatalogQuery extends ReadQuery {
   /** The name of the catalog's datacenter, for the answer. */
@@ -45,6 +46,8 @@ export interface CatalogRead {
   /** `answer` applies the filter of the query; otherwise it applies to the rows of the answer. */
   readonly filters?: 'itself';
   answer(catalog: Catalog, name: string, query: CatalogQuery): unknown;
+  /** The answer without a filter as JSON, from rows that may be known already. */
+  text?(catalog: Catalog, name: string, query: CatalogQuery, texts: RowTexts): string;
 }
 
 interface Entry {
@@ -108,19 +111,21 @@ export const catalogReads: readonly CatalogRead[] = [
     wakes: 'service',
     answer: (catalog, name, query) =>
       (query.peer === '' ? entriesOf(catalog, name, query) : [])
-        .map((entry) => ({ entry, checks: [...checksOfNode(entry), ...checksOf(entry)] }))
-        .filter(
-          onlyIf(
-            readOption('passing', query.passing),
-            ({ checks, entry: { member } }) =>
-              member.instance.isAdmitted === true || checks.every(({ Status }) => Status === 'passing'),
-          ),
-        )
-        .map(({ entry: { member, node }, checks }) => ({
-          Node: nodeEntry(node, query.datacenter),
-          Service: serviceEntry(member, node),
-          Checks: checks,
-        })),
+        .map((entry) => healthRow(entry, query.datacenter))
+        .filter(onlyIf(readOption('passing', query.passing), ({ isPassing }) => isPassing))
+        .map(({ row }) => row),
+    text(catalog, name, query, texts) {
+      const { datacenter } = query;
+      const entries = query.peer === '' ? entriesOf(catalog, name, query) : [];
+      const build = (entry: Entry): RowText => {
+        const { isPassing, row } = healthRow(entry, datacenter);
+        return { isPassing, text: JSON.stringify(row) };
+      };
+      const rows = entries
+        .map((entry) => texts.get({ member: entry.member, node: entry.node, datacenter }, () => build(entry)))
+        .filter(onlyIf(readOption('passing', query.passing), ({ isPassing }) => isPassing));
+      return `[${rows.map(({ text }) => text).join()}]`;
+    },
   },
   {
     path: 'health/checks',
@@ -367,6 +372,15 @@ function servicesOnNode(catalog: Catalog, name: string, query: CatalogQuery) {
   if (node === undefined || !isSeen(query, node.name)) return { node: undefined, services: [] };
   const seen = entries.filter(({ member }) => isSeen(query, node.name, givenNameOf(member.instance)));
   return { node, services: seen.map(({ member }) => serviceEntry(member, node)).filter(filter) };
+}
+
+function healthRow(entry: Entry, datacenter: string): { readonly row: unknown; readonly isPassing: boolean } {
+  const { member, node } = entry;
+  const checks = [...checksOfNode(entry), ...checksOf(entry)];
+  return {
+    row: { Node: nodeEntry(node, datacenter), Service: serviceEntry(member, node), Checks: checks },
+    isPassing: member.instance.isAdmitted === true || checks.every(({ Status }) => Status === 'passing'),
+  };
 }
 
 function checksOf({ member, node }: Entry): readonly CatalogCheck[] {

@@ -249,6 +249,28 @@ test('a blocking query returns for its own service only', async (t) => {
   t.is((await quiet.answer).index, gone.index);
 });
 
+test('a blocking query gets the same text as a plain one, after each change of an instance or its node', async (t) => {
+  const { clock, cluster, get, put } = await reading(t);
+  const setNode = (rack: string) =>
+    cluster.etcd.put('/rollcall/nodes/host-b', JSON.stringify({ name: 'host-b', address: '10.0.0.2', meta: { rack } }));
+  const changes = [
+    () => put('web', '1', web('1')),
+    () => setNode('a'),
+    () => put('web', '2', web('2')),
+    () => put('web', '1', web('1', { status: 'critical' })),
+    () => setNode('b'),
+  ];
+  for (const change of changes) {
+    await change();
+    await clock.runFor(100);
+    for (const path of ['health/service/web?stale', 'health/service/web?passing']) {
+      // An indented answer does not come from the same cache.
+      const [waited, plain] = [await get(`${path}&index=1`), await get(`${path}&pretty`)];
+      t.is(waited.text, JSON.stringify(plain.json));
+    }
+  }
+});
+
 test("a client that brings Consul's index gets the answer and our index after a second", async (t) => {
   const { block, clock, get, put } = await reading(t, { forwardTo: 'http://127.0.0.1:1' });
   for (const service of ['web', 'db', 'cache']) await put(service, '1', web('1'));
