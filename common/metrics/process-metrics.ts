@@ -11,7 +11,8 @@ import { productVersion } from '../version.ts';
 import { registerCertificateMetrics } from './certificate-metrics.ts';
 import type { MetricsRegistry } from './metrics.ts';
 
-const loopDelayResolutionMs = 20;
+/** Each sample wakes the process, also an idle one. */
+const loopDelayResolutionMs = 100;
 const nanosPerSecond = 1e9;
 
 /** Registers the metrics; returns a function that stops measuring the event loop. */
