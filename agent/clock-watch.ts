@@ -15,12 +15,14 @@ const toleranceMs = 5_000;
 export interface ClockWatchOptions extends TaskEnvironment {
   readonly endpoints: () => readonly string[];
   readonly ask: (endpoint: string) => Promise<ServerFacts>;
+  /** The result of a comparison a moment ago. If the clock was right, that is the first look. */
+  readonly aheadMs?: number | undefined;
   /** Undefined if the clock is right. */
   readonly onResult: (problem: string | undefined) => void;
 }
 
 /** Looks at once, then every hour. Returns a function that ends it. */
-export function watchClock({ endpoints, ask, onResult, ...environment }: ClockWatchOptions): () => void {
+export function watchClock({ aheadMs, endpoints, ask, onResult, ...environment }: ClockWatchOptions): () => void {
   const compare = async (endpoint: string): Promise<Difference[]> => {
     const { clockMs } = await ask(endpoint);
     return clockMs === undefined ? [] : [{ endpoint, aheadMs: environment.clock.wallMs() - clockMs }];
@@ -37,7 +39,8 @@ export function watchClock({ endpoints, ask, onResult, ...environment }: ClockWa
     return periodMs;
   };
   const task = new Task(environment, { name: 'compare the clock with those of the core nodes', run });
-  void task.runNow();
+  if (aheadMs !== undefined && Math.abs(aheadMs) <= toleranceMs) task.want(periodMs);
+  else void task.runNow();
   return () => void task.stop();
 }
 

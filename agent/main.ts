@@ -281,6 +281,7 @@ function startReports(setup: Setup, { agent }: OpenedAgent): void {
   closers.add(
     watchClock({
       ...setup,
+      aheadMs: setup.joined?.clockAheadMs,
       endpoints: () => client.endpoints,
       ask: (endpoint) => serverFacts(endpoint, tls),
       onResult: (problem) => agent.problems.set('clock', problem === undefined ? [] : [problem]),

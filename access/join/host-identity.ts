@@ -43,6 +43,8 @@ export class HostIdentity {
   readonly isNew: boolean;
   /** Why the cluster does not know the key of its certificate; undefined if it may. */
   exclusion: JoinRefused | undefined;
+  /** By how much this clock was ahead of that of a core node at the first contact. */
+  clockAheadMs: number | undefined;
   readonly #options: JoinedHostOptions;
   readonly #files: MachineFiles<HostState>;
   /** Undefined only during the first join. */
@@ -170,7 +172,10 @@ export class HostIdentity {
     const request = requestOf(before, self, ask);
     const body = request.secret === undefined ? request : { ...request, ...readCredentials(values) };
     const alsoTrusted = hasNewToken(before, self) ? self.token!.authority : undefined;
-    const trust = before === undefined ? { trust: self.token! } : { alsoTrusted };
+    const onClock = (aheadMs: number): void => {
+      this.clockAheadMs = aheadMs;
+    };
+    const trust = before === undefined ? { trust: self.token!, onClock } : { alsoTrusted };
     const answer = await send<HostAnswer>({ ...this.#question(joinPaths.host, body, key), ...trust }, this.#options);
     const state = afterAnswer(before, self, { answer, key: pemOf(key), request, nowMs: clock.wallMs() });
     const chosen = this.#chosenEndpoints();

@@ -62,12 +62,17 @@ export class JoinedHost implements JoinedAccess {
       ...options,
       ask: (services) => this.#askForRights(services),
       tokenId: () => identity.state.tokenId,
+      isNew: identity.isNew,
     });
     this.#refusedServices = new ThrottledLog(options.log, options.clock, { burst: 10, perSecond: 0.1 });
   }
 
   get settings(): Partial<RoleClientValues> {
     return this.#identity.settings;
+  }
+
+  get clockAheadMs(): number | undefined {
+    return this.#identity.clockAheadMs;
   }
 
   get refusal(): string | undefined {
@@ -164,6 +169,8 @@ export class JoinedHost implements JoinedAccess {
 export interface JoinedAccess {
   /** Why it gets no certificate, for instance because it was removed. */
   readonly refusal: string | undefined;
+  /** By how much its clock was ahead of that of a core node, if this process has joined. */
+  readonly clockAheadMs?: number | undefined;
   /** Why it may not register this service. Answers at once if its token allows that. Never rejects. */
   refusalOf(service: string): MaybePromise<string | undefined>;
 }

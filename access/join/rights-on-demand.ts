@@ -17,6 +17,8 @@ export interface RightsOptions extends TaskEnvironment {
   readonly node: string;
   readonly ask: (services: readonly string[]) => Promise<RightsAnswer>;
   readonly tokenId: () => string;
+  /** The host has just joined, so its first write of an instance would be denied. */
+  readonly isNew?: boolean;
 }
 
 export const notAllowedText = 'the join token of this host does not allow this service';
@@ -36,6 +38,7 @@ export class RightsOnDemand {
   /** Services that were written without asking. */
   readonly #unasked = new Set<string>();
   readonly #task: Task;
+  #hasAsked = false;
 
   constructor(options: RightsOptions) {
     this.#options = options;
@@ -74,6 +77,7 @@ export class RightsOnDemand {
 
   async #run<T>(keys: readonly Buffer[], write: () => MaybePromise<T>): Promise<T> {
     const services = keys.flatMap((key) => this.#serviceOf(key.toString()));
+    if (this.#options.isNew === true && !this.#hasAsked && services.length > 0) await this.prepare(services);
     try {
       const result = await write();
       for (const service of services) if (!this.#answers.has(service)) this.#unasked.add(service);
@@ -122,7 +126,9 @@ export class RightsOnDemand {
   async #send(services: ReadonlySet<string>): Promise<void> {
     const { ask, log } = this.#options;
     if (this.#next?.services === services) this.#next = undefined;
-    const { allowed, refused } = await ask([...services]);
+    const { allowed, refused } = await ask([...services]).finally(() => {
+      this.#hasAsked = true;
+    });
     if (this.#answers.size > answersMax) this.#answers.clear();
     for (const service of services) {
       const answer = refused.includes(service) ? 'refused' : 'asked';

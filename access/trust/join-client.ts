@@ -46,6 +46,8 @@ export interface Question {
   readonly body: object;
   /** How many rounds have ended with `NoAnswer`. */
   readonly failures?: number;
+  /** Is told by how much this clock is ahead of that of a core node that has named its CAs. */
+  readonly onClock?: (aheadMs: number) => void;
 }
 
 /** It rests on what a server says before it has proved anything, so it is final only if all agree. */
@@ -112,7 +114,9 @@ async function askCore(endpoint: string, question: Question, environment: JoinEn
     answerIn(await environment.exchange({ ...place, path, post: { body, key, trusted } }));
   const postAfterProof = async (known: readonly string[]): Promise<object> => {
     const { trusted, nowMs } = await claimsOf(place, known, environment);
-    const clocks = clockProblem(environment.clock.wallMs() - nowMs);
+    const aheadMs = environment.clock.wallMs() - nowMs;
+    question.onClock?.(aheadMs);
+    const clocks = clockProblem(aheadMs);
     if (clocks !== undefined) throw new UnprovedRefusal(clocks);
     return post(trusted);
   };

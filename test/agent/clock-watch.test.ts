@@ -49,3 +49,27 @@ test('a right clock costs the cluster one question', async (t) => {
   await clock.runFor(60_000);
   t.is(questions, 1);
 });
+
+test('a clock that was right at the join costs no question in the first hour, and a wrong one does', async (t) => {
+  const clock = new SimulatedClock();
+  const asked: number[] = [];
+  for (const aheadMs of [40, 6_000]) {
+    const ask = async () => {
+      asked.push(aheadMs);
+      return { clockMs: clock.wallMs() };
+    };
+    watchClock({
+      clock,
+      random: seededRandom(1),
+      log: silentLogger,
+      endpoints: () => ['a'],
+      aheadMs,
+      ask,
+      onResult() {},
+    });
+  }
+  await clock.runFor(60_000);
+  t.deepEqual(asked, [6_000]);
+  await clock.runFor(3_600_000);
+  t.true(asked.includes(40));
+});

@@ -11,7 +11,7 @@ import { seededRandom } from '../../common/runtime/random.ts';
 import { recordPutter } from '../../registry/publish/record-calls.ts';
 import { type Answer, type Serving, serving, whileTimePasses } from '../agent/api/serving-agent.ts';
 import { RecordingLogger } from '../harness/recording-logger.ts';
-import { TestNode } from '../harness/test-node.ts';
+import { TestNode, testCall } from '../harness/test-node.ts';
 import { addUser, callAs, enableAuth } from '../server/auth/node-users.ts';
 
 const tags = Array.from({ length: 10 }, (_, at) => String(at).repeat(1_000));
@@ -162,4 +162,18 @@ test('a service for which the host gets no right does not fail the others in its
     { status: 'fulfilled' },
     { reason: { message: 'no more rights' } },
   ]);
+});
+
+test('a host that has just joined asks for its first rights before it writes, and writes even if that fails', async (t) => {
+  const { clock, service } = await TestNode.open();
+  const steps: string[] = [];
+  const ask = (names) => Promise.reject(new Error(`step ${steps.push(`ask ${names}`)} fails`));
+  const environment = { clock, random: seededRandom(1), log: new RecordingLogger() };
+  const rights = new RightsOnDemand({ ...environment, node: 'a', tokenId: () => '', isNew: true, ask });
+  const client = rights.over({ ...service, put: () => void steps.push('put') as never });
+  const write = (name) => client.put({ key: Buffer.from(`/rollcall/services/${name}/a~1`) } as never, testCall);
+  await Promise.all(['web', 'db'].map(write));
+  await write('job');
+  rights.close();
+  t.deepEqual(steps, ['ask web,db', 'put', 'put', 'put']);
 });
