@@ -15,11 +15,13 @@ import { decorated, withCaller } from '../../common/wire/api/decorated-service.t
 import { staleCallersEveryMs, withdrawStaleCallers } from '../../network/intentions/stale-callers.ts';
 import { authorityKey, coresPrefix, expulsionKey } from '../../registry/model/key-kinds.ts';
 import type { CoreNode } from '../node/core-node.ts';
+import { joinPeer } from '../service/fleet-calls.ts';
 import type { CoreParts } from './core-admission.ts';
 import { Entrance } from './entrance.ts';
 import type { HostConnections } from './host-connections.ts';
 import { JoinView } from './join-view.ts';
 import { linkRounds, linksEveryMs } from './links.ts';
+import { RoleSweeps } from './role-sweeps.ts';
 import type { UpkeepParts } from './upkeep.ts';
 import { questionPauses, Upkeep } from './upkeep.ts';
 
@@ -58,11 +60,12 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
     unary: (handler) => async (request, call) => handler(request, asRoot(call)),
     stream: (open) => (call, out) => open(asRoot(call), out),
   });
-  const store = new JoinStore(service, () => outgoingCall({ peer: 'join' }), log);
+  const store = new JoinStore(service, () => outgoingCall({ peer: joinPeer }), log);
   const view = new JoinView();
   connections.store = store;
   const endpoints = () => joinedEndpoints(node.membership.members, (id) => view.records.coreOf(id) !== undefined);
-  const parts = { ...options, store, view, endpoints };
+  const parts = { ...options, store, view, endpoints, onLargeRole: (name: string): void => sweeps.note(name) };
+  const sweeps: RoleSweeps = new RoleSweeps(parts);
   const upkeep = new Upkeep(parts);
   let hostKeys: Mirror | undefined;
   const onRecords = (keys: readonly string[] | undefined): void => {
@@ -115,6 +118,7 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
     store,
     close() {
       for (const loop of loops) void loop.stop();
+      sweeps.close();
       view.close();
       hostKeys?.close();
       return identity.files.close();
