@@ -10,28 +10,34 @@ import type { AuthUserAddRequest } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
 import { proxyPathName } from '../wire/api/proxy-path.ts';
 import { AuthenticatedStream } from './authenticated-stream.ts';
+import type { LoginPace } from './login-pace.ts';
 import { outgoingCall } from './outgoing-call.ts';
 import { type Credentials, isTokenRefusal, TokenKeeper } from './token-keeper.ts';
 import { TokenRenewals, type TokenRenewalsOptions } from './token-renewals.ts';
 import { withToken } from './with-token.ts';
 
-/** How long authenticating may take: many clients may be waiting for their turn. */
-const authenticateMs = 10_000;
+/** A member goes on checking the password of a login that is given up, so a second one would only add to its load. */
+const pacedLogin = { timeoutMs: 120_000, isRepeatable: false } as const;
+/** A person waits for it, so it leaves a silent member. */
+const promptLogin = { timeoutMs: 10_000 } as const;
 
 export interface AuthenticatedCallsOptions {
   readonly credentials: Credentials;
   readonly clock: Clock;
   readonly random: Random;
+  /** For a long-lived client, of which there may be thousands. */
+  readonly pace?: LoginPace | undefined;
 }
 
 export function authenticatedCalls(
   service: Service,
-  { credentials, clock, random }: AuthenticatedCallsOptions,
+  { credentials, clock, pace, random }: AuthenticatedCallsOptions,
 ): Service {
   const keeper = new TokenKeeper({
     credentials,
-    authenticate: (request) => service.authenticate(request, outgoingCall({ timeoutMs: authenticateMs })),
+    authenticate: (request) => service.authenticate(request, outgoingCall(pace ? pacedLogin : promptLogin)),
     clock,
+    pace,
   });
   const renewal = { keeper, clock, random };
   return decorated(service, {

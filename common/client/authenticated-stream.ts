@@ -54,8 +54,11 @@ export class AuthenticatedStream implements Inbound<unknown> {
   }
 
   start(): void {
+    const { keeper, name } = this.#options;
+    // A lease must not wait for a login only because another call was refused: its member may accept the token.
+    const triesLast = name === 'leaseKeepAlive' && this.#opened === 0;
     try {
-      const token = this.#options.keeper.token();
+      const token = (triesLast ? keeper.lastToken : undefined) ?? keeper.token();
       if (!(token instanceof Promise)) this.#open(token);
       else
         token.then(

@@ -21,6 +21,7 @@ import type { EndpointState } from './endpoint.ts';
 import { parseEndpoint, parseEndpoints } from './endpoint-address.ts';
 import { EndpointPool } from './endpoint-pool.ts';
 import { LeaderRoute } from './leader-route.ts';
+import { LoginPace, type LoginPaceOptions } from './login-pace.ts';
 import type { MemberNews } from './member-news.ts';
 import type { OpenSockets } from './open-sockets.ts';
 import { outgoingCall } from './outgoing-call.ts';
@@ -62,6 +63,8 @@ export interface ClientOptions extends TaskEnvironment {
   readonly onlyCluster?: bigint;
   /** The client's user; default: none. */
   readonly credentials?: Credentials | undefined;
+  /** With this, logins wait until the cluster has room, and are not repeated in doubt (login-pace.ts). */
+  readonly loginPace?: Pick<LoginPaceOptions, 'distanceMsMax'>;
   /** Added to the metadata of each call, which takes precedence. */
   readonly metadata?: ReadonlyMap<string, string>;
   /** The name of a proxy, by which it detects endpoints that lead back to it (proxy-path.ts). */
@@ -164,10 +167,14 @@ export function createClient(options: ClientOptions & { readonly dial: Dial }): 
     },
   });
   const watches = new WatchConnections(options.clock);
+  const paces: LoginPace[] = [];
   const serviceOver = (over: EndpointPool, leader?: LeaderRoute): Service => {
     const calls = poolService({ pool: over, options, connectTimeoutMs, guard, leader, watches });
     const { credentials, clock, random } = options;
-    return credentials === undefined ? calls : authenticatedCalls(calls, { credentials, clock, random });
+    if (credentials === undefined) return calls;
+    const pace = options.loginPace && new LoginPace({ ...options.loginPace, service: calls, clock, random });
+    if (pace !== undefined) paces.push(pace);
+    return authenticatedCalls(calls, { credentials, clock, pace, random });
   };
   const leader: LeaderRoute | undefined =
     options.writesToLeader === true
@@ -229,6 +236,7 @@ export function createClient(options: ClientOptions & { readonly dial: Dial }): 
     async close() {
       unfollow();
       tracker?.close();
+      for (const pace of paces) pace.close();
       pool.close();
       guard.close();
       for (const entry of single.values()) entry.pool.close();

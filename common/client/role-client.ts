@@ -37,6 +37,7 @@ export function createRoleClient(
       : {}),
     tls: readClientTls(values, discoveredServerName(values)),
     credentials: readCredentials(values),
+    loginPace: {},
     connectTimeoutMs: values.dialTimeout,
     follow: true,
     clock,

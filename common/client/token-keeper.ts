@@ -1,32 +1,41 @@
 // The token of a client's user: authenticates before the first call, and again when a server
-// refuses the token. Callers share one attempt.
+// refuses the token. Callers share one login at a time, and login-pace.ts decides when it is sent.
 
+import { withDeadline } from '../runtime/at-most.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { MaybePromise } from '../wire/api/call.ts';
 import { isApiError } from '../wire/api/errors.ts';
 import { AuthenticateRequest, type AuthenticateResponse } from '../wire/api/generated/messages.ts';
+import { ApiError, Status } from '../wire/api/status.ts';
+import type { LoginPace } from './login-pace.ts';
 
 export interface Credentials {
   readonly user: string;
   readonly password: string;
 }
 
-/**
- * After a refused password, calls fail with the same error for this long: checking one is costly.
- */
+/** After a refused password, calls fail with the same error for at least this long: checking one is costly. */
 const refusalMs = 1_000;
+/** Calls wait this long for a login. Then they fail, but the login goes on. */
+const waitMsMax = 10_000;
 
 export interface TokenKeeperOptions {
   readonly credentials: Credentials;
   readonly authenticate: (request: AuthenticateRequest) => MaybePromise<AuthenticateResponse>;
   readonly clock: Clock;
+  /** Without it, a login is sent at once. */
+  readonly pace?: LoginPace | undefined;
 }
 
 export class TokenKeeper {
   readonly #options: TokenKeeperOptions;
+  /** The token of the last login, even if a server has refused it since. */
+  lastToken: string | undefined;
   /** Undefined before the first attempt, and after a refusal. */
   #answer: { readonly token: string | undefined } | undefined;
-  #asking: Promise<string | undefined> | undefined;
+  #login: Promise<string | undefined> | undefined;
+  /** The login, until the calls that wait for it give up. */
+  #wait: Promise<string | undefined> | undefined;
   #refusal: { readonly error: unknown; readonly untilMs: number } | undefined;
 
   constructor(options: TokenKeeperOptions) {
@@ -35,36 +44,57 @@ export class TokenKeeper {
 
   /**
    * Resolves to undefined if the cluster does not authenticate its clients. Rejects if it does not
-   * accept the password.
+   * accept the password, or if the login takes long.
    */
   token(): MaybePromise<string | undefined> {
     if (this.#answer !== undefined) return this.#answer.token;
-    const refusal = this.#refusal;
-    if (refusal !== undefined && this.#options.clock.monotonicMs() < refusal.untilMs) throw refusal.error;
-    this.#asking ??= this.#ask().finally(() => {
-      this.#asking = undefined;
+    const [{ clock }, refusal] = [this.#options, this.#refusal];
+    if (refusal !== undefined && clock.monotonicMs() < refusal.untilMs) throw refusal.error;
+    this.#login ??= this.#logIn().finally(() => {
+      this.#login = undefined;
     });
-    return this.#asking;
+    this.#wait ??= withDeadline(clock, waitMsMax, this.#login, loginIsLate).finally(() => {
+      this.#wait = undefined;
+    });
+    return this.#wait;
   }
 
-  async #ask(): Promise<string | undefined> {
-    const { credentials, authenticate, clock } = this.#options;
+  async #logIn(): Promise<string | undefined> {
+    const { clock, pace } = this.#options;
+    if (pace !== undefined) await pace.turn();
+    const sentMs = clock.monotonicMs();
+    try {
+      this.lastToken = await this.#authenticate();
+    } catch (error) {
+      const nowMs = clock.monotonicMs();
+      const pauseMs = pace?.failed(nowMs - sentMs) ?? 0;
+      if (isApiError(error, 'authFailed')) this.#refusal = { error, untilMs: nowMs + Math.max(refusalMs, pauseMs) };
+      throw error;
+    }
+    pace?.succeeded();
+    this.#answer = { token: this.lastToken };
+    return this.lastToken;
+  }
+
+  async #authenticate(): Promise<string | undefined> {
+    const { credentials, authenticate } = this.#options;
     const request = AuthenticateRequest.create({ name: credentials.user, password: credentials.password });
     try {
-      const { token } = await authenticate(request);
-      this.#answer = { token };
+      return (await authenticate(request)).token;
     } catch (error) {
-      if (isApiError(error, 'authFailed')) this.#refusal = { error, untilMs: clock.monotonicMs() + refusalMs };
       if (!isApiError(error, 'authNotEnabled')) throw error;
-      this.#answer = { token: undefined };
+      return undefined;
     }
-    return this.#answer.token;
   }
 
   /** A server did not accept this token: the next call authenticates again. */
   refused(token: string | undefined): void {
     if (this.#answer?.token === token) this.#answer = undefined;
   }
+}
+
+function loginIsLate(): never {
+  throw new ApiError(Status.DEADLINE_EXCEEDED, 'context deadline exceeded: the login waits for the cluster');
 }
 
 /**

@@ -149,7 +149,7 @@ export class UnaryAttempts {
   }
 
   #isRepeatable(request: unknown): boolean {
-    return this.#call.isRepeatable === true || isRepeatable(this.#method.name as MethodName, request);
+    return this.#call.isRepeatable ?? isRepeatable(this.#method.name as MethodName, request);
   }
 
   #refuseForeign({ header }: StatusResponse): void {

@@ -29,7 +29,7 @@ const fallbackMsMax = 1_000;
 /** After a wait in vain, no answer waits for a fallback or for the first read during this time. */
 const slowForMs = 10_000;
 /** A satellite link has a round trip of 600 ms, and the first call needs several. */
-const remoteDistanceMsMax = 2_500;
+export const remoteDistanceMsMax = 2_500;
 const keeperTickMs = 500;
 
 export interface DatacenterOptions

@@ -8,7 +8,7 @@ import type { DatacenterRecord } from '../model/datacenter-record.ts';
 import type { KeyLayout } from '../model/key-layout.ts';
 import { remoteReading } from '../model/remote-reading.ts';
 import type { RemoteAccess } from '../sites/site-access.ts';
-import { Datacenter } from './datacenter.ts';
+import { Datacenter, remoteDistanceMsMax } from './datacenter.ts';
 import { type CopyMedium, type CopySource, openRegistryCopy } from './registry-copy.ts';
 
 export type RemoteClient = Service & CopySource & { close(): unknown };
@@ -87,7 +87,7 @@ export class RemoteLink {
       const { fingerprint, open } = access(record);
       this.#refusal = undefined;
       if (fingerprint === this.#connection?.fingerprint) return;
-      const client = open({ clock, log, random });
+      const client = open({ clock, log, random, loginPace: { distanceMsMax: remoteDistanceMsMax } });
       this.#hangUp();
       this.#connection = { fingerprint, client };
       this.datacenter.connect(client);

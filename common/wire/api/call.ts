@@ -20,7 +20,7 @@ export interface Call {
   readonly person?: { readonly name: string; readonly isLink: true | undefined } | undefined;
   /** How many unary calls its connection has in progress; undefined if that is not known. */
   readonly concurrentCalls?: number | undefined;
-  /** The caller knows that carrying out this write twice does no harm, so a client may repeat it. */
+  /** Whether a client may repeat the call, if the caller knows better than the client's rule for its method. */
   readonly isRepeatable?: boolean | undefined;
   /** True once the caller has disconnected or canceled, or its deadline has passed. */
   readonly cancelled: boolean;

@@ -11,6 +11,7 @@ import { methods } from '../../../common/wire/api/generated/service.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
 import { refusedReportMs } from '../../../registry/presence/reader-presence.ts';
 import { LightConnection, type StreamListener, sendPlain, type Way } from './light-connection.ts';
+import { LightLogin } from './light-login.ts';
 import { revisionOf } from './messages.ts';
 import type { Step } from './script.ts';
 
@@ -57,9 +58,7 @@ export class LightChannel {
   #member: number;
   #failures = 0;
   #hasConnected = false;
-  #token = '';
-  #authentication: Step | undefined;
-  #isAuthenticating = false;
+  #login: LightLogin | undefined;
 
   constructor(owner: ChannelOwner, greeting: readonly Step[]) {
     this.owner = owner;
@@ -70,7 +69,6 @@ export class LightChannel {
   /** Calls `done` with the revision of the answer; with 0 if the call was given up. */
   call(step: Step, done: (revision: number) => void = () => {}, attempts = attemptsMax, failures = 0): void {
     if (this.isClosed) return;
-    if (step.kind === 'authenticate') this.#authentication = step;
     const body = this.owner.bodyOf(step);
     let revision = 0;
     const { connection, id } = this.open(step, {
@@ -78,14 +76,13 @@ export class LightChannel {
         revision = revisionOf(message);
         this.owner.sawRevision(revision);
         for (const key of keysPutBy(step, body)) this.owner.wrote(key, revision);
-        if (step.kind === 'authenticate') this.#token = decode(methods.authenticate.response, message).token;
       },
       ended: (code, text) => {
         if (this.isClosed) return;
         // A grant whose first answer was lost finds that its lease exists.
         const isGranted = step.kind === 'grant' && code === status.failedPrecondition;
         if (code === status.ok || isGranted || step.wasRefused) return done(revision);
-        this.failed(step, code, text);
+        this.failed(step, text);
         if (code === status.notFound) this.owner.leaseLost();
         else if (code === status.resourceExhausted && isReport(step))
           setTimeout(() => this.call(step, done, attempts, failures), refusedReportMs * (1 + Math.random()));
@@ -105,17 +102,23 @@ export class LightChannel {
 
   open(step: Step, listener: StreamListener): { readonly connection: LightConnection; readonly id: number } {
     const connection = this.#connected();
-    return { connection, id: connection.open(step.head, this.#token, listener) };
+    const token = this.#login?.token ?? '';
+    const ended: StreamListener['ended'] = (code, text) => {
+      if (code === status.unauthenticated) this.#login?.refused(token);
+      listener.ended(code, text);
+    };
+    return { connection, id: connection.open(step.head, token, { message: listener.message, ended }) };
+  }
+
+  /** Resolves when the channel has a token, or is closed. `start` has the steps of a login. */
+  logIn(start: readonly Step[]): Promise<void> {
+    this.#login ??= new LightLogin(this, start);
+    return this.#login.done();
   }
 
   /** Reports that a call or a stream has ended with an error. */
-  failed(step: Step, code: number, text: string): void {
+  failed(step: Step, text: string): void {
     this.owner.problem(`${step.head.path.split('/').at(-1)}: ${text.replaceAll('%20', ' ')}`);
-    if (code !== status.unauthenticated || this.#authentication === undefined || this.#isAuthenticating) return;
-    this.#isAuthenticating = true;
-    this.call(this.#authentication, () => {
-      this.#isAuthenticating = false;
-    });
   }
 
   #connected(): LightConnection {
@@ -155,6 +158,7 @@ export class LightChannel {
 
   close(): void {
     this.isClosed = true;
+    this.#login?.close();
     this.#connection?.close('closed');
     this.#standby?.connection.close('closed');
   }

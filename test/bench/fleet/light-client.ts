@@ -190,6 +190,8 @@ export class LightClient implements ChannelOwner, WatchListener {
       const channel = this.#channels[step.channel]!;
       const answered = (revision: number): void => this.#answered(index, revision);
       if (step.kind === 'pace') void this.#waitForRoom(step).then(answered);
+      else if (step.kind === 'probe') queueMicrotask(() => answered(0));
+      else if (step.kind === 'authenticate') void channel.logIn(start).then(() => channel.isClosed || answered(0));
       else if (step.kind === 'rights') void this.#joined!.askForRights().then(() => channel.isClosed || answered(0));
       else channel.call(step, answered);
     }

@@ -45,16 +45,16 @@ abstract class LightStream {
         this.#lostAtMs = undefined;
         this.receive(received);
       },
-      ended: (code, text) => this.#ended(code, text),
+      ended: (_, text) => this.#ended(text),
     });
     this.#open.connection.send(this.#open.id, message, false);
   }
 
-  #ended(code: number, text: string): void {
+  #ended(text: string): void {
     if (this.channel.isClosed) return;
     this.#open = undefined;
     this.#isPausing = true;
-    this.channel.failed(this.#first, code, text);
+    this.channel.failed(this.#first, text);
     const lostAtMs = this.#lostAtMs ?? performance.now();
     this.#lostAtMs = lostAtMs;
     setTimeout(

@@ -3,6 +3,7 @@
 // A script is plain data, so that it can be sent to other processes.
 
 import { joinPaths } from '../../../access/trust/join-routes.ts';
+import { loginProbeKey } from '../../../common/client/login-pace.ts';
 import { isRead } from '../../../common/client/retry-policy.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import type { HeaderField } from '../../../common/wire/http2/header-field.ts';
@@ -24,8 +25,8 @@ export interface Head {
 }
 
 export interface Step {
-  /** `pace` is the read with which a host finds out whether the cluster has room (pace.ts). */
-  readonly kind: 'call' | 'pace' | 'grant' | 'authenticate' | 'watch' | 'renew' | 'ping' | 'plain' | 'rights';
+  /** `pace` is the read with which a host finds out whether the cluster has room (pace.ts), and `probe` that before a login. */
+  readonly kind: 'call' | 'pace' | 'probe' | 'grant' | 'authenticate' | 'watch' | 'renew' | 'ping' | 'plain' | 'rights';
   /** The index of its connection. */
   readonly channel: number;
   /** Steps of kind `watch` or `renew` with the same number share a stream. */
@@ -162,7 +163,8 @@ function kindOf({ path, body }: Request): Step['kind'] {
   if (path === methods.leaseGrant.path) return 'grant';
   if (path === methods.authenticate.path) return 'authenticate';
   if (path !== methods.range.path) return 'call';
-  const { countOnly, serializable, rangeEnd } = decode(methods.range.request, body);
+  const { countOnly, key, serializable, rangeEnd } = decode(methods.range.request, body);
+  if (key.equals(loginProbeKey)) return 'probe';
   return countOnly && !serializable && rangeEnd.length === 0 ? 'pace' : 'call';
 }
 

@@ -208,3 +208,31 @@ test('a watch goes on with a new token after a new password, and misses nothing'
   t.deepEqual(revisions, [2, 3, 4]);
   t.true(lost.length > 0);
 });
+
+test('a keepalive does not wait for the login that another call needs', async (t) => {
+  const node = await nodeWithAlice();
+  await enableAuth(node);
+  let isRefusing = false;
+  const service: Service = {
+    ...node.service,
+    authenticate: (request, call) => (isRefusing ? new Promise(() => {}) : node.service.authenticate(request, call)),
+    put: () => Promise.reject(apiError('invalidAuthToken')),
+  };
+  const client = authenticatedCalls(service, { credentials, clock: node.clock, random: seededRandom(1) });
+  await node.answer(() => client.range(get, testCall));
+  isRefusing = true;
+  const putting = t.throwsAsync(async () => client.put(put, testCall), { message: /the login waits/ });
+  await node.clock.settle();
+  const renewed: bigint[] = [];
+  const renewal = consumeStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
+    (call, out) => client.leaseKeepAlive(call, out),
+    {},
+    { message: ({ id }) => renewed.push(id), end: (error) => t.fail(error?.message) },
+  );
+  renewal.send({ id: 1n });
+  await node.clock.runFor(1_000);
+  t.deepEqual(renewed, [1n]);
+  renewal.cancel();
+  await node.clock.runFor(10_000);
+  await putting;
+});

@@ -3,7 +3,7 @@ import { type ClientOptions, createClient } from '../../../common/client/cluster
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { apiError } from '../../../common/wire/api/errors.ts';
+import { apiError, deadlineExceeded } from '../../../common/wire/api/errors.ts';
 import {
   PutRequest,
   type PutResponse,
@@ -354,4 +354,66 @@ test('reads are repeated after "too many requests" while the budget lasts, and w
   await clock.runFor(5_000);
   t.is(sent, 101 + 10);
   t.true(calls.every(({ text }) => text === 'failed: etcdserver: too many requests'));
+});
+
+/** A long-lived client with a user, whose calls keep coming. `member` says how long each kind of answer takes. */
+function loggingIn() {
+  const credentials = { user: 'u', password: 'p' };
+  const parts = connected(undefined, { credentials, loginPace: {} });
+  const { clock, network, range } = parts;
+  const member = { readMs: 1, loginMs: 100, loginError: undefined as Error | undefined, token: 'first' };
+  const loginsMs: number[] = [];
+  const take = (ms: number) => new Promise<void>((resolve) => clock.after(ms, resolve));
+  network.answer = async (_, { name }, __, { metadata, timeoutMs = Number.POSITIVE_INFINITY }) => {
+    if (name === 'authenticate') loginsMs.push(clock.monotonicMs());
+    const ms = name === 'authenticate' ? member.loginMs : member.readMs;
+    await take(Math.min(ms, timeoutMs));
+    if (ms > timeoutMs) throw deadlineExceeded();
+    if (name === 'authenticate') return member.loginError ? Promise.reject(member.loginError) : { token: member.token };
+    if (metadata?.get('token') === member.token) return 'read';
+    throw apiError(metadata?.has('token') ? 'invalidAuthToken' : 'userEmpty');
+  };
+  clock.every(500, () => void range().catch(() => {}));
+  return { ...parts, loginsMs, member };
+}
+
+test('a long-lived client logs in only when the cluster has room, and sooner if it had a token', async (t) => {
+  const { clock, loginsMs, member } = loggingIn();
+  for (const readMs of [6_000, 2_000]) {
+    member.readMs = readMs;
+    await clock.runFor(60_000);
+  }
+  t.is(loginsMs.length, 0);
+  member.readMs = 1;
+  await clock.runFor(40_000);
+  t.is(loginsMs.length, 1);
+  Object.assign(member, { readMs: 1_000, token: 'second' });
+  await clock.runFor(2_600);
+  t.is(loginsMs.length, 2);
+});
+
+test('a slow login is neither given up nor repeated, although the calls that wait for it fail', async (t) => {
+  const { clock, loginsMs, member, range } = loggingIn();
+  member.loginMs = 45_000;
+  const early = outcome(range());
+  await clock.runFor(40_000);
+  const late = outcome(range());
+  await clock.runFor(10_000);
+  t.regex(early.text!, /the login waits for the cluster/);
+  t.deepEqual([late.text, loginsMs.length], ['read', 1]);
+});
+
+test('the pause after a failed login grows with its time, and with each failure', async (t) => {
+  const count = async (loginMs: number, loginError: Error): Promise<number> => {
+    const { clock, loginsMs, member } = loggingIn();
+    Object.assign(member, { loginMs, loginError });
+    await clock.runFor(120_000);
+    return loginsMs.length;
+  };
+  const counts = [
+    await count(100, apiError('timeout')),
+    await count(100, apiError('authFailed')),
+    await count(20_000, apiError('timeout')),
+  ];
+  t.true(counts[0]! <= 20 && counts[1]! <= 20 && counts[2]! <= 3 && counts[2]! >= 2, String(counts));
 });
