@@ -78,7 +78,7 @@ export async function openServicePorts(
     for (const { service, datacenter } of routes) registry.keep(service, datacenter);
   };
   keep(fixed);
-  registerServiceMetrics(metrics, services.balancer);
+  registerServiceMetrics(metrics, services.balancer, clock);
   const shares = new SocketShares(undefined, processDescriptors);
   for (const limit of [shares.sockets, shares.httpRequests]) limitList?.add(limit);
   const { balancer, vacancies } = services;

@@ -64,7 +64,6 @@ export function followServices(
       onChange: () => registry.status.complain(),
     });
   const traffic = registry.reportTraffic();
-  const observe = metrics && registerInstanceMetrics(metrics, () => balancer.services());
   const balancer: Balancer = new Balancer({
     resolver,
     usage,
@@ -81,6 +80,7 @@ export function followServices(
     random: seededRandom(random.below(2 ** 31)),
     log,
   });
+  const observe = metrics && registerInstanceMetrics(metrics, balancer, clock);
   balancer.review();
   const unlist = limitList?.add(new ServiceConnections(balancer));
   registry.answer({

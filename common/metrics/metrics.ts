@@ -2,7 +2,15 @@
 // 0.0.4 (prometheus.io/docs/instrumenting/exposition_formats). Each role registers its own metrics.
 
 import { assert } from '../runtime/assert.ts';
+import type { Clock } from '../runtime/clock.ts';
 import type { Audience } from './hidden-services.ts';
+import { SeriesAges } from './series-ages.ts';
+
+/** The names in the first label of a metric, if they come and go. series-ages.ts decides when their series end. */
+export interface SeriesNames {
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly exists: (name: string) => boolean;
+}
 
 export interface MetricOptions {
   /**
@@ -13,6 +21,8 @@ export interface MetricOptions {
   readonly help: string;
   /** Label names; each series has one value for each of them. */
   readonly labels?: readonly string[];
+  /** Without it, a series never ends. */
+  readonly names?: SeriesNames;
   /** Default `seriesMax`. Set it higher if the values come from a fixed set of our own. */
   readonly seriesMax?: number;
   /**
@@ -45,8 +55,11 @@ export interface SeriesFunctionOptions extends Omit<FunctionOptions, 'read'> {
   readonly read: () => Iterable<readonly [readonly string[], number]>;
 }
 
-/** Once a metric has this many series, new label values are counted under the value `other`. */
+/** While a metric has this many series in use, new label values are counted under the value `other`. */
 export const seriesMax = 1_000;
+/** A sweep looks at all series. So one at the limit makes room for several, and new names cause one only so often. */
+const keptShare = 0.9;
+const sweepPauseMs = { usual: 60_000, whileFull: 1_000 } as const;
 
 /** Returns `count` bounds, each `factor` times the previous one. */
 export function exponentialBuckets(start: number, factor: number, count: number): number[] {
@@ -86,6 +99,10 @@ export class Histogram {
     this.counts = new Array<number>(buckets.length + 1).fill(0);
   }
 
+  get count(): number {
+    return this.counts.reduce((total, count) => total + count);
+  }
+
   observe(value: number): void {
     let index = 0;
     while (index < this.buckets.length && value > this.buckets[index]!) index++;
@@ -94,38 +111,85 @@ export class Histogram {
   }
 }
 
+interface Series<T> {
+  readonly key: string;
+  readonly values: readonly string[];
+  readonly metric: T;
+}
+
 /** One metric and its series. Keep the result of `with`, because looking it up builds a string. */
-export class Family<T> {
+export class Family<T extends Counter | Gauge | Histogram> {
   readonly #labels: readonly string[];
   readonly #make: () => T;
   readonly #seriesMax: number;
-  readonly #series = new Map<string, T>();
+  readonly #series = new Map<string, Series<T>>();
+  readonly #ending: { readonly ages: SeriesAges<Series<T>>; readonly clock: SeriesNames['clock'] } | undefined;
+  readonly #caches: Map<string, unknown>[] = [];
+  #sweptMs = Number.NEGATIVE_INFINITY;
+  /** The last sweep has left no room. */
+  #isFull = false;
 
-  constructor({ labels = [], seriesMax: most = seriesMax }: Omit<MetricOptions, 'name' | 'help'>, make: () => T) {
+  constructor(options: Omit<MetricOptions, 'name' | 'help'>, make: () => T) {
+    const { labels = [], names } = options;
     this.#labels = labels;
     this.#make = make;
-    this.#seriesMax = most;
+    this.#seriesMax = options.seriesMax ?? seriesMax;
+    this.#ending = names && {
+      clock: names.clock,
+      ages: new SeriesAges({
+        clock: names.clock,
+        isInUse: ({ metric, values }) => (metric instanceof Gauge && metric.value !== 0) || names.exists(values[0]!),
+        totalOf: ({ metric }) => (metric instanceof Histogram ? metric.count : metric.value),
+      }),
+    };
     if (labels.length === 0) this.with();
   }
 
-  /** The series of these label values, in the order of the label names. */
+  /** The series of these label values, in the order of the label names. With `names`, keep it only in a `cache`. */
   with(...values: readonly string[]): T {
     assert(values.length === this.#labels.length, `expected values for the labels ${this.#labels.join(', ')}`);
     const key = labelText(this.#labels, values);
     const known = this.#series.get(key);
-    if (known !== undefined) return known;
-    // Label values may come from outside; memory must not grow with them.
-    if (this.#series.size >= this.#seriesMax && !values.every((value) => value === 'other')) {
-      return this.with(...values.map(() => 'other'));
+    if (known !== undefined) return known.metric;
+    if (!values.every((value) => value === 'other')) {
+      this.#makeRoom();
+      // Label values may come from outside; memory must not grow with them.
+      if (this.#series.size >= this.#seriesMax) return this.with(...values.map(() => 'other'));
     }
-    const made = this.#make();
-    this.#series.set(key, made);
-    return made;
+    const metric = this.#make();
+    this.#series.set(key, { key, values, metric });
+    return metric;
+  }
+
+  /** A map for the results of `with`. Each sweep empties it, so it never has a series that has ended. */
+  cache<V>(): Map<string, V> {
+    const cache = new Map<string, V>();
+    this.#caches.push(cache);
+    return cache;
   }
 
   /** The label text (`method="put"`) and the series. */
-  entries(): IterableIterator<[string, T]> {
-    return this.#series.entries();
+  *entries(): IterableIterator<[string, T]> {
+    this.#sweep(Number.POSITIVE_INFINITY);
+    for (const { key, metric } of this.#series.values()) yield [key, metric];
+  }
+
+  #makeRoom(): void {
+    if (this.#ending === undefined) return;
+    const sinceMs = this.#ending.clock.monotonicMs() - this.#sweptMs;
+    if (this.#series.size < this.#seriesMax) {
+      if (sinceMs >= sweepPauseMs.usual) this.#sweep(Number.POSITIVE_INFINITY);
+    } else if (!this.#isFull || sinceMs >= sweepPauseMs.whileFull) this.#sweep(Math.floor(keptShare * this.#seriesMax));
+  }
+
+  #sweep(countMax: number): void {
+    if (this.#ending === undefined) return;
+    const lasting = this.#ending.ages.lasting(this.#series.values(), countMax);
+    this.#series.clear();
+    for (const series of lasting) this.#series.set(series.key, series);
+    for (const cache of this.#caches) cache.clear();
+    this.#sweptMs = this.#ending.clock.monotonicMs();
+    this.#isFull = lasting.length >= this.#seriesMax && Number.isFinite(countMax);
   }
 }
 
@@ -173,6 +237,11 @@ export class MetricsRegistry {
     });
   }
 
+  /** How many lines with a value a scrape has now. */
+  get seriesCount(): number {
+    return this.text().match(/^[^#\n]/gm)?.length ?? 0;
+  }
+
   /** The text of all metrics. */
   text(): string {
     let text = '';
@@ -188,7 +257,7 @@ export class MetricsRegistry {
   }
 }
 
-function printValues(name: string, family: Family<{ readonly value: number }>): string {
+function printValues(name: string, family: Family<Counter> | Family<Gauge>): string {
   let text = '';
   for (const [labels, { value }] of family.entries()) text += `${series(name, labels)} ${numberText(value)}\n`;
   return text;

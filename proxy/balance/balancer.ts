@@ -296,6 +296,19 @@ export class Balancer {
     return this.#services.values();
   }
 
+  /** Whether the service with this name of `services` is registered, or has connections. */
+  isInUse(name: string): boolean {
+    const [label = '', datacenter] = name.split('.');
+    return (this.#services.get(name)?.open ?? 0) > 0 || this.#entryOf(label, datacenter) !== undefined;
+  }
+
+  /** The same for the name that instances have, in all datacenters. */
+  isInUseAnywhere(service: string): boolean {
+    const label = labelOfService(service);
+    const remotes = [...this.#options.resolver.remotes.keys()];
+    return this.isInUse(label) || remotes.some((datacenter) => this.isInUse(`${label}.${datacenter}`));
+  }
+
   #resolve(destination: Destination): Known | Unavailable | undefined {
     return locate(this.#options.resolver, destination, false).resolution as Known | Unavailable | undefined;
   }
@@ -315,10 +328,7 @@ export class Balancer {
 
   #follow(label: string): ServiceLoad {
     if (this.#services.size > this.#sweepAt) {
-      for (const [known, { open }] of this.#services) {
-        const [service = '', datacenter] = known.split('.');
-        if (open === 0 && this.#entryOf(service, datacenter) === undefined) this.#services.delete(known);
-      }
+      for (const known of this.#services.keys()) if (!this.isInUse(known)) this.#services.delete(known);
       this.#sweepAt = 2 * this.#services.size + sweepSlack;
     }
     const service = new ServiceLoad(label, this.#options.random);

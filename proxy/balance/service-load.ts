@@ -44,6 +44,11 @@ export class ServiceLoad {
     this.#random = random;
   }
 
+  /** How many selections have a rotation. */
+  get tagCount(): number {
+    return this.#selected.size;
+  }
+
   loads(): Iterable<InstanceLoad> {
     return this.#loads.values();
   }
@@ -79,7 +84,7 @@ export class ServiceLoad {
     return load;
   }
 
-  /** Forgets instances that are neither registered nor connected. */
+  /** Forgets instances that are neither registered nor connected, and the tags that only they had. */
   #sweep(whole: Selection): void {
     const registered = new Set<string>();
     for (const { instance } of whole.members()) {
@@ -87,6 +92,10 @@ export class ServiceLoad {
       for (const { port } of instance.ports ?? []) registered.add(keyOf({ ...instance, port }));
     }
     for (const [key, { open }] of this.#loads) if (open === 0 && !registered.has(key)) this.#loads.delete(key);
+    const kept = new Set(this.#loads.values());
+    for (const [tag, { rotation }] of this.#selected) {
+      if (![...rotation.loads()].some((load) => kept.has(load))) this.#selected.delete(tag);
+    }
     this.#sweepAt = 2 * this.#loads.size + sweepSlack;
   }
 }

@@ -81,7 +81,7 @@ export class HttpSides implements Sides {
         tunnel: limitsFor('tunnel', flags),
         call: limitsFor('call', flags),
       },
-      metrics: createHttpMetrics(metrics),
+      metrics: createHttpMetrics(metrics, { clock, exists: (service) => balancer.isInUseAnywhere(service) }),
       via: `1.1 rollcall-${random.bits64().toString(16)}`,
       originOf: ({ socket, address = 'unknown' }, host) =>
         values.httpForwarded ? { address, isSecure: 'encrypted' in socket, host } : undefined,

@@ -3,6 +3,8 @@
 
 import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
 import { type MetricsRegistry, seriesMax } from '../../common/metrics/metrics.ts';
+import { SeriesAges } from '../../common/metrics/series-ages.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import type { Balancer, Destination } from '../balance/balancer.ts';
 import type { InstanceLoad } from '../balance/instance-load.ts';
 import type { ServiceLoad } from '../balance/service-load.ts';
@@ -67,13 +69,22 @@ const serviceMetrics: readonly (readonly [string, 'gauge' | 'counter', string, (
   ['received_bytes_total', 'counter', 'Bytes received from a service.', ({ bytesReceived }) => bytesReceived],
 ];
 
-/** One series per service; the services after the first thousand share the value `other`. */
-export function registerServiceMetrics(registry: MetricsRegistry, balancer: Balancer): void {
+/** One series per service; the services in use after the first thousand share the value `other`. */
+export function registerServiceMetrics(
+  registry: MetricsRegistry,
+  balancer: Pick<Balancer, 'isInUse' | 'services'>,
+  clock: Pick<Clock, 'monotonicMs'>,
+): void {
+  const ages = new SeriesAges<ServiceLoad>({
+    clock,
+    isInUse: ({ service }) => balancer.isInUse(service),
+    totalOf: ({ total }) => total,
+  });
   for (const [name, type, help, select] of serviceMetrics) {
     const read = (): [string[], number][] => {
       const series: [string[], number][] = [];
       let other = 0;
-      for (const service of balancer.services()) {
+      for (const service of ages.lasting(balancer.services(), seriesMax)) {
         if (series.length < seriesMax) series.push([[service.service], select(service)]);
         else other += select(service);
       }

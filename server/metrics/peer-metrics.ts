@@ -1,7 +1,15 @@
 // The links between members under etcd's metric names (etcd
 // server/etcdserver/api/rafthttp/metrics.go), by member id.
 
-import { exponentialBuckets, type Family, type Histogram, type MetricsRegistry } from '../../common/metrics/metrics.ts';
+import {
+  type Counter,
+  exponentialBuckets,
+  type Family,
+  type Gauge,
+  type Histogram,
+  type MetricsRegistry,
+} from '../../common/metrics/metrics.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import { hexId } from '../peer/handshake.ts';
 import type { PeerTransport } from '../peer/peer-transport.ts';
 import type { SnapshotTransfer } from '../peer/snapshot-sender.ts';
@@ -14,33 +22,39 @@ export class PeerMetrics {
   readonly #registry: MetricsRegistry;
   readonly #roundTrips: Family<Histogram>;
   readonly #snapshotSeconds: Family<Histogram>;
-  readonly #snapshots: Family<{ value: number }>;
-  readonly #snapshotFailures: Family<{ value: number }>;
-  readonly #snapshotsUnderWay: Family<{ value: number }>;
+  readonly #snapshots: Family<Counter>;
+  readonly #snapshotFailures: Family<Counter>;
+  readonly #snapshotsUnderWay: Family<Gauge>;
+  #transport: Pick<PeerTransport, 'status'> | undefined;
 
-  constructor(registry: MetricsRegistry) {
+  constructor(registry: MetricsRegistry, clock: Clock) {
     this.#registry = registry;
     const labels = ['To'];
+    const exists = (id: string) => this.#transport?.status().some(({ member }) => hexId(member) === id) ?? true;
+    const names = { clock, exists };
     this.#roundTrips = registry.histogram({
       name: 'etcd_network_peer_round_trip_time_seconds',
       help: 'Round-trip time of pings to other members.',
       labels,
+      names,
       buckets: roundTripBuckets,
     });
     this.#snapshotSeconds = registry.histogram({
       name: 'etcd_network_snapshot_send_total_duration_seconds',
       help: 'How long sending a snapshot to another member took.',
       labels,
+      names,
       buckets: snapshotBuckets,
     });
     // In etcd, the endings of these names suggest another type than they have.
-    const count = (name: string, help: string) => registry.counter({ name, help, labels, untyped: true });
+    const count = (name: string, help: string) => registry.counter({ name, help, labels, names, untyped: true });
     this.#snapshots = count('etcd_network_snapshot_send_success', 'Snapshots that another member has installed.');
     this.#snapshotFailures = count('etcd_network_snapshot_send_failures', 'Snapshots that did not arrive.');
     this.#snapshotsUnderWay = registry.gauge({
       name: 'etcd_network_snapshot_send_inflights_total',
       help: 'Snapshots that are being sent to another member.',
       labels,
+      names,
       untyped: true,
     });
   }
@@ -53,7 +67,7 @@ export class PeerMetrics {
     const member = hexId(to);
     const beganMs = nowMs();
     this.#snapshotsUnderWay.with(member).value++;
-    const ended = (outcome: Family<{ value: number }>): void => {
+    const ended = (outcome: Family<Counter>): void => {
       this.#snapshotsUnderWay.with(member).value--;
       outcome.with(member).value++;
     };
@@ -68,6 +82,7 @@ export class PeerMetrics {
 
   /** From now on, reads the transport's numbers at each scrape. */
   observe(transport: Pick<PeerTransport, 'status'>, self: bigint): void {
+    this.#transport = transport;
     const local = hexId(self);
     const reader =
       (type: 'counter' | 'gauge', labels: readonly string[], ...own: readonly string[]) =>

@@ -50,7 +50,7 @@ export class ServerMetrics {
       type: 'counter',
       read: () => this.traffic.heartbeatsFailed,
     });
-    this.peers = new PeerMetrics(registry);
+    this.peers = new PeerMetrics(registry, clock);
   }
 
   walSynced(durationMs: number): void {

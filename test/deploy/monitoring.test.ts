@@ -39,9 +39,11 @@ withTools('promtool')('the alerts fire when they should, and not otherwise', asy
 
 function metricNames(): ReadonlySet<string> {
   const { registry } = createProxyMetrics(() => []);
-  createHttpMetrics(registry);
-  registerServiceMetrics(registry, { services: () => [] } as unknown as Parameters<typeof registerServiceMetrics>[1]);
-  registerInstanceMetrics(registry, () => []);
+  const clock = { monotonicMs: () => 0 };
+  const balancer = { isInUse: () => true, services: () => [], statusOf: () => undefined };
+  createHttpMetrics(registry, { clock, exists: () => true });
+  registerServiceMetrics(registry, balancer, clock);
+  registerInstanceMetrics(registry, balancer, clock);
   const dns = new MetricsRegistry();
   registerDnsMetrics(dns, createStats, () => 'live');
   registerRegistryMetrics(dns, { catalog: new Catalog([]), lostForMs: 0 });

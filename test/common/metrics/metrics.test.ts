@@ -1,8 +1,11 @@
 import test from 'ava';
-import { exponentialBuckets, MetricsRegistry, seriesMax } from '../../../common/metrics/metrics.ts';
+import { type Counter, exponentialBuckets, MetricsRegistry, seriesMax } from '../../../common/metrics/metrics.ts';
 import { registerProcessMetrics } from '../../../common/metrics/process-metrics.ts';
+import { unusedSeriesMs } from '../../../common/metrics/series-ages.ts';
 import { AssertionError } from '../../../common/runtime/assert.ts';
+import { cached } from '../../../common/runtime/cached.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 test('counters, gauges and functions are printed in the text format', (t) => {
   const registry = new MetricsRegistry();
@@ -140,4 +143,64 @@ test('a metric may allow more series, and have no type', (t) => {
 test('exponential buckets are printed as the numbers they are meant to be', (t) => {
   t.deepEqual(exponentialBuckets(0.0001, 2, 5), [0.0001, 0.0002, 0.0004, 0.0008, 0.0016]);
   t.is(exponentialBuckets(0.001, 2, 14).at(-1), 8.192);
+});
+
+/** A counter and a gauge of the names in `existing`, with room for ten series each. */
+function named() {
+  const [clock, registry, existing] = [new SimulatedClock(), new MetricsRegistry(), new Set<string>()];
+  const options = { help: '', labels: ['n'], seriesMax: 10, names: { clock, exists: (n: string) => existing.has(n) } };
+  const calls = registry.counter({ ...options, name: 'calls' });
+  const open = registry.gauge({ ...options, name: 'open' });
+  const lines = (): string[] => registry.text().match(/^[^#\n].*/gm) ?? [];
+  return { clock, registry, existing, calls, open, lines };
+}
+
+test('a series ends an hour after its name has gone and it has last counted', async (t) => {
+  const { calls, clock, lines, registry } = named();
+  for (const name of ['a', 'b']) calls.with(name).increment();
+  t.is(registry.seriesCount, 2);
+  await clock.advance(unusedSeriesMs - 1);
+  calls.with('b').increment();
+  t.deepEqual(lines(), ['calls{n="a"} 1', 'calls{n="b"} 2']);
+  await clock.advance(1);
+  t.deepEqual(lines(), ['calls{n="b"} 2']);
+  await clock.advance(unusedSeriesMs);
+  t.is(registry.seriesCount, 0);
+});
+
+test('neither time nor the limit ends the series of a name that exists, or a gauge that is not zero', async (t) => {
+  const { calls, clock, existing, lines, open } = named();
+  existing.add('quiet');
+  calls.with('quiet').increment();
+  open.with('gone').add(1);
+  for (let name = 0; name < 50; name++) for (const family of [calls, open]) family.with(`n${name}`);
+  lines();
+  await clock.advance(1_000 * unusedSeriesMs);
+  t.deepEqual(lines(), ['calls{n="quiet"} 1', 'open{n="gone"} 1']);
+});
+
+test('the series that has been unused longest gives way before a name counts as other', async (t) => {
+  const { calls, clock, lines } = named();
+  for (let name = 0; name < 12; name++) {
+    calls.with(`n${name}`).increment();
+    await clock.advance(10);
+  }
+  t.deepEqual(
+    lines(),
+    [2, 3, 4, 5, 6, 7, 8, 9, 10, 11].map((name) => `calls{n="n${name}"} 1`),
+  );
+});
+
+test('a cache keeps neither a series that has ended, nor other once there is room', async (t) => {
+  const { calls, clock, existing, lines } = named();
+  const cache = calls.cache<Counter>();
+  const count = (name: string) => cached(cache, name, () => calls.with(name)).increment();
+  for (let name = 0; name <= 10; name++) existing.add(`n${name}`);
+  for (const name of existing) count(name);
+  t.is(lines().at(-1), 'calls{n="other"} 1');
+  existing.clear();
+  await clock.advance(unusedSeriesMs);
+  t.deepEqual(lines(), []);
+  for (const name of ['n0', 'n10']) count(name);
+  t.deepEqual(lines(), ['calls{n="n0"} 1', 'calls{n="n10"} 1']);
 });

@@ -1,5 +1,10 @@
 import test from 'ava';
+import { MetricsRegistry } from '../../../common/metrics/metrics.ts';
+import { unusedSeriesMs } from '../../../common/metrics/series-ages.ts';
 import type { Attempt, Fault } from '../../../proxy/balance/attempt.ts';
+import { createHttpMetrics } from '../../../proxy/http/http-metrics.ts';
+import { registerInstanceMetrics } from '../../../proxy/reports/instance-metrics.ts';
+import { registerServiceMetrics } from '../../../proxy/reports/status-report.ts';
 import fc from '../../harness/fast-check.ts';
 import { countOf, Registry } from '../routes/registry.ts';
 
@@ -282,4 +287,47 @@ test('an instance without a port gets no connections', (t) => {
   t.deepEqual(new Set(registry.ids(6)), new Set(['b']));
   t.is(registry.pick({ service: 'db' }), undefined);
   t.is(registry.balancer.absence({ service: 'db' }), 'no port');
+});
+
+test('the metrics of a proxy name a new service after a thousand have gone, and then forget those', async (t) => {
+  const [registry, metrics] = [new Registry(), new MetricsRegistry()];
+  const { balancer, clock } = registry;
+  registerServiceMetrics(metrics, balancer, clock);
+  const observe = registerInstanceMetrics(metrics, balancer, clock);
+  const http = createHttpMetrics(metrics, { clock, exists: (service) => balancer.isInUseAnywhere(service) });
+  const request = (service: string) => {
+    const attempt = registry.pick({ service })!;
+    attempt.succeeded();
+    observe([...balancer.services()].at(-1)!, 1);
+    http.finished(service, 200);
+    return attempt;
+  };
+  const previews = Array.from({ length: 1_010 }, (_, at) => `pr-${at}`);
+  registry.set(Object.fromEntries(previews.map((name) => [`${name}/a`, { address: '10.0.0.1' }])));
+  const open = request(previews[0]!);
+  for (const name of previews.slice(1)) request(name).closed();
+  await clock.advance(1_000);
+  registry.set({ 'shop/a': {} });
+  request('shop').closed();
+
+  const names = (): string[] => [...new Set(metrics.text().match(/(?<=service=")[^"]+/g))];
+  const metricsOf = (name: string) => new Set(metrics.text().match(new RegExp(`^\\w+(?={.*"${name}")`, 'gm')));
+  t.is(metricsOf('shop').size, 13);
+  await clock.advance(unusedSeriesMs);
+  t.deepEqual(names(), ['pr-0', 'shop']);
+  t.deepEqual(metricsOf('pr-0'), metricsOf('shop'));
+  open.closed();
+  await clock.advance(unusedSeriesMs);
+  t.deepEqual(names(), ['shop']);
+});
+
+test('a service forgets the tags of instances that have gone', (t) => {
+  const registry = new Registry();
+  const deploy = (number: number) => {
+    registry.set({ [`web/i${number}`]: { tags: [`v${number}`] } });
+    registry.pick({ service: 'web', tag: `v${number}` })!.closed();
+  };
+  for (let number = 0; number < 200; number++) deploy(number);
+  const [service] = registry.balancer.services();
+  t.true(service!.tagCount <= 20, String(service!.tagCount));
 });
