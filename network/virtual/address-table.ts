@@ -44,9 +44,12 @@ export class AddressTable {
   /** The wall clock when the monotonic one was at zero. */
   readonly #epochMs: number;
   #ledger: AddressFile | undefined;
-  #queryNames = 0;
-  /** No address can be reclaimed before this day. */
-  #reclaimDay = 0;
+  /** The entries of prepared queries. */
+  readonly #ofQueries = new Set<Entry>();
+  /** How many connections are open to each entry that has any. */
+  readonly #connections = new Map<Entry, number>();
+  /** For each limit: it can reclaim no address before this day. */
+  readonly #reclaimDays = { range: 0, templates: 0 };
 
   /** Call `useLedger` before anything else. */
   constructor(options: TableOptions) {
@@ -71,6 +74,11 @@ export class AddressTable {
     await Promise.all(Array.from(this.#byOffset.values(), (entry) => this.#write(ledger, entry)));
   }
 
+  /** How many addresses belong to a name. */
+  get size(): number {
+    return this.#byOffset.size;
+  }
+
   /** The address of a name, if it has one. That counts as no use. */
   peek(name: VirtualName): string | undefined {
     const entry = this.#byKey.get(keyOfName(name));
@@ -87,6 +95,24 @@ export class AddressTable {
   nameAt(address: string): VirtualName | undefined {
     const entry = this.#use(this.#byOffset.get(this.#offsetOf(address)));
     return entry && this.#nameOf(entry);
+  }
+
+  /** A connection to the address is open until the result is called. That is a use for as long as it lasts. */
+  connected(address: string): () => void {
+    const entry = this.#byOffset.get(this.#offsetOf(address));
+    if (entry === undefined) return () => {};
+    this.#connections.set(entry, (this.#connections.get(entry) ?? 0) + 1);
+    return () => {
+      const left = this.#connections.get(entry)! - 1;
+      if (left > 0) this.#connections.set(entry, left);
+      else this.#connections.delete(entry);
+      this.#use(entry);
+    };
+  }
+
+  /** Saves the use of addresses with open connections, for the next process. Call this at least once a day. */
+  useConnected(): void {
+    for (const entry of this.#connections.keys()) this.#use(entry);
   }
 
   /** Up to `countMax` addresses that were used today or yesterday, with their names. That counts as no use. */
@@ -116,8 +142,11 @@ export class AddressTable {
 
   #newEntry(key: string, isOfTemplate: boolean): Entry {
     const queryNamesMax = Math.min(templateNamesMax, Math.ceil(templateShare * this.#capacity));
-    if (isOfTemplate && this.#queryNames >= queryNamesMax) {
-      throw refusal('TEMPLATES', `prepared queries have ${queryNamesMax} addresses, which is the limit for templates`);
+    while (isOfTemplate && this.#ofQueries.size >= queryNamesMax) {
+      const unused = this.#longestUnused('templates', this.#ofQueries);
+      const message = `prepared queries have ${queryNamesMax} addresses, which is the limit for templates`;
+      if (unused === undefined) throw refusal('TEMPLATES', message);
+      this.#release(unused);
     }
     const offset = this.#byOffset.size < this.#capacity ? this.#freeOffset(key) : this.#unusedOffset();
     return { offset, key, usedDay: this.#days.latest, isServed: false };
@@ -131,16 +160,36 @@ export class AddressTable {
   }
 
   #unusedOffset(): number {
-    const { earliest } = this.#days;
-    if (earliest >= this.#reclaimDay) {
-      const oldest = [...this.#byOffset.values()].reduce((one, other) => (other.usedDay < one.usedDay ? other : one));
-      this.#reclaimDay = oldest.usedDay + reclaimAfterDays;
-      if (earliest >= this.#reclaimDay) return oldest.offset;
-    }
+    const unused = this.#longestUnused('range', this.#byOffset.values());
+    if (unused !== undefined) return unused.offset;
     throw refusal(
       'RANGE_FULL',
       `all ${this.#capacity} addresses of ${this.#options.range} were used in the last 35 days`,
     );
+  }
+
+  /** Undefined if all of them were used in the last 35 days. */
+  #longestUnused(limit: 'range' | 'templates', entries: Iterable<Entry>): Entry | undefined {
+    const { earliest } = this.#days;
+    if (earliest < this.#reclaimDays[limit]) return undefined;
+    this.useConnected();
+    const oldest = [...entries].reduce((one, other) => (other.usedDay < one.usedDay ? other : one));
+    this.#reclaimDays[limit] = oldest.usedDay + reclaimAfterDays;
+    return earliest >= this.#reclaimDays[limit] ? oldest : undefined;
+  }
+
+  /** The address becomes free, so a program that still has it most likely gets a reset, and no other service. */
+  #release(entry: Entry): void {
+    this.#remove(entry);
+    // An entry that stays in a file returns at the next start, as unused as it was.
+    for (const file of [this.#options.saved, this.#ledger])
+      file?.set(this.#addressOf(entry), undefined).catch(() => {});
+  }
+
+  #remove(entry: Entry): void {
+    this.#byOffset.delete(entry.offset);
+    this.#ofQueries.delete(entry);
+    if (this.#byKey.get(entry.key) === entry) this.#byKey.delete(entry.key);
   }
 
   /** The ledger comes first, so that it has every address that the table has. */
@@ -169,8 +218,8 @@ export class AddressTable {
 
   #put(entry: Entry): Entry {
     const before = this.#byOffset.get(entry.offset);
-    if (before !== undefined && this.#byKey.get(before.key) === before) this.#byKey.delete(before.key);
-    this.#queryNames += Number(entry.key.includes('/?')) - Number(before?.key.includes('/?') ?? false);
+    if (before !== undefined) this.#remove(before);
+    if (entry.key.includes('/?')) this.#ofQueries.add(entry);
     this.#byOffset.set(entry.offset, entry);
     // After a loss of the table, a name may have two addresses.
     if (!this.#byKey.get(entry.key)?.isServed) this.#byKey.set(entry.key, entry);

@@ -154,6 +154,16 @@ export class VirtualAddresses {
     return name;
   }
 
+  /** Keeps the address for its name until the result is called, and for 35 days after that. */
+  connected(address: string): () => void {
+    return this.#table?.connected(address) ?? (() => {});
+  }
+
+  /** How many addresses belong to a name. */
+  get size(): number {
+    return this.#table?.size ?? 0;
+  }
+
   /** Addresses that programs may have got from an earlier process. */
   lately(): ReturnType<AddressTable['lately']> {
     return this.#table?.lately(latelyMax) ?? [];
@@ -187,6 +197,7 @@ export class VirtualAddresses {
     if (setup.id !== this.#ledger?.id) await this.#openFiles(setup);
     // This writes it again if it was deleted.
     else await this.#ledger.file.check();
+    this.#table?.useConnected();
     this.#admits = admission(links, setup);
     this.setup = setup;
     this.onSetup();

@@ -66,6 +66,10 @@ export class VirtualPort {
     const opened = new VirtualPort(parts, environment);
     parts.addresses.onSetup = () => opened.#listening.want();
     parts.addresses.onUse = (address, name) => opened.#listener?.closed.used(address, name);
+    // These are from the last process.
+    for (const { client } of parts.context.joined ?? []) {
+      client.socket.once('close', parts.addresses.connected(opened.#dialedBy(client.socket)));
+    }
     await opened.#listening.runNow();
     const { failure } = opened.#listening;
     if (failure?.code !== 'EACCES') return opened;
@@ -129,18 +133,23 @@ export class VirtualPort {
     this.#listener = undefined;
   }
 
+  #dialedBy(client: Socket): string {
+    const { remoteAddress = '' } = client;
+    return this.#parts.addresses.range.has(remoteAddress) ? remoteAddress : (dialedPlace(client)?.host ?? '');
+  }
+
   #accept(client: Socket): void {
     const { addresses, context } = this.#parts;
     const { remoteAddress = '', remotePort = 0 } = client.on('error', () => {});
     const isLocal = addresses.range.has(remoteAddress);
-    const dialed = (isLocal ? remoteAddress : dialedPlace(client)?.host) ?? '';
+    const dialed = this.#dialedBy(client);
     const from = { host: isLocal ? localClient : remoteAddress, port: remotePort };
     const destination = addresses.nameAt(dialed);
     if (dialed === addresses.range.testAddress) client.end(testGreeting).destroySoon();
     else if (destination === undefined) this.#refuse(client, { address: dialed, cause: 'no name has this address' });
     else {
       const forget = this.#clients.add(client);
-      client.on('close', forget);
+      client.on('close', forget).once('close', addresses.connected(dialed));
       const sender = context.gate && (isLocal ? stampedUser(client) : remoteAddress);
       const dialing = { client, destination, dialed, forget, from, sender };
       const pending = context.balancer.pending(destination);

@@ -87,6 +87,45 @@ test('the names of templates leave room for services', async (t) => {
   t.truthy(await world.lookUp('db'));
 });
 
+test('at the limit of templates, the query that has been unused longest loses its address after 35 days', async (t) => {
+  const world = await new TableWorld('10.9.0.0/28').start();
+  const nameOf = (service: string) => ({ service, isQuery: true as const });
+  const allocate = (service: string) => world.table.allocate(nameOf(service), { isOfTemplate: true });
+  const db = await world.lookUp('db');
+  await world.table.allocate(nameOf('deleted'));
+  await world.clock.advance(dayMs);
+  for (const name of names(3)) await allocate(name);
+  const old = world.table.peek(nameOf('deleted'))!;
+  await world.clock.advance(34 * dayMs);
+  await t.throwsAsync(allocate('new'), { code: 'TEMPLATES' });
+  await world.clock.advance(dayMs);
+  await allocate('new');
+  await t.throwsAsync(allocate('newer'), { code: 'TEMPLATES' });
+  await world.start();
+  t.deepEqual([world.table.nameAt(old), world.table.peek({ service: 'db' })], [undefined, db]);
+  for (let release = 0; release < 20; release++) {
+    await world.clock.advance(12 * dayMs);
+    await allocate(`release-${release}`);
+  }
+  t.deepEqual([world.table.size, world.saved!.entries.size, world.ledger.entries.size], [5, 5, 5]);
+});
+
+test('an address with an open connection stays with its name, and for 35 days after that', async (t) => {
+  const world = await new TableWorld('10.9.0.0/30').start();
+  const [a, b] = [await world.lookUp('a'), await world.lookUp('b')];
+  const [closeA, closeB] = [world.table.connected(a!), world.table.connected(b!)];
+  world.table.connected(a!)();
+  await world.clock.advance(100 * dayMs);
+  t.is(await world.lookUp('c'), undefined);
+  await world.clock.advance(100 * dayMs);
+  closeA();
+  await world.clock.advance(35 * dayMs);
+  t.is(await world.lookUp('c'), undefined);
+  await world.clock.advance(dayMs);
+  t.is(await world.lookUp('c'), a);
+  closeB();
+});
+
 test('a name that is used all the time is written once a day', async (t) => {
   const world = await new TableWorld('198.18.0.0/16').start();
   for (let hour = 0; hour < 72; hour++) {

@@ -19,7 +19,8 @@ export class MemoryFile implements AddressFile {
     if (this.entries.get(key) === value) return;
     if (this.isFull) throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
     this.writes++;
-    this.entries.set(key, value!);
+    if (value === undefined) this.entries.delete(key);
+    else this.entries.set(key, value);
   }
 }
 
