@@ -4,6 +4,7 @@
 
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { ServiceEntry } from '../registry/catalog/service-entry.ts';
+import { goneForMs } from '../registry/journal/explanation.ts';
 import { dnsLabel, serviceOctetsMax } from '../registry/model/dns-label.ts';
 import { isUnchecked } from '../registry/overview/instance-state.ts';
 import type { ServiceRow } from '../registry/overview/rows.ts';
@@ -63,7 +64,11 @@ export class Board {
 
   /** Takes over what has changed. Costs little for services that have not. */
   refresh(sources: BoardSources): void {
-    const { catalog, history, troubles, nowMs } = sources;
+    const { catalog, history, troubles, nowMs, vacancies } = sources;
+    history.forgetBefore(nowMs - Math.max(goneForMs, goneNodesForMs), (name) => {
+      const label = dnsLabel(name, serviceOctetsMax);
+      return catalog.service(label) !== undefined || vacancies.has(label);
+    });
     const change = this.#change + 1;
     const before = this.#calmMs;
     this.#calmMs = new Map([...before].filter(([, calmMs]) => calmMs > nowMs));

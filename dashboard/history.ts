@@ -34,6 +34,8 @@ interface ServiceHistory {
   forgottenMs: number;
   /** When an instance was lost for the last time; 0 if none was. */
   lostMs: number;
+  /** The time of the newest entry. */
+  newestMs: number;
   /** The version of the history with the last entry. */
   version: number;
 }
@@ -84,7 +86,16 @@ export class History {
     while (changes.length > 0 && changes[0]!.atMs <= entry.atMs - stripMs) changes.shift();
     if (changes.length > changesPerServiceMax) known.forgottenMs = changes.shift()!.atMs;
     if (isLost(entry)) known.lostMs = Math.max(known.lostMs, entry.atMs);
+    known.newestMs = Math.max(known.newestMs, entry.atMs);
     known.version = this.#version;
+  }
+
+  /** Forgets the nodes that expired before `sinceMs`, and the services that are gone and have no entry since. */
+  forgetBefore(sinceMs: number, isPresent: (service: string) => boolean): void {
+    for (const [name, { atMs }] of this.#nodes) if (atMs < sinceMs) this.#nodes.delete(name);
+    for (const [name, { newestMs }] of this.#services) {
+      if (newestMs < sinceMs && !isPresent(name)) this.#services.delete(name);
+    }
   }
 
   /** The last entry about each instance of a service, oldest first. */
@@ -165,7 +176,7 @@ function undone(letters: SlotLetters, changes: Change[], knownMs: number): Condi
 }
 
 function noHistory(): ServiceHistory {
-  return { last: new Map(), changes: [], forgottenMs: 0, lostMs: 0, version: 0 };
+  return { last: new Map(), changes: [], forgottenMs: 0, lostMs: 0, newestMs: 0, version: 0 };
 }
 
 const nothing: Readonly<ServiceHistory> = noHistory();

@@ -314,3 +314,16 @@ test('the last entry about an instance is known, however much the others flap', 
   history.add(entry(0, 'status', 'quiet', { before: passing, after: critical }));
   t.false(history.lastEntriesOf('web').includes(quiet));
 });
+
+test('services that are gone and nodes that expired are forgotten after their time', (t) => {
+  const history = historyOf([
+    entry(90, 'deregistered', 'a', { service: 'old', before: passing }),
+    entry(90, 'registered', 'b', { service: 'present', after: passing }),
+    entry(90, 'expired', 'host-c', { kind: 'node' }),
+    entry(10, 'expired', 'd', { service: 'recent', before: passing }),
+    entry(10, 'expired', 'host-e', { kind: 'node' }),
+  ]);
+  history.forgetBefore(nowMs - 60 * minute, (service) => service === 'present');
+  t.deepEqual([...history.services()], ['present', 'recent']);
+  t.deepEqual([...history.goneNodes(0).keys()], ['host-e']);
+});
