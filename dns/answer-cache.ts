@@ -33,6 +33,9 @@ export const outdatedMsMax = 100;
 const spareShare = 0.01;
 const spareMsMax = 20;
 
+/** Outdated answers are looked for once the cache has doubled, and has this many more. */
+const sweepSlack = 64;
+
 export interface AnswerCacheBounds {
   readonly entriesMax: number;
   readonly octetsMax: number;
@@ -103,6 +106,7 @@ export class AnswerCache {
    */
   readonly #byHash = new Map<number, Entry>();
   #octets = 0;
+  #sweepAt = sweepSlack;
   /** The spare time is used up until then, on the monotonic clock. */
   #paidUntilMs = 0;
 
@@ -208,6 +212,7 @@ export class AnswerCache {
     // The entry is still valid, but had no answer for this recipient.
     if (known !== undefined && known.dependsOn.version === known.version) return known;
     if (known !== undefined) this.#drop(key, known);
+    if (this.#entries.size >= this.#sweepAt) this.#dropOutdated();
     const entry: Entry = {
       question: Buffer.from(key, 'latin1'),
       hash: 0,
@@ -221,6 +226,12 @@ export class AnswerCache {
     };
     this.#entries.set(key, entry);
     return entry;
+  }
+
+  /** Nobody asks again for a tag or an instance that has gone, and its answer would keep it in memory. */
+  #dropOutdated(): void {
+    for (const [key, entry] of this.#entries) if (entry.dependsOn.version !== entry.version) this.#drop(key, entry);
+    this.#sweepAt = 2 * this.#entries.size + sweepSlack;
   }
 
   #addCut(entry: Entry, key: number, kept: KeptAnswer): void {

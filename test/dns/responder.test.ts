@@ -369,3 +369,17 @@ test('names with the same hash get their own answers', (t) => {
     for (const [name, address] of Object.entries(addresses))
       t.true(zone.ask(`${name}.service`).answer[0]!.endsWith(address), name);
 });
+
+test('the answers about tags and services that have gone leave the cache, and push out no other', (t) => {
+  const zone = new TestZone({ registry, cacheBounds: { entriesMax: 100, octetsMax: 1e6 } });
+  zone.ask('web.service');
+  for (let deploy = 0; deploy < 300; deploy++) {
+    const service = deploy % 2 === 0 ? 'many' : `preview-${deploy}`;
+    const key = `/rollcall/services/${service}/i${deploy}`;
+    zone.put(key, { address: '10.1.0.1', port: 80, tags: [`v${deploy}`] });
+    t.is(zone.ask(`v${deploy}.${service}.service`).answer.length, 1);
+    zone.delete(key);
+  }
+  zone.ask('web.service');
+  t.is(zone.stats.cacheHits, 1);
+});
