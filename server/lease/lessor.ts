@@ -156,6 +156,8 @@ export class Lessor {
     this.#leases.delete(id);
     this.#rows.delete(encodeLeaseKey(id));
     lease.ended?.();
+    // The queues may keep the lease for a while, and this would keep the call that granted it.
+    lease.ended = undefined;
     // Otherwise, leases that are revoked long before they expire would fill the queue.
     for (const queue of [this.#expiries, this.#checkpoints]) {
       if (queue.size >= expiriesMin && queue.size > 2 * this.#leases.size) {

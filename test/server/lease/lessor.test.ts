@@ -152,3 +152,13 @@ test('leases are listed by expiry, including renewals; without a leader’s dead
   lessor.renew(5n, 50);
   t.deepEqual(ids(), [9n, 3n, 5n]);
 });
+
+test('a revoked lease reports its end once, and keeps nothing of the call that granted it', (t) => {
+  const lessor = leading();
+  lessor.grant(1n, 300, 0);
+  const lease = lessor.lookup(1n)!;
+  let ends = 0;
+  lease.ended = () => ends++;
+  lessor.revoke(1n);
+  t.deepEqual([ends, lease.ended], [1, undefined]);
+});
