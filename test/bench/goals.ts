@@ -119,6 +119,12 @@ export const goals: Readonly<Record<string, Goals>> = {
     'DNS with 25 % unknown names: with reports, as a multiple': { kind: 'within', figure: 1.03 },
     'HTTP port: with reports, as a multiple': { kind: 'within', figure: 1.03 },
   },
+  turnover: {
+    'host, growth of the live heap': { kind: 'within', figure: 5 },
+    'host, growth of the processor time of a deploy': { kind: 'within', figure: 5 },
+    'core node, growth of the live heap': { kind: 'within', figure: 5 },
+    'core node, growth of the processor time of a deploy': { kind: 'within', figure: 5 },
+  },
   memory: {
     '100000 keys: resident': atMost(1.2),
     '1000000 keys: resident': atMost(1.2),

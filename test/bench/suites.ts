@@ -26,6 +26,7 @@ import { sites } from './suites/sites.ts';
 import { sizes } from './suites/sizes.ts';
 import { steady } from './suites/steady.ts';
 import { storeOfOne, storeOfThree } from './suites/store.ts';
+import { turnover } from './suites/turnover.ts';
 import { usage } from './suites/usage.ts';
 import { virtual } from './suites/virtual.ts';
 import { virtualPath } from './suites/virtual-path.ts';
@@ -62,5 +63,6 @@ export const suites: readonly Suite[] = [
   memory,
   mixed,
   steady,
+  turnover,
   fleet,
 ];
