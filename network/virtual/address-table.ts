@@ -46,8 +46,8 @@ export class AddressTable {
   #ledger: AddressFile | undefined;
   /** The entries of prepared queries. */
   readonly #ofQueries = new Set<Entry>();
-  /** How many connections are open to each entry that has any. */
-  readonly #connections = new Map<Entry, number>();
+  /** By offset: how many connections are open, if there are any. */
+  readonly #connections = new Map<number, number>();
   /** For each limit: it can reclaim no address before this day. */
   readonly #reclaimDays = { range: 0, templates: 0 };
 
@@ -99,20 +99,19 @@ export class AddressTable {
 
   /** A connection to the address is open until the result is called. That is a use for as long as it lasts. */
   connected(address: string): () => void {
-    const entry = this.#byOffset.get(this.#offsetOf(address));
-    if (entry === undefined) return () => {};
-    this.#connections.set(entry, (this.#connections.get(entry) ?? 0) + 1);
+    const offset = this.#offsetOf(address);
+    this.#connections.set(offset, (this.#connections.get(offset) ?? 0) + 1);
     return () => {
-      const left = this.#connections.get(entry)! - 1;
-      if (left > 0) this.#connections.set(entry, left);
-      else this.#connections.delete(entry);
-      this.#use(entry);
+      const left = this.#connections.get(offset)! - 1;
+      if (left > 0) this.#connections.set(offset, left);
+      else this.#connections.delete(offset);
+      this.#use(this.#byOffset.get(offset));
     };
   }
 
   /** Saves the use of addresses with open connections, for the next process. Call this at least once a day. */
   useConnected(): void {
-    for (const entry of this.#connections.keys()) this.#use(entry);
+    for (const offset of this.#connections.keys()) this.#use(this.#byOffset.get(offset));
   }
 
   /** Up to `countMax` addresses that were used today or yesterday, with their names. That counts as no use. */
