@@ -8,6 +8,7 @@ import { backoffMs } from '../../../common/runtime/backoff.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
 import { inBackground } from '../../../common/wire/api/background-call.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
+import { ApiError, type Status } from '../../../common/wire/api/status.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
 import { refusedReportMs } from '../../../registry/presence/reader-presence.ts';
 import { LightConnection, type StreamListener, sendPlain, type Way } from './light-connection.ts';
@@ -91,6 +92,22 @@ export class LightChannel {
       },
     });
     connection.send(id, body, true);
+  }
+
+  /** One attempt. Resolves with the answer. */
+  ask(step: Step, body = step.body): Promise<Buffer> {
+    return new Promise((resolve, reject) => {
+      if (this.isClosed) throw new Error('the channel is closed');
+      let answer = Buffer.alloc(0);
+      const { connection, id } = this.open(step, {
+        message(message) {
+          answer = Buffer.from(message);
+        },
+        ended: (code, text) =>
+          code === 0 ? resolve(answer) : reject(new ApiError(code as Status, text.replaceAll('%20', ' '))),
+      });
+      connection.send(id, body, true);
+    });
   }
 
   /** Sends a step whose answer nothing waits for. */

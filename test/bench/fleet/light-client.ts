@@ -6,9 +6,13 @@ import type { SecureContext } from 'node:tls';
 import { Pace } from '../../../common/client/pace.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
-import { type Event, RangeResponse } from '../../../common/wire/api/generated/messages.ts';
+import { type Event, KeyValue, RangeResponse, type TxnRequest } from '../../../common/wire/api/generated/messages.ts';
+import { methods } from '../../../common/wire/api/generated/service.ts';
+import { decode, encode } from '../../../common/wire/protobuf/codec.ts';
 import { spreadMs as complaintSpreadMs } from '../../../proxy/reports/complaints.ts';
 import { jitterMsFor } from '../../../registry/model/report-jitter.ts';
+import { hostComplaints } from '../../../registry/usage/troubles.ts';
+import { readWellKnown } from '../../../registry/usage/well-known.ts';
 import { hostAddress, type Identity } from './layout.ts';
 import { type ChannelOwner, LightChannel, retryMs } from './light-channel.ts';
 import type { LightIdentity } from './light-identity.ts';
@@ -115,8 +119,23 @@ export class LightClient implements ChannelOwner, WatchListener {
 
   /** Each write comes at a random moment within the time over which real hosts spread theirs. */
   complain(): void {
-    const spreadMs = Math.max(complaintSpreadMs, jitterMsFor(this.#options.hosts, undefined));
-    for (const step of this.#options.script.errors) setTimeout(() => this.#send(step), Math.random() * spreadMs);
+    const jitterMs = jitterMsFor(this.#options.hosts, undefined);
+    const report = async (step: Step): Promise<void> => {
+      if (jitterMs === 0 || !(await this.#isWellKnown(step))) this.#send(step);
+    };
+    for (const step of this.#options.script.errors)
+      setTimeout(() => void report(step), Math.random() * Math.max(complaintSpreadMs, jitterMs));
+  }
+
+  /** Asks as a host of a large fleet does. The recorded host was in a small one. */
+  async #isWellKnown(step: Step): Promise<boolean> {
+    if (step.head.path !== methods.put.path) return false;
+    const complaints = hostComplaints(KeyValue.create(decode(methods.put.request, this.bodyOf(step))))?.complaints;
+    if (complaints === undefined) return false;
+    const read = this.#options.script.start.find(({ head, isWrite }) => head.path === methods.txn.path && isWrite)!;
+    const txn = async (request: TxnRequest) =>
+      decode(methods.txn.response, await this.#channels[step.channel]!.ask(read, encode(methods.txn.request, request)));
+    return complaints.every(await readWellKnown({ txn }));
   }
 
   close(): void {

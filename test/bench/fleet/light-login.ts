@@ -7,7 +7,6 @@ import { TokenKeeper } from '../../../common/client/token-keeper.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { RangeResponse } from '../../../common/wire/api/generated/messages.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
-import { ApiError, type Status } from '../../../common/wire/api/status.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
 import { environment, password, user } from './access.ts';
 import type { StreamListener } from './light-connection.ts';
@@ -37,11 +36,11 @@ export class LightLogin {
     this.#channel = channel;
     this.#step = start.find(({ kind }) => kind === 'authenticate')!;
     const probe = start.find(({ kind }) => kind === 'probe')!;
-    const range = () => this.#call(probe).then(() => RangeResponse.create());
+    const range = () => this.#channel.ask(probe).then(() => RangeResponse.create());
     this.#pace = new LoginPace({ ...environment, service: { range } });
     this.#keeper = new TokenKeeper({
       credentials: { user, password },
-      authenticate: async () => decode(methods.authenticate.response, await this.#call(this.#step)),
+      authenticate: async () => decode(methods.authenticate.response, await this.#channel.ask(this.#step)),
       clock: environment.clock,
       pace: this.#pace,
     });
@@ -78,20 +77,5 @@ export class LightLogin {
         await pause(askAgainMs * (0.5 + Math.random()));
       }
     }
-  }
-
-  #call(step: Step): Promise<Buffer> {
-    return new Promise((resolve, reject) => {
-      if (this.#channel.isClosed) throw new Error('the channel is closed');
-      let answer = Buffer.alloc(0);
-      const { connection, id } = this.#channel.open(step, {
-        message(message) {
-          answer = Buffer.from(message);
-        },
-        ended: (code, text) =>
-          code === 0 ? resolve(answer) : reject(new ApiError(code as Status, text.replaceAll('%20', ' '))),
-      });
-      connection.send(id, step.body, true);
-    });
   }
 }

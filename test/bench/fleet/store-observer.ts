@@ -1,7 +1,6 @@
 // What the store says about a fleet, apart from what its hosts believe: every deletion of an
 // instance, every election of a keeper, and whether the real hosts answer with what it has.
 
-import { setTimeout as pause } from 'node:timers/promises';
 import type { ClusterClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { eachKey } from '../../../common/client/pages.ts';
@@ -73,18 +72,15 @@ export class StoreObserver {
     return this.lastTerm;
   }
 
-  /** Undefined if at least so many hosts report errors. */
-  async lackOfComplaints(hosts: number): Promise<string | undefined> {
+  /** How many hosts report errors. */
+  async reporters(): Promise<number> {
     let length = 0;
     // In pages, as commands do. One answer would have 40 MB, and count as the member's memory.
     const read = (request: RangeRequest) => this.#client.range(request, outgoingCall({ timeoutMs }));
     await eachKey(read, { ...prefixRange(readersPrefix()), limit: 250 }, (kv) => {
       if (hostComplaints(kv)) length++;
     });
-    if (length >= hosts) return undefined;
-    // That read is costly for a member.
-    await pause(hosts / 2);
-    return `${length} of ${hosts} hosts report errors`;
+    return length;
   }
 
   async #wrongAnswer(host: RealHost, service: number): Promise<string | undefined> {

@@ -5,6 +5,8 @@
 // back, and a new CA. No instance may be lost, and the real hosts' answers must agree with the store.
 
 import { setTimeout as pause } from 'node:timers/promises';
+import { spreadMs as complaintSpreadMs } from '../../../proxy/reports/complaints.ts';
+import { enoughReporters } from '../../../registry/model/proxy-reports.ts';
 import { jitterMsFor } from '../../../registry/model/report-jitter.ts';
 import { Cleanup } from '../cleanup.ts';
 import { reservePort } from '../fleet/access.ts';
@@ -102,12 +104,18 @@ async function runPhases(run: Run, layout: FleetLayout, figures: Figures): Promi
   }
   if (!includes('errors')) return;
   await phase(scene, 'errors for all hosts', async (title) => {
+    const jitterMs = jitterMsFor(layout.hosts, undefined);
+    const turns = pause(Math.max(complaintSpreadMs, jitterMs));
     light.complain();
     const problem = await change(scene, changes, title, loads[0]!);
-    return (
-      problem ??
-      until(settlesWithinMs + 2 * jitterMsFor(layout.hosts, undefined), () => scene.store.lackOfComplaints(light.size))
-    );
+    await turns;
+    const needed = jitterMs === 0 ? light.size : enoughReporters;
+    const lack = await until(settlesWithinMs, async () => {
+      const count = await scene.store.reporters();
+      if (count < needed) return `${count} of ${needed} hosts report errors`;
+      return void figures.record(`${title}: hosts that have written a report`, units.count, count);
+    });
+    return problem ?? lack;
   });
   if (!includes('kill')) return;
   const leader = await leaderOf(core);
