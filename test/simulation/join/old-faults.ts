@@ -3,14 +3,15 @@
 //
 //     OLD_FAULT=removal-by-name node --import ./dist/test/simulation/join/old-faults.js dist/test/simulation/simulate.js --join
 
-import { type LoadHook, register } from 'node:module';
+import { register } from 'node:module';
 import { isMainThread } from 'node:worker_threads';
+import { type Edit, editing } from '../../harness/edited-modules.ts';
 
 interface OldFault {
   /** The rule that the simulator must report, and the seed at which a search for it begins. */
   readonly rule: RegExp;
   readonly seed: number;
-  readonly edits: readonly (readonly [file: string, right: string, wrong: string])[];
+  readonly edits: readonly Edit[];
 }
 
 const admitHost = 'access/identity/admit-host';
@@ -139,15 +140,6 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
   },
 };
 
-export const load: LoadHook = async (url, context, next) => {
-  const loaded = await next(url, context);
-  const edits = oldFaults[process.env.OLD_FAULT!]!.edits.filter(([file]) => url.endsWith(`/${file}.js`));
-  let source = edits.length === 0 ? loaded.source : String(loaded.source);
-  for (const [file, right, wrong] of edits) {
-    if (String(source).split(right).length !== 2) throw new Error(`${file} does not have "${right}" exactly once`);
-    source = String(source).replace(right, wrong);
-  }
-  return { ...loaded, source };
-};
+export const load = editing(() => oldFaults[process.env.OLD_FAULT!]!.edits);
 
 if (isMainThread && process.env.OLD_FAULT !== undefined) register(import.meta.url);

@@ -2,7 +2,7 @@
 // while their number stays the same. After the longest retention, nothing that is counted may grow.
 //
 // The machines work for half a minute, and then sleep for some days. Their timers and clocks see that time pass. Leases
-// do not, so the simulator ends those that last for hours.
+// do not, so the simulator ends those that last for minutes.
 
 import { anonymousToken } from '../../../access/acl/acl-records.ts';
 import { writeAcls } from '../../../access/acl/acl-writes.ts';
@@ -16,8 +16,15 @@ import * as m from '../../../common/wire/api/generated/messages.ts';
 import { changeInstance } from '../../../dashboard/instance-actions.ts';
 import { changeKey } from '../../../dashboard/key-changes.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
-import { dayMs, hourMs } from '../../../registry/model/key-ends.ts';
-import { aclVersionKey, kindOf, retiredPrefix, servicesPrefix } from '../../../registry/model/key-kinds.ts';
+import { drainedTtlSeconds } from '../../../registry/model/drained-instances.ts';
+import { dayMs } from '../../../registry/model/key-ends.ts';
+import {
+  aclVersionKey,
+  callersPrefix,
+  kindOf,
+  retiredPrefix,
+  servicesPrefix,
+} from '../../../registry/model/key-kinds.ts';
 import { digestOf } from '../../../registry/model/token-digest.ts';
 import { formatRetirement } from '../../../registry/model/vacancy.ts';
 import { givenAuthority } from '../../../server/join/first-secrets.ts';
@@ -124,6 +131,7 @@ class Year implements World {
     for (let round = 1; round * roundDays <= 365; round++) {
       await this.#work(host, round);
       await this.#night();
+      await this.#demandReport(`job-${round}`);
       const day = round * roundDays;
       if (day <= settledDay) continue;
       const highest = day <= (365 + settledDay) / 2 ? middle! : last!;
@@ -215,9 +223,17 @@ class Year implements World {
     await changeKey(store, { key: setting, revision, action, by: 'ci', nowMs });
   }
 
+  async #demandReport(node: string): Promise<void> {
+    const hasReport = await this.#site.command('callers', (store) =>
+      store.has(prefixRange(`${callersPrefix()}${node}~`)),
+    );
+    demand(hasReport, () => `the report of ${node} is gone after a few days`);
+  }
+
   async #night(): Promise<void> {
     await this.#eachLease((id, ttlMs) => {
-      if (ttlMs >= hourMs && !this.#leaseEnds.has(id)) this.#leaseEnds.set(id, this.timeline.nowMs + ttlMs);
+      demand(ttlMs !== drainedTtlSeconds * 1000, () => 'the lease of a drain has outlived its instance');
+      if (ttlMs >= 60_000 && !this.#leaseEnds.has(id)) this.#leaseEnds.set(id, this.timeline.nowMs + ttlMs);
     });
     for (const { process } of this.#machines) process!.pause();
     await this.#sleep(roundDays * dayMs);

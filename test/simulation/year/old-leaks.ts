@@ -1,0 +1,37 @@
+// Leaks that the product has had, as changes of the compiled product. As a hook of the module loader, this file puts
+// back those that OLD_LEAKS names:
+//
+//     OLD_LEAKS=notes,series node --import ./dist/test/simulation/year/old-leaks.js dist/test/simulation/simulate.js --year
+
+import { register } from 'node:module';
+import { isMainThread } from 'node:worker_threads';
+import { type Edit, editing } from '../../harness/edited-modules.ts';
+
+const kinds = 'registry/model/key-kinds';
+const endless = "{ owners: ['acl/mode'] }";
+
+/** `report`: what the simulator must say. It says that of all leaks that grow at the end of one run. */
+export const oldLeaks: Readonly<Record<string, { report: RegExp; edit: Edit }>> = {
+  'token-uses': { report: /acl-use\/tokens\/ grew/, edit: [kinds, "{ owners: ['acl/tokens/ACCESSOR'] }", endless] },
+  notes: { report: /notes\/ grew/, edit: [kinds, "its node', { owners: ['nodes/NODE'] }", `its node', ${endless}`] },
+  reports: { report: /callers\/ grew/, edit: [kinds, '{ ...running, countMax: 10_000 }', endless] },
+  journal: { report: /journal\/ grew/, edit: [kinds, '{ keepsLast: true }', endless] },
+  vacancies: { report: /vacant\/ grew/, edit: [kinds, "unless its alarm is on'", `', ${endless}`] },
+  'join-tokens': { report: /join\/tokens\/ grew/, edit: [kinds, "after its revocation'", `', ${endless}`] },
+  'earlier-values': { report: /versions\/ grew/, edit: [kinds, "'it was replaced'", `'', ${endless}`] },
+  series: { report: /series grew/, edit: ['common/metrics/series-ages', '>= unusedSeriesMs', '< 0'] },
+  permissions: { report: /permissions grew/, edit: ['server/join/role-sweeps', '!this.#parts.node.hasUsers', 'true'] },
+  locks: { report: /the lock is free/, edit: ['access/join/end-access', 'await endSessionsOf(store, node)', ''] },
+  'lost-reports': {
+    report: /the report of job-\d+ is gone/,
+    edit: ['access/identity/removal', "(end.by === 'lease' || end.withHost === true)", 'true'],
+  },
+  'drain-leases': {
+    report: /the lease of a drain/,
+    edit: ['registry/keeper/forget-drains', 'await this.#endLeases(events)', ''],
+  },
+};
+
+export const load = editing(() => process.env.OLD_LEAKS!.split(',').map((name) => oldLeaks[name]!.edit));
+
+if (isMainThread && process.env.OLD_LEAKS !== undefined) register(import.meta.url);
