@@ -42,9 +42,9 @@ export function isFleetRead(name: MethodName, request: unknown, { certificateNam
     return isOurs(keyOf(txn.success[0])) && isReadOnly(txn) && !isSerializable(txn);
   }
   if (name !== 'range') return name === 'roleGet' || name === 'userGet';
-  const { key, revision, serializable } = request as RangeRequest;
-  // The later pages of a list have a revision.
-  return isOurs(key) && !serializable && revision === 0;
+  const { countOnly, key, revision, serializable } = request as RangeRequest;
+  // The later pages of a list have a revision. With a count, a host measures whether the cluster has room.
+  return isOurs(key) && !serializable && revision === 0 && !countOnly;
 }
 
 export class ReadBeat {
