@@ -21,7 +21,7 @@ import type { SessionStore } from './session-store.ts';
 
 const renewPeriodMs = agentSessionTtlMs / 3;
 const renewTimeoutMs = 5000;
-const leaveTimeoutMs = 1000;
+const markTimeoutMs = 1000;
 /** A renewal that waited for the next period would leave a holder too little time to notice a later loss. */
 const renewRetryMs = 1000;
 /**
@@ -59,6 +59,7 @@ export class SessionKeeper {
   readonly #timers: readonly Timer[];
   #retry: Timer | undefined;
   #isClosed = false;
+  #hasLeft = false;
 
   constructor(options: SessionKeeperOptions) {
     const { clock } = options;
@@ -118,11 +119,17 @@ export class SessionKeeper {
   }
 
   /** This host leaves. Never rejects. */
-  async leave(): Promise<void> {
+  leave(): Promise<void> {
+    this.#hasLeft = true;
+    return this.#mark();
+  }
+
+  async #mark(): Promise<void> {
     const { log, node, service } = this.#options;
     if (![...this.#sessions.values()].some(isEndless)) return;
-    await markSessionsOf({ service, call: () => outgoingCall({ timeoutMs: leaveTimeoutMs }) }, node).catch(
-      (error: unknown) => log.warn('sessions without a TTL or a check outlive this host', { error: messageOf(error) }),
+    const access = { service, call: () => outgoingCall({ timeoutMs: markTimeoutMs }) };
+    await markSessionsOf(access, node, this.#hasLeft).catch((error: unknown) =>
+      log.warn('could not tell the sessions of this host whether it has left', { error: messageOf(error) }),
     );
   }
 
@@ -157,7 +164,7 @@ export class SessionKeeper {
         this.#isUnread = false;
         if (this.#sessions.size > 0) this.#options.onSessions(followed.revision);
         if (names === undefined) mayBeOutdated = false;
-        if (names === undefined && this.#sessions.size > 0) void this.renew();
+        if (names === undefined && this.#sessions.size > 0) void Promise.all([this.renew(), this.#mark()]);
         this.checksChanged();
       },
       onConnection: (state, error) => {

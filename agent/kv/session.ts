@@ -31,7 +31,7 @@ export interface SessionSettings {
   readonly endsWithNodeMs?: number;
   /** The boot of its node's machine in which it was created, if that node's agent has created it and keeps it alive. */
   readonly bootId?: string;
-  /** It has neither a TTL nor a check, and its host has left on purpose since it was created. */
+  /** It has neither a TTL nor a check, and its host has left on purpose. */
   readonly hasLeft?: true;
   /** The program that has created it, for the limit of sessions. Releases up to 0.4.0 do not record it. */
   readonly client?: Holder;

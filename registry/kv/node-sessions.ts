@@ -7,7 +7,7 @@ import type { Call } from '../../common/wire/api/call.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import { type KeyValue, LeaseRevokeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { hasLease, onlyIf, put } from '../../common/wire/api/txn.ts';
+import { hasValue, onlyIf, put } from '../../common/wire/api/txn.ts';
 import { keyBytes, nodeSessionsPrefix, sessionKey } from '../model/kv-layout.ts';
 import { listOf, parseFields } from '../model/stored-json.ts';
 import { sendAll } from './kept-store.ts';
@@ -29,11 +29,16 @@ export async function endSessionsOf(access: SessionAccess, node: string): Promis
   }
 }
 
-/** For a node that leaves, and may be back in a moment. If it is not, a host that reads such a session ends it. */
-export async function markSessionsOf(access: SessionAccess, node: string): Promise<void> {
+/**
+ * For a node that leaves, and may be back in a moment. If it is not, a host that reads such a session ends it.
+ * A node that is back takes the marks away.
+ */
+export async function markSessionsOf(access: SessionAccess, node: string, hasLeft = true): Promise<void> {
   const marks = (await endlessSessions(access, node)).map(({ key: ofNode, lease, value }) => {
     const key = sessionKey(ofNode.toString('latin1').split('/').at(-1)!);
-    return onlyIf([hasLease(key, lease)], put(key, JSON.stringify({ ...parseFields(value), hasLeft: true }), lease));
+    const marked = Buffer.from(JSON.stringify({ ...parseFields(value), hasLeft: true }));
+    const [before, after] = hasLeft ? [value, marked] : [marked, value];
+    return onlyIf([hasValue(key, before)], put(key, after, lease));
   });
   await sendAll(access, marks);
 }

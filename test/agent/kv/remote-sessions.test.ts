@@ -199,7 +199,12 @@ test('such a session ends 30 s after its host has left, unless that is back', as
   agents.setFailed('gone');
   t.true(await isHeldAfter(25_000));
   agents.setFailed(false);
+  const back = agents.start('host-a');
   t.true(await isHeldAfter(600_000));
+  agents.setFailed('gone');
+  t.true(await isHeldAfter(600_000), 'it has failed, and is in no list');
+  agents.setFailed(false);
+  await agents.clock.outcome(back.keeper.leave());
   agents.setFailed('gone');
   t.false(await isHeldAfter(31_000));
 });
