@@ -1,6 +1,7 @@
 // Whether memory reaches a plateau: a joined core node and a joined host go through 30,000 deploys
 // (deploys.ts), and are measured after a third of them and at the end. The store must keep an hour of
-// history, so that is compacted before each measurement. With HEAP_SNAPSHOTS=DIR, snapshots are saved.
+// history, which takes memory, and its deleted keys slow down reads. So each measurement has the same
+// amount: it is compacted every 5,000 deploys. With HEAP_SNAPSHOTS=DIR, snapshots are saved.
 
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -31,7 +32,7 @@ interface Measured {
 
 export const turnover: Suite = {
   name: 'turnover',
-  title: `a joined host with ${liveInstances} instances that are replaced; history is compacted before heaps are measured`,
+  title: `a joined host with ${liveInstances} instances that are replaced; history is compacted before each measurement`,
   ceiling: false,
   isAlone: true,
   onlyWhenNamed: true,
@@ -42,7 +43,10 @@ export const turnover: Suite = {
     const { access, deploys, processes } = await start(run);
     const snapshots = process.env.HEAP_SNAPSHOTS;
     for (const mark of marks) {
-      await deploys.runUntil(mark - timed);
+      while (deploys.count < mark - timed) {
+        await deploys.runUntil(deploys.count + timed);
+        await compact(access);
+      }
       const before = processes.map(({ pid }) => processSeconds(pid));
       await deploys.runUntil(mark);
       for (const [at, { deployMs, pid }] of processes.entries())
