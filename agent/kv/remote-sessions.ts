@@ -5,12 +5,11 @@
 import { runBounded } from '../../common/runtime/run-bounded.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
-import { isEndless } from '../../registry/kv/node-sessions.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { LockHolder } from '../../registry/model/kv-entry.ts';
 import { sessionKey } from '../../registry/model/kv-layout.ts';
 import type { KvChanges } from './kv-changes.ts';
-import { agentSessionTtlMs, checkProblem, endsWithFailedNodeMs, hostSilenceMs, type Session } from './session.ts';
+import { checkProblem, endsWithFailedNodeMs, hostSilenceMs, type Session } from './session.ts';
 import type { SessionStore } from './session-store.ts';
 
 /** Beyond this, the oldest is judged again only when a client reads it. */
@@ -39,7 +38,7 @@ export interface NodeStates {
 export interface RemoteSessionsOptions extends TaskEnvironment {
   readonly node: string;
   readonly nodes: NodeStates;
-  readonly sessions: Pick<SessionStore, 'end' | 'existing' | 'get' | 'ofNode'>;
+  readonly sessions: Pick<SessionStore, 'end' | 'existing' | 'ofNode'>;
   readonly changes: Pick<KvChanges, 'follow' | 'revision' | 'subscribe'>;
 }
 
@@ -73,7 +72,7 @@ export class RemoteSessions {
   seen(session: Session, revision: number): void {
     const { changes, node, nodes } = this.#options;
     const { id, isAgentless } = session;
-    const canFail = isAgentless === true || endsWithFailedNodeMs(session) !== undefined || isEndless(session);
+    const canFail = isAgentless === true || endsWithFailedNodeMs(session) !== undefined;
     if (!canFail || session.node === node || this.#judged.has(id) || this.#task.isStopped) return;
     if (this.#judged.size >= judgedMax) this.#forget(this.#judged.keys().next().value!);
     const look = (): void => {
@@ -153,7 +152,6 @@ export class RemoteSessions {
   async #isFailing(judged: Judged): Promise<boolean> {
     const { clock, nodes } = this.#options;
     const { failure, session } = judged;
-    if (isEndless(session) && !session.isAgentless) return this.#hasLeft(judged);
     // Without a TTL, its lease does not expire, and nobody may have been watching while the host was away.
     const since = session.isOfOtherHost && session.ttlMs === 0 ? session.createIndex : undefined;
     const hasHost = !session.isAgentless || session.isOfOtherHost;
@@ -171,27 +169,13 @@ export class RemoteSessions {
     return this.#leftMs(judged) <= 0;
   }
 
-  /** A failed host may be missing from every list too, so only the mark of a host that has left ends such a session. */
-  async #hasLeft(judged: Judged): Promise<boolean> {
-    const { clock, nodes, sessions } = this.#options;
-    const { id, node } = judged.session;
-    if ((await nodes.failedAt(node)) !== 'gone') judged.failure = undefined;
-    else judged.failure ??= { revision: 'gone', endMs: clock.monotonicMs() + agentSessionTtlMs };
-    if (this.#leftMs(judged) > 0) return false;
-    if ((await sessions.get(id)).sessions[0]?.hasLeft) return true;
-    judged.failure = undefined;
-    return false;
-  }
-
   #leftMs({ failure }: Judged): number {
     return (failure?.endMs ?? Number.POSITIVE_INFINITY) - this.#options.clock.monotonicMs();
   }
 
   async #end(session: Session): Promise<void> {
     const { log, sessions } = this.#options;
-    const cause = session.isAgentless
-      ? 'its node or a check'
-      : `its ${isEndless(session) ? 'departed' : 'failed'} host`;
+    const cause = session.isAgentless ? 'its node or a check' : 'its failed host';
     log.info(`a session ends because of ${cause}`, { session: session.id, node: session.node });
     await sessions.end(session, { freesFirst: session.endsWithNodeMs !== undefined });
     this.#forget(session.id);

@@ -5,13 +5,11 @@
 import { followKeys } from '../../common/client/follow-keys.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { WatchStream } from '../../common/client/watch-stream.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { isEndless, markSessionsOf } from '../../registry/kv/node-sessions.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { nodeSessionsPrefix } from '../../registry/model/kv-layout.ts';
 import { renewLeases } from '../../registry/publish/renew-leases.ts';
@@ -21,7 +19,6 @@ import type { SessionStore } from './session-store.ts';
 
 const renewPeriodMs = agentSessionTtlMs / 3;
 const renewTimeoutMs = 5000;
-const markTimeoutMs = 1000;
 /** A renewal that waited for the next period would leave a holder too little time to notice a later loss. */
 const renewRetryMs = 1000;
 /**
@@ -59,7 +56,6 @@ export class SessionKeeper {
   readonly #timers: readonly Timer[];
   #retry: Timer | undefined;
   #isClosed = false;
-  #hasLeft = false;
 
   constructor(options: SessionKeeperOptions) {
     const { clock } = options;
@@ -118,21 +114,6 @@ export class SessionKeeper {
     this.#healthy = healthy;
   }
 
-  /** This host leaves. Never rejects. */
-  leave(): Promise<void> {
-    this.#hasLeft = true;
-    return this.#mark();
-  }
-
-  async #mark(): Promise<void> {
-    const { log, node, service } = this.#options;
-    if (![...this.#sessions.values()].some(isEndless)) return;
-    const access = { service, call: () => outgoingCall({ timeoutMs: markTimeoutMs }) };
-    await markSessionsOf(access, node, this.#hasLeft).catch((error: unknown) =>
-      log.warn('could not tell the sessions of this host whether it has left', { error: messageOf(error) }),
-    );
-  }
-
   /** Somebody has created a session through this agent, so it must have the permission by now. */
   lookAgain(): void {
     if (this.#mirror.state === 'lost') this.#followAgain();
@@ -164,7 +145,7 @@ export class SessionKeeper {
         this.#isUnread = false;
         if (this.#sessions.size > 0) this.#options.onSessions(followed.revision);
         if (names === undefined) mayBeOutdated = false;
-        if (names === undefined && this.#sessions.size > 0) void Promise.all([this.renew(), this.#mark()]);
+        if (names === undefined && this.#sessions.size > 0) void this.renew();
         this.checksChanged();
       },
       onConnection: (state, error) => {

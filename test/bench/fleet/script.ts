@@ -13,7 +13,7 @@ import { median } from '../statistics.ts';
 import { instancesPerHost, serviceName, slotName } from './layout.ts';
 import { isPutOf, type Recording, recordedIdentity } from './rehearsal.ts';
 import { pingPath, plainPath, type Request } from './relay.ts';
-import { type Patch, patchesOf } from './substitution.ts';
+import { isOfPeer, type Patch, patchesOf } from './substitution.ts';
 
 /** The product's client compresses the fields up to this one, and spells out those after it. */
 const lastRepeatedField = 'grpc-accept-encoding';
@@ -121,7 +121,9 @@ export function scriptOf(recording: Recording): Script {
     }),
     errors: (errors?.requests ?? [])
       .filter(({ path }) => path === methods.put.path || path === methods.txn.path)
-      .map((request) => stepOf(request, errors!.begunMs)),
+      .map((request) => stepOf(request, errors!.begunMs))
+      // All hosts use the same instances of the common service, while each has other peers.
+      .map((step) => ({ ...step, patches: step.patches.filter((patch) => !isOfPeer(patch, recordedIdentity)) })),
     greetings: connections.map((_, channel) =>
       greeting
         .filter(({ connection, path }) => (path === plainPath ? channel === 0 : connection === successors[channel]))

@@ -27,6 +27,10 @@ export function wordsOf({ host, own, used, peers }: Identity, leases: readonly b
   ];
 }
 
+export function isOfPeer({ word }: Patch, { peers }: Identity): boolean {
+  return word >= 2 && word < 2 + peers.length;
+}
+
 export function patchesOf(body: Buffer, recorded: Identity, leases: readonly bigint[]): Patch[] {
   const text = body.toString('latin1');
   return wordsOf(recorded, leases, true).flatMap((found, word) => {
