@@ -59,11 +59,13 @@ export function sessionChecks(
     },
     async of(name) {
       if (name === node) return ownChecks(own);
-      const found = health?.answer(await registry.current(), name, {
+      const catalog = await registry.current();
+      const found = health?.answer(catalog, name, {
         ...readQuery({}),
         datacenter: '',
       }) as readonly CatalogCheck[];
-      return found.length === 0 ? undefined : new Map(found.map(({ CheckID, Status }) => [CheckID, Status]));
+      if (found.length === 0 && catalog.node(name) === undefined) return undefined;
+      return new Map(found.map(({ CheckID, Status }) => [CheckID, Status]));
     },
   };
 }
