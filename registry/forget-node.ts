@@ -18,7 +18,7 @@ import type { Service } from '../common/wire/api/generated/service.ts';
 import { hasLease, hasValue, isAbsent, onlyIf, putWith, remove } from '../common/wire/api/txn.ts';
 import { goneForMs } from './journal/explanation.ts';
 import { batchesSince, parseBatch } from './journal/journal-batch.ts';
-import { endSessionsOf, markSessionsOf } from './kv/node-sessions.ts';
+import { endSessionsOf, moveSessionsOf } from './kv/node-sessions.ts';
 import type { JournalEntry } from './model/journal-entry.ts';
 import { failedNodesPrefix, forgottenNodesPrefix, keyKinds, ownKeys } from './model/key-kinds.ts';
 import { nodeKey } from './model/key-layout.ts';
@@ -74,7 +74,7 @@ export async function markAsLeft(service: Service, node: string, call: () => Cal
   });
   const { responses } = await service.txn(TxnRequest.create({ success }), call());
   const isMarked = responses.some(({ responseTxn }) => responseTxn?.succeeded);
-  if (isMarked) await unless(['permissionDenied', 'noSpace'], () => markSessionsOf({ service, call }, node));
+  if (isMarked) await unless(['permissionDenied', 'noSpace'], () => moveSessionsOf({ service, call }, node, true));
   return isMarked;
 }
 

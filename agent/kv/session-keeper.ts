@@ -1,15 +1,19 @@
 // What the agent does for the sessions of its node, whichever agent created them. It keeps those
 // alive that no client renews, so they end some time after the agent does, and outlive its restart but no
-// reboot. And it ends a session when one of its checks is critical or gone.
+// reboot. And it ends a session when one of its checks is critical or gone. Those without a TTL or a check end
+// only if the host leaves and stays away.
 
 import { followKeys } from '../../common/client/follow-keys.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { WatchStream } from '../../common/client/watch-stream.ts';
+import { atMost } from '../../common/runtime/at-most.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { isEndless, moveSessionsOf } from '../../registry/kv/node-sessions.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { nodeSessionsPrefix } from '../../registry/model/kv-layout.ts';
 import { renewLeases } from '../../registry/publish/renew-leases.ts';
@@ -19,6 +23,8 @@ import type { SessionStore } from './session-store.ts';
 
 const renewPeriodMs = agentSessionTtlMs / 3;
 const renewTimeoutMs = 5000;
+/** A host that leaves waits this long for its sessions. Those that it has not reached end with the sweep. */
+const leavePatienceMs = 3000;
 /** A renewal that waited for the next period would leave a holder too little time to notice a later loss. */
 const renewRetryMs = 1000;
 /**
@@ -56,11 +62,13 @@ export class SessionKeeper {
   readonly #timers: readonly Timer[];
   #retry: Timer | undefined;
   #isClosed = false;
+  readonly #returning: Task;
 
   constructor(options: SessionKeeperOptions) {
     const { clock } = options;
     this.#options = options;
     this.#startedAtMs = clock.monotonicMs();
+    this.#returning = new Task(options, { name: 'keep the sessions of this host', run: () => this.#move(false) });
     this.checksChanged();
     this.#mirror = this.#follow();
     options.limitList?.add(sessionsInUse(() => this.#sessions));
@@ -79,7 +87,8 @@ export class SessionKeeper {
    */
   async renew(): Promise<void> {
     const { bootId, clock, service } = this.#options;
-    const isKept = (it: Session): boolean => isKeptByAgent(it) && (!bootId || (it.bootId ?? bootId) === bootId);
+    const isKept = (it: Session): boolean =>
+      it.hasLeft ? !this.#returning.isStopped : isKeptByAgent(it) && (!bootId || (it.bootId ?? bootId) === bootId);
     const leases = [...this.#sessions.values()].filter(isKept).map(({ lease }) => lease);
     const isRenewed = await renewLeases(service, leases, { clock, timeoutMs: renewTimeoutMs });
     this.#retry?.cancel();
@@ -114,6 +123,21 @@ export class SessionKeeper {
     this.#healthy = healthy;
   }
 
+  /** This host leaves. Never rejects. */
+  async leave(): Promise<void> {
+    const { clock, log } = this.#options;
+    const moved = this.#returning
+      .stop()
+      .then(() => ([...this.#sessions.values()].some(isEndless) ? this.#move(true) : undefined))
+      .catch((error: unknown) => log.warn('sessions without a TTL outlive this host', { error: messageOf(error) }));
+    await atMost(clock, leavePatienceMs, moved);
+  }
+
+  #move(hasLeft: boolean): Promise<void> {
+    const { node, service } = this.#options;
+    return moveSessionsOf({ service, call: () => outgoingCall({ timeoutMs: renewTimeoutMs }) }, node, hasLeft);
+  }
+
   /** Somebody has created a session through this agent, so it must have the permission by now. */
   lookAgain(): void {
     if (this.#mirror.state === 'lost') this.#followAgain();
@@ -121,6 +145,7 @@ export class SessionKeeper {
 
   close(): void {
     this.#isClosed = true;
+    void this.#returning.stop();
     this.#retry?.cancel();
     this.#mirror.close();
     for (const timer of this.#timers) timer.cancel();
@@ -146,6 +171,7 @@ export class SessionKeeper {
         if (this.#sessions.size > 0) this.#options.onSessions(followed.revision);
         if (names === undefined) mayBeOutdated = false;
         if (names === undefined && this.#sessions.size > 0) void this.renew();
+        if ([...this.#sessions.values()].some(({ hasLeft }) => hasLeft)) this.#returning.want();
         this.checksChanged();
       },
       onConnection: (state, error) => {

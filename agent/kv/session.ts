@@ -3,8 +3,11 @@
 import type { Holder } from '../../common/runtime/fair-share.ts';
 import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
 import type { StoredRow } from '../../registry/kv/kv-reads.ts';
+import { agentSessionTtlMs, endlessTtlMs } from '../../registry/kv/node-sessions.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { LockHolder, SessionBehavior } from '../../registry/model/kv-entry.ts';
+
+export { agentSessionTtlMs };
 
 /** The check that every node with an agent has in Consul: the agent lives. */
 export const nodeCheck = 'serfHealth';
@@ -31,7 +34,7 @@ export interface SessionSettings {
   readonly endsWithNodeMs?: number;
   /** The boot of its node's machine in which it was created, if that node's agent has created it and keeps it alive. */
   readonly bootId?: string;
-  /** It has neither a TTL nor a check, and its host has left on purpose. */
+  /** It has neither a TTL nor a check, and its host has left, so its lease is short. */
   readonly hasLeft?: true;
   /** The program that has created it, for the limit of sessions. Releases up to 0.4.0 do not record it. */
   readonly client?: Holder;
@@ -51,12 +54,8 @@ const delayMsDefault = 15_000;
 const delayMsMax = 60_000;
 const nameCharsMax = 1024;
 const checksMax = 64;
-/** A session whose owner is the agent of its node outlives a restart of that agent. */
-export const agentSessionTtlMs = 30_000;
 /** No session ends with its host sooner after that has fallen silent, so its holder has stopped. */
 export const hostSilenceMs = 18_000;
-/** Ten years, for sessions that only their clients or the removal of their node end. */
-const endlessTtlMs = 10 * 365 * 86_400_000;
 
 /** `problem` names the field. */
 export type ReadSettings = { readonly settings: SessionSettings } | { readonly problem: string };

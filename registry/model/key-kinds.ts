@@ -146,7 +146,7 @@ export const nodesOfSessionsPrefix = declare(
   ['kv'],
   {
     ...sessionEnd,
-    sweep: { owners: ['nodes/NODE', 'registry/failed-nodes/NODE', '/rollcall-join/hosts/NODE'], absentMs: 3 * dayMs },
+    sweep: { owners: ['nodes/NODE', 'registry/failed-nodes/NODE'], absentMs: 3 * dayMs },
   },
   {
     content: 'a session, for the agent of its node',

@@ -22,7 +22,7 @@ export function keyReader(kind: KeyKind, below: string, root: string): (kv: KeyV
     const terms = words !== undefined && (kv.lease !== 0n) === (kind.end.by === 'lease') ? read(kv) : undefined;
     if (terms === undefined) return undefined;
     const owners = (kind.end.sweep?.owners ?? []).map((pattern) => {
-      const key = (pattern.startsWith('/') ? '' : root) + pattern.replace(/[A-Z]+/g, (word) => words![word]!);
+      const key = root + pattern.replace(/[A-Z]+/g, (word) => words![word]!);
       return pattern.endsWith('~') ? prefixRange(key) : { key: Buffer.from(key), rangeEnd: Buffer.alloc(0) };
     });
     return { ...terms, key: Buffer.from(kv.key), lease: kv.lease, modRevision: kv.modRevision, owners };

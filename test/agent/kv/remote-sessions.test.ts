@@ -192,19 +192,27 @@ test('a session without a TTL or a check outlives the failure of its host, but n
   t.true(agents.etcd.rows.has(`/rollcall-kv/sessions/${renewed}`));
 });
 
-test('such a session ends 30 s after its host has left, unless that is back', async (t) => {
+test('such a session ends by itself 30 s after its host has left, unless that is back', async (t) => {
   const { a, agents, isHeldAfter } = await endlessLock(t);
   a.close();
   await agents.clock.outcome(a.keeper.leave());
-  agents.setFailed('gone');
   t.true(await isHeldAfter(25_000));
-  agents.setFailed(false);
   const back = agents.start('host-a');
   t.true(await isHeldAfter(600_000));
-  agents.setFailed('gone');
-  t.true(await isHeldAfter(600_000), 'it has failed, and is in no list');
-  agents.setFailed(false);
   await agents.clock.outcome(back.keeper.leave());
-  agents.setFailed('gone');
-  t.false(await isHeldAfter(31_000));
+  await agents.clock.runFor(31_000);
+  t.deepEqual(
+    [...agents.etcd.rows.keys()].filter((key) => /sessions|nodes|locks/.test(key)),
+    [],
+  );
+  t.false(await isHeldAfter(0));
+  await agents.clock.runFor(20_000);
+  t.is(agents.etcd.leases.size, 0);
+});
+
+test('a node without an agent and without a check can have a session', async (t) => {
+  const agent = await serving(t);
+  await put(agent, 'catalog/register', { Node: 'bare', Address: '192.0.2.7' });
+  t.is((await put(agent, 'session/create', { Node: 'bare', NodeChecks: [] })).status, 200);
+  t.is((await put(agent, 'session/create', { Node: 'none', NodeChecks: [] })).status, 400);
 });

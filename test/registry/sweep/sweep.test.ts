@@ -205,12 +205,12 @@ test('a full store is swept, and a kind that is denied does not keep the others'
 
 test('a session without a TTL ends when its node has been in no list for 72 hours', async (t) => {
   const { etcd, pass, put, start } = store();
-  const nodes = ['up', 'failed', 'joined', 'renewed', 'back', 'gone'];
+  const nodes = ['up', 'failed', 'renewed', 'back', 'gone'];
   for (const [at, node] of nodes.entries()) {
     etcd.grant(BigInt(at + 1), 1e9);
     put(`/rollcall-kv/nodes/${node}/id`, { ttlMs: node === 'renewed' ? 10_000 : 0 }, BigInt(at + 1));
   }
-  for (const key of ['nodes/up', 'registry/failed-nodes/failed', '/rollcall-join/hosts/joined']) put(key);
+  for (const key of ['nodes/up', 'registry/failed-nodes/failed']) put(key);
   const left = () => [...etcd.leases.keys()].map((lease) => nodes[Number(lease) - 1]);
   start();
   await pass(2);
