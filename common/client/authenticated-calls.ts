@@ -27,15 +27,20 @@ export interface AuthenticatedCallsOptions {
   readonly random: Random;
   /** For a long-lived client, of which there may be thousands. */
   readonly pace?: LoginPace | undefined;
+  readonly onToken?: ((token: string) => void) | undefined;
 }
 
 export function authenticatedCalls(
   service: Service,
-  { credentials, clock, pace, random }: AuthenticatedCallsOptions,
+  { credentials, clock, onToken, pace, random }: AuthenticatedCallsOptions,
 ): Service {
   const keeper = new TokenKeeper({
     credentials,
-    authenticate: (request) => service.authenticate(request, outgoingCall(pace ? pacedLogin : promptLogin)),
+    async authenticate(request) {
+      const response = await service.authenticate(request, outgoingCall(pace ? pacedLogin : promptLogin));
+      onToken?.(response.token);
+      return response;
+    },
     clock,
     pace,
   });

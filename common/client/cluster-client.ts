@@ -28,6 +28,7 @@ import { outgoingCall } from './outgoing-call.ts';
 import { RetryBudget } from './retry-budget.ts';
 import { isRepeatable } from './retry-policy.ts';
 import type { Credentials } from './token-keeper.ts';
+import { showToMembers, TokenUpkeep } from './token-upkeep.ts';
 import { afterFailure, UnaryAttempts } from './unary-attempts.ts';
 import { UpstreamStream, type UpstreamStreamOptions } from './upstream-stream.ts';
 import { WatchConnections, type WatchProof } from './watch-connections.ts';
@@ -168,13 +169,24 @@ export function createClient(options: ClientOptions & { readonly dial: Dial }): 
   });
   const watches = new WatchConnections(options.clock);
   const paces: LoginPace[] = [];
+  const upkeep =
+    options.credentials &&
+    options.loginPace &&
+    new TokenUpkeep({ ...options, show: (token) => showToMembers(pool.endpoints, token, poolOptions) });
   const serviceOver = (over: EndpointPool, leader?: LeaderRoute): Service => {
     const calls = poolService({ pool: over, options, connectTimeoutMs, guard, leader, watches });
     const { credentials, clock, random } = options;
     if (credentials === undefined) return calls;
     const pace = options.loginPace && new LoginPace({ ...options.loginPace, service: calls, clock, random });
     if (pace !== undefined) paces.push(pace);
-    return authenticatedCalls(calls, { credentials, clock, pace, random });
+    const onToken = (token: string): void => upkeep?.use(token);
+    return authenticatedCalls(calls, {
+      credentials,
+      clock,
+      onToken: over === pool ? onToken : undefined,
+      pace,
+      random,
+    });
   };
   const leader: LeaderRoute | undefined =
     options.writesToLeader === true
@@ -237,6 +249,7 @@ export function createClient(options: ClientOptions & { readonly dial: Dial }): 
       unfollow();
       tracker?.close();
       for (const pace of paces) pace.close();
+      upkeep?.close();
       pool.close();
       guard.close();
       for (const entry of single.values()) entry.pool.close();

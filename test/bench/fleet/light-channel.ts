@@ -110,6 +110,18 @@ export class LightChannel {
     });
   }
 
+  /** To each member, on a connection of its own. */
+  sendToAll({ body, head }: Step, token: string): Promise<void>[] {
+    return this.owner.ports.map(
+      (_, member) =>
+        new Promise((resolve) => {
+          const connection = this.#dial(member);
+          const ended = (): void => resolve(connection.close('answered'));
+          connection.send(connection.open(head, token, { message() {}, ended }), body, true);
+        }),
+    );
+  }
+
   /** Sends a step whose answer nothing waits for. */
   send(step: Step, attempts: number): void {
     if (step.kind === 'ping') this.#connected().ping(step.body);

@@ -4,40 +4,34 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { LoginPace } from '../../../common/client/login-pace.ts';
 import { TokenKeeper } from '../../../common/client/token-keeper.ts';
+import { TokenUpkeep } from '../../../common/client/token-upkeep.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { RangeResponse } from '../../../common/wire/api/generated/messages.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
 import { environment, password, user } from './access.ts';
-import type { StreamListener } from './light-connection.ts';
+import type { LightChannel } from './light-channel.ts';
 import type { Step } from './script.ts';
 
 /** A host's calls ask for the token again about so soon after a failure. */
 const askAgainMs = 1_000;
 
-/** What a login needs from its channel. */
-export interface LoginChannel {
-  readonly isClosed: boolean;
-  open(
-    step: Step,
-    listener: StreamListener,
-  ): { readonly connection: { send(id: number, body: Buffer, isLast: boolean): void }; readonly id: number };
-  failed(step: Step, text: string): void;
-}
-
 export class LightLogin {
-  readonly #channel: LoginChannel;
+  readonly #channel: LightChannel;
   readonly #step: Step;
   readonly #pace: LoginPace;
   readonly #keeper: TokenKeeper;
+  readonly #upkeep: TokenUpkeep;
   #done: Promise<void> | undefined;
 
-  constructor(channel: LoginChannel, start: readonly Step[]) {
+  constructor(channel: LightChannel, start: readonly Step[]) {
     this.#channel = channel;
     this.#step = start.find(({ kind }) => kind === 'authenticate')!;
     const probe = start.find(({ kind }) => kind === 'probe')!;
     const range = () => this.#channel.ask(probe).then(() => RangeResponse.create());
     this.#pace = new LoginPace({ ...environment, service: { range } });
+    const list = start.find(({ head }) => head.path === methods.memberList.path)!;
+    this.#upkeep = new TokenUpkeep({ ...environment, show: (token) => channel.sendToAll(list, token) });
     this.#keeper = new TokenKeeper({
       credentials: { user, password },
       authenticate: async () => decode(methods.authenticate.response, await this.#channel.ask(this.#step)),
@@ -65,12 +59,13 @@ export class LightLogin {
 
   close(): void {
     this.#pace.close();
+    this.#upkeep.close();
   }
 
   async #ask(): Promise<void> {
     while (!this.#channel.isClosed) {
       try {
-        await this.#keeper.token();
+        this.#upkeep.use((await this.#keeper.token())!);
         return;
       } catch (error) {
         this.#channel.failed(this.#step, messageOf(error));

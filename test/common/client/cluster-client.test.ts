@@ -417,3 +417,18 @@ test('the pause after a failed login grows with its time, and with each failure'
   ];
   t.true(counts[0]! <= 20 && counts[1]! <= 20 && counts[2]! <= 3 && counts[2]! >= 2, String(counts));
 });
+
+test('a long-lived client shows its token to every member before that would forget it', async (t) => {
+  const { client, clock, network } = loggingIn();
+  const { answer } = network;
+  const seenMs = new Map<unknown, number>();
+  network.answer = (to, method, request, call) => {
+    if (call.metadata?.get('token') === 'first') seenMs.set(to, clock.monotonicMs());
+    return answer(to, method, request, call);
+  };
+  for (let round = 0; round < 4; round++) {
+    await clock.runFor(250_000);
+    t.is([...seenMs.values()].filter((atMs) => clock.monotonicMs() - atMs < 250_000).length, client.endpoints.length);
+  }
+  t.true(client.endpoints.length > 1);
+});
