@@ -104,25 +104,32 @@ test('a key gets only what belongs to it', async (t) => {
   );
 });
 
-test.serial('at its limit, a host loses the rights to services that it does not run', async (t) => {
-  const { core, token, ask } = await startCluster(t);
-  const key = newKey();
-  await ask(joinPaths.host, key, { node: 'host-4', secret: (await token()).secret });
-  const grant = (services: readonly string[]) => ask(joinPaths.rights, key, { node: 'host-4', services });
-  for (let part = 0; part < 6; part++) await grant(Array.from({ length: 200 }, (_, i) => `job-${part}-${i}`));
-  await core.run('put', '/rollcall/services/job-0-7/host-4~job~1', '{}');
-  const committed = async () => JSON.parse(await core.run('endpoint', 'status', '-w', 'json'))[0].Status.raftIndex;
-  const before = await committed();
-  const outcomes = await Promise.allSettled([grant(['web']), grant(['web'])]);
-  t.regex(outcomes.map((outcome) => outcome.reason?.message).join(), /still working on the last request/);
-  // On a busy machine, the work outlasts the request.
-  const role = await eventually('the new right', async () => {
-    const text = await core.run('role', 'get', 'rollcall-agent-host-4');
-    return text.includes('services/web/') && text;
-  });
-  t.true((await committed()) - before > 100, 'no entry makes the members rewrite a large role a thousand times');
-  t.deepEqual([...new Set(role.match(/services\/[^~\\]+~/g))], ['services/job-0-7/host-4~', 'services/web/host-4~']);
-});
+test.serial(
+  'at its limit, a host loses one right to a service that it does not run, and waits for no more',
+  async (t) => {
+    const { core, token, ask } = await startCluster(t);
+    const key = newKey();
+    await ask(joinPaths.host, key, { node: 'host-4', secret: (await token()).secret });
+    const grant = (services: readonly string[]) => ask(joinPaths.rights, key, { node: 'host-4', services });
+    const committed = async () => JSON.parse(await core.run('endpoint', 'status', '-w', 'json'))[0].Status.raftIndex;
+    const jobs = (part: number) => Array.from({ length: 200 }, (_, i) => `job-${part}-${i}`);
+    const services = async () =>
+      new Set((await core.run('role', 'get', 'rollcall-agent-host-4')).match(/services\/[^~\\/]+/g));
+    for (let part = 0; part < 5; part++) await grant(jobs(part));
+    const beforeMany = await committed();
+    const outcomes = await Promise.allSettled([grant(jobs(5)), grant(jobs(5))]);
+    t.regex(outcomes.map((outcome) => outcome.reason?.message).join(), /still working on the last request/);
+    // On a busy machine, the work outlasts the request.
+    await eventually('all rights', async () => (await services()).size === 1_200);
+    t.true((await committed()) - beforeMany > 50, 'no entry makes the members rewrite a large role hundreds of times');
+    await core.run('put', '/rollcall/services/job-0-0/host-4~job~1', '{}');
+    const before = await committed();
+    await eventually('the new right', () => grant(['web']).catch(() => false));
+    t.true((await committed()) - before < 50);
+    const left = await services();
+    t.deepEqual([left.size, left.has('services/web'), left.has('services/job-0-0')], [1_200, true, true]);
+  },
+);
 
 test('a core node on loopback cannot join members on other machines', async (t) => {
   const { core, token, ask } = await startCluster(t);
