@@ -12,7 +12,7 @@ import { fleetLeasesMin } from './background-tick.ts';
 import { isReadOnly, isSerializable } from './request-checks.ts';
 
 /** The time from one log entry of a fleet to the next, and the same for the reads on one member. */
-export const fleetGapMs = 25;
+export const fleetGapMs = 20;
 /** `Call.peer` of what a core node does for machines that join. */
 export const joinPeer = 'join';
 
