@@ -5,9 +5,9 @@
 import { environmentNames } from '../common/config/load-options.ts';
 import type { OptionTable } from '../common/config/option.ts';
 import { readEnvironmentFile } from '../common/files/environment-file.ts';
+import { type FileFinding, findingOf } from '../common/files/file-finding.ts';
 import { readUserText } from '../common/files/user-file.ts';
 import { UsageError } from '../common/runtime/role.ts';
-import { type FileFinding, findingOf } from './file-finding.ts';
 import { loadRoleSettings } from './role-settings.ts';
 import { loadRole, type RoleName, roles, roleTable } from './roles.ts';
 

@@ -5,15 +5,17 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { readDefinitionDirectory, readDefinitionFile } from '../agent/definitions/definition-directory.ts';
 import { DefinitionFiles, type FileContent } from '../agent/definitions/definition-files.ts';
+import { readSettingsFiles, type SettingsFile } from '../cli/apply/settings-files.ts';
+import { isSettings, readSettings } from '../cli/apply/settings-reader.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import { defineOptions } from '../common/config/option.ts';
 import { rowsIn } from '../common/config/option-rows.ts';
 import { flagsHelp } from '../common/config/option-text.ts';
+import { type FileFinding, findingOf, findingText } from '../common/files/file-finding.ts';
 import { readUserText } from '../common/files/user-file.ts';
-import { printableLine } from '../common/printable-text.ts';
+import { attempt } from '../common/runtime/attempt.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { parseRoutesFile } from '../proxy/routes/parse-routes.ts';
-import { type FileFinding, findingOf } from './file-finding.ts';
 import { validateSummary } from './help.ts';
 import { roleNames } from './roles.ts';
 import type { RunContext } from './run-role.ts';
@@ -23,6 +25,7 @@ const section = 'Flags';
 const file = { kind: 'string', default: '', placeholder: 'FILE', section } as const;
 
 const options = defineOptions({
+  file: { ...rowsIn(section).list('FILE|DIR|-', 'settings of services, as for "rollcall apply"'), short: 'f' },
   'routes-file': { ...file, help: 'routes of "rollcall host" or "rollcall proxy"' },
   role: { kind: 'enum', values: roleNames, default: undefined, section, help: 'role whose settings to check' },
   'config-file': { ...file, help: 'settings of --role, in YAML' },
@@ -46,6 +49,7 @@ const help = `rollcall validate - ${validateSummary}
 Usage: rollcall validate [flags] [PATH…]
 
 Each PATH is a definition file or a directory of them. Together, they count as the files of one agent.
+A PATH with settings for "rollcall apply" is recognized, and checked as that command would read it.
 
 ${flagsHelp(options)}
 `;
@@ -56,24 +60,33 @@ export async function runValidate(argv: readonly string[], { shell }: RunContext
   const { configFile, envFile, role, routesFile, strict, writeOut } = loaded.values;
   const hasSettings = configFile !== '' || envFile.length > 0;
   if (hasSettings !== (role !== undefined)) throw new UsageError('--role and --config-file or --env-file go together');
-  if (!hasSettings && routesFile === '' && loaded.positionals.length === 0) {
+  const hasPaths = loaded.positionals.length + loaded.values.file.length > 0;
+  if (!hasSettings && routesFile === '' && !hasPaths) {
     throw new UsageError('nothing to validate: expected PATH…, --routes-file or --role');
   }
-  const { services, findings } = await readDefinitions(loaded.positionals);
+  const { services, findings } = await readPaths(loaded.positionals, loaded.values.file);
   if (routesFile !== '') findings.push(...routesFindings(routesFile));
   if (role !== undefined) findings.push(...(await settingsFindings(role, configFile, envFile)));
   const errors = findings.filter(({ severity }) => severity === 'error').length;
   const warnings = findings.length - errors;
   const valid = errors === 0 && !(strict && warnings > 0);
-  const counts = `${loaded.positionals.length > 0 ? `services: ${services}, ` : ''}errors: ${errors}, warnings: ${warnings}`;
+  const counts = `${hasPaths ? `services: ${services}, ` : ''}errors: ${errors}, warnings: ${warnings}`;
   const lines = [...findings.map(findingText), `${valid ? 'valid' : 'not valid'}; ${counts}`];
   shell.print(`${writeOut === 'json' ? JSON.stringify({ valid, services, problems: findings }) : lines.join('\n')}\n`);
   return valid ? 0 : 1;
 }
 
-function findingText({ file: path, line, severity, field, message }: FileFinding): string {
-  const parts = [line === null ? path : `${path}:${line}`, severity === 'warning' ? severity : '', field, message];
-  return printableLine(parts.filter((part) => part !== '').join(': '));
+/** A path counts as settings for `apply` if one of its files has some. */
+async function readPaths(paths: readonly string[], named: readonly string[]): ReturnType<typeof readDefinitions> {
+  const [definitions, files]: [string[], SettingsFile[]] = [[], await readSettingsFiles(named, process.stdin)];
+  for (const path of paths) {
+    const read = await readSettingsFiles([path], process.stdin);
+    const isOnceOnly = path === '-' || attempt(() => statSync(path).isFIFO());
+    if (isOnceOnly || read.some((file) => 'documents' in file && file.documents.some(isSettings))) files.push(...read);
+    else definitions.push(path);
+  }
+  const [defined, settings] = [await readDefinitions(definitions), readSettings(files)];
+  return { services: defined.services + settings.services.size, findings: [...defined.findings, ...settings.findings] };
 }
 
 async function readDefinitions(paths: readonly string[]): Promise<{ services: number; findings: FileFinding[] }> {

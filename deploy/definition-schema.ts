@@ -17,15 +17,15 @@ import { checkRules, definitionLimits } from '../agent/definitions/service-defin
 import { checkStatuses, metaPairsMax, tagsMax } from '../registry/model/instance.ts';
 import { namedPortsMax } from '../registry/model/named-ports.ts';
 
-type Schema = Readonly<Record<string, unknown>>;
+export type Schema = Readonly<Record<string, unknown>>;
 
 const allCheckKeys = { ...checkTargetKeys, ...checkKeys, ...probeKeys, ...httpKeys, ...tlsKeys };
 
 const text = { type: 'string' };
-const flag = { anyOf: [{ type: 'boolean' }, { enum: ['true', 'false', 'yes', 'no', 'on', 'off'] }] };
-const duration = { type: 'string', pattern: '^(0|([0-9.]+(ns|us|µs|ms|s|m|h))+)$' };
+export const flag: Schema = { anyOf: [{ type: 'boolean' }, { enum: ['true', 'false', 'yes', 'no', 'on', 'off'] }] };
+export const duration: Schema = { type: 'string', pattern: '^(0|([0-9.]+(ns|us|µs|ms|s|m|h))+)$' };
 /** The range applies to a number, and the pattern to one in quotes. */
-const integer = (minimum: number, maximum: number): Schema => ({
+export const integer = (minimum: number, maximum: number): Schema => ({
   type: ['integer', 'string'],
   minimum,
   maximum,

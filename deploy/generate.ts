@@ -10,9 +10,13 @@ import { definitionSchema } from './definition-schema.ts';
 import { hasHelm, kubernetesManifests } from './kubernetes-manifests.ts';
 import { hostUser, serverUser } from './package/installation.ts';
 import { type GeneratedFile, metricsPage, referencePages } from './reference.ts';
+import { settingsSchema } from './settings-schema.ts';
 
 export async function deployFiles(): Promise<GeneratedFile[]> {
-  const files: GeneratedFile[] = [{ path: 'deploy/schema/service-definition.json', text: definitionSchema() }];
+  const files: GeneratedFile[] = [
+    { path: 'deploy/schema/service-definition.json', text: definitionSchema() },
+    { path: 'deploy/schema/service-settings.json', text: settingsSchema() },
+  ];
   for (const name of roleNames) {
     const table = roleTable(await loadRole(name));
     const sample = environmentSample({ command: `rollcall ${name}`, table, prefixes: roles[name].prefixes });

@@ -1,7 +1,7 @@
-// The three named roles of people, as permissions on keys. A user has them as roles of etcd, and a link to
+// The named roles of people and pipelines, as permissions on keys. A user has them as roles of etcd, and a link to
 // the dashboard by their names, so they mean the same on the page and on the command line. Pure.
 //
-//     viewer   operator   operator:web   editor:app/   editor:/config/   editor:*
+//     viewer   operator   operator:web   deployer   deployer:web   editor:app/   editor:/config/   editor:*
 
 import { treeOf } from '../../registry/kv/kept-records.ts';
 import { drainedPrefix } from '../../registry/model/drained-instances.ts';
@@ -32,17 +32,24 @@ export function permissionsOfRole(role: string, foreignPrefixes: readonly string
   const viewer = [...[...viewedPrefixes, ...foreignPrefixes].map(readBelow), below(kinds.looksPrefix())];
   const operator = [...viewer, below(`${kinds.notesPrefix()}cli-`)];
   if (role === 'viewer') return { value: viewer };
-  if (role === 'operator') {
-    const written = [drainedPrefix(), kinds.drainedNodesPrefix(), kinds.rulesPrefix()].map(below);
+  const [, name, scope] =
+    (role.length <= roleCharsMax && /^(operator|deployer|editor)(?::(\P{C}+))?$/u.exec(role)) || [];
+  if (name === 'editor' && scope !== undefined) return editorOf(scope);
+  if (name === undefined || name === 'editor')
+    return { problem: 'expected viewer, operator, operator:SERVICE, deployer, deployer:SERVICE or editor:PREFIX' };
+  const settings = [
+    kinds.rulesPrefix(),
+    ...(name === 'deployer' ? [kinds.policiesPrefix(), kinds.intentionsPrefix()] : []),
+  ];
+  if (scope === undefined) {
+    const written = [drainedPrefix(), kinds.drainedNodesPrefix(), ...settings].map(below);
     // A role has one permission for each range.
-    return { value: [...operator.filter(({ key }) => key.toString() !== kinds.rulesPrefix()), ...written] };
+    return { value: [...operator.filter(({ key }) => !settings.includes(key.toString())), ...written] };
   }
-  const [, name, scope] = (role.length <= roleCharsMax && /^(operator|editor):(\P{C}+)$/u.exec(role)) || [];
-  if (scope === undefined) return { problem: 'expected viewer, operator, operator:SERVICE or editor:PREFIX' };
-  if (name === 'editor') return editorOf(scope);
-  if (/[*,]/.test(scope)) return { problem: 'name one service in each role, or write "operator" for all' };
+  if (/[*,]/.test(scope)) return { problem: `name one service in each role, or write "${name}" for all` };
   const { service } = serviceNames(scope);
-  return { value: [...operator, below(drainedPrefix(service)), only(kinds.rulesPrefix() + policyName(service))] };
+  const own = settings.map((prefix) => only(prefix + policyName(service)));
+  return { value: [...operator, below(drainedPrefix(service)), ...own] };
 }
 
 /** No key of Consul's KV begins with a slash. */

@@ -17,11 +17,13 @@ const rolesMax = 50;
 export const accessGrant: Verb = defineVerb({
   name: 'access grant',
   usage: 'NAME ROLE… [--link]',
-  summary: 'gives a person the role viewer, operator or editor, as a user or by a link to the dashboard',
+  summary: 'gives a person the role viewer, operator, deployer or editor, as a user or by a link to the dashboard',
   details: [
     'viewer            sees services, traffic and history, but no keys',
     'operator          also drains, and sets traffic rules',
     'operator:SERVICE  the same, but changes only this service',
+    'deployer          an operator who also sets policies and intentions, as "rollcall apply" needs',
+    'deployer:SERVICE  the same, but changes only this service',
     "editor:PREFIX     reads and changes Consul's keys with this prefix; 'editor:*' is for all of them",
     'editor:/PREFIX    the same for plain keys, which begin with a slash',
     '',
@@ -56,7 +58,8 @@ export const accessGrant: Verb = defineVerb({
       const foreignPrefixes = foreignLayoutsOf(session.global).map(({ prefix }) => prefix);
       await asRoot(store.grant(peopleAccess(roles, foreignPrefixes, name), password));
       const all = ((await asRoot(store.rolesOf(name))) ?? []).map((role) => namedRole(role) ?? role);
-      session.out.write(`${isNew ? 'the new user ' : ''}${name} has these roles: ${all.join(', ')}\n`);
+      const text = `${isNew ? 'the new user ' : ''}${name} has these roles: ${all.join(', ')}`;
+      session.out.write(`${session.printer.format === 'json' ? JSON.stringify({ name, isNew, roles: all }) : text}\n`);
     }
     const { enabled } = await asRoot(session.client.authStatus(AuthStatusRequest.create(), session.call()));
     if (!enabled)

@@ -65,7 +65,7 @@ export async function confirmChange(
 }
 
 /** The hosts that have yet to drop an intention that was removed. Places and filters last as long as the kernel's rules. */
-function stillApplying({ callers, places, reports }: GuardRecords, service: string): string[] {
+export function stillApplying({ callers, places, reports }: GuardRecords, service: string): string[] {
   const isOfService = (row: { readonly service: string }): boolean => row.service === service;
   const inKernel = [...places.filter(isOfService), ...callers.filter(({ filters }) => filters.some(isOfService))];
   const reporting = [...reports].flatMap(([node, { confirmed }]) => (confirmed.some(isOfService) ? node : []));

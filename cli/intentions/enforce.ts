@@ -9,12 +9,12 @@ import type { Session } from '../session.ts';
 import { awaitConfirmations, confirmChange, type Wait } from './confirmation.ts';
 import { firstLines, isProtected, unguardedCause } from './guard-state.ts';
 import { changeIntention, failureFor, noIntention, readCreationMs, readIntention } from './intention-record.ts';
-import { instanceReader, readFacts, readStanding, type Standing } from './standing.ts';
+import { type Facts, instanceReader, readFacts, readStanding, type Standing } from './standing.ts';
 import { differs, tryInstances } from './trials.ts';
 
 /** For hosts to guard their instances, if the intention is new. */
-const guardingMs = 3_000;
-const pollMs = 200;
+export const guardingMs = 3_000;
+export const pollMs = 200;
 
 export async function enforce(session: Session, wait: Wait, isForced: boolean): Promise<number> {
   const { service } = wait;
@@ -22,13 +22,21 @@ export async function enforce(session: Session, wait: Wait, isForced: boolean): 
   let open: string[] = [];
   await confirmChange(session, { ...wait, change }, async (records, intention) => {
     const instances = await (await instanceReader(session, service))();
-    const trials = await tryInstances(session, { service, intention, records, instances }, 'refused');
-    open = trials.filter(differs).map((it) => `this machine is not allowed, but gets into ${it.id} at ${placeOf(it)}`);
-    const unsure = trials.flatMap((it) => (it.untested ? `${placeOf(it)} was not tested: ${it.untested}` : []));
-    return [...warnings, ...firstLines(open), ...firstLines(unsure)];
+    const tried = await tryAsStranger(session, { service, intention, records, instances });
+    open = tried.open;
+    return [...warnings, ...firstLines(open), ...firstLines(tried.unsure)];
   });
   if (open.length === 0 || isForced) return 0;
   throw failure(`the mode is stored, but a stranger gets in; "rollcall intention verify ${service}" tests it again`);
+}
+
+/** Tries the instances that must refuse this machine. Resolves with sentences about those that may not. */
+export async function tryAsStranger(session: Session, facts: Facts): Promise<Record<'open' | 'unsure', string[]>> {
+  const trials = await tryInstances(session, facts, 'refused');
+  return {
+    open: trials.filter(differs).map((it) => `this machine is not allowed, but gets into ${it.id} at ${placeOf(it)}`),
+    unsure: trials.flatMap((it) => (it.untested ? `${placeOf(it)} was not tested: ${it.untested}` : [])),
+  };
 }
 
 async function storeMode(session: Session, wait: Wait, isForced: boolean) {
@@ -80,14 +88,14 @@ async function checkedStanding(session: Session, wait: Wait): Promise<Standing> 
   );
 }
 
-async function unseenTexts(session: Session, service: string): Promise<readonly string[]> {
+export async function unseenTexts(session: Session, service: string): Promise<readonly string[]> {
   const sinceMs = await readCreationMs(session, service);
   if (sinceMs === undefined || session.clock.wallMs() - sinceMs >= sightingKeptMs) return [];
   const advice = `"rollcall intention show ${service}" lists who is refused`;
   return [`callers have been observed only since ${timeText(sinceMs)}, so this may cut rare ones; ${advice}`];
 }
 
-function cutTexts({ refused }: Standing, verb: string): readonly string[] {
+export function cutTexts({ refused }: Standing, verb: string): readonly string[] {
   return firstLines(
     refused.map(({ advice, lastMs, who }) => `${verb} ${who}, last seen at ${timeText(lastMs)}: ${advice}`),
   );

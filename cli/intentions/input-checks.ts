@@ -40,7 +40,7 @@ export function entryAndService(args: readonly string[], verb: string): readonly
   return [entryOf(args[0]!), serviceOf(args.slice(1), verb)];
 }
 
-function entryOf(word: string): Entry {
+export function entryOf(word: string): Entry {
   if (/[:/]|^\d+(\.|$)|\.\d+\./.test(word)) {
     const parsed = parseAllowedNetwork(word);
     if ('problem' in parsed) throw usageError(parsed.problem);
@@ -80,12 +80,17 @@ export async function requireService(session: Session, service: string): Promise
   throw failure(`service "${service}" does not exist (--force creates its intention in advance)${similar}`);
 }
 
-/** Warns of a caller that no host declares. Rejects if it is no service either, unless it `isAccepted`. */
-export async function checkCaller(session: Session, caller: string, isAccepted: boolean): Promise<void> {
+export async function readDeclaredCallers(session: Session): Promise<ReadonlySet<string>> {
   const declared = new Set<string>();
   await eachKey(pagesOf(session), { ...prefixRange(guardCallersPrefix), keysOnly: true }, ({ key }) => {
     declared.add(key.toString().slice(guardCallersPrefix.length).split('/')[0]!);
   });
+  return declared;
+}
+
+/** Warns of a caller that no host declares. Rejects if it is no service either, unless it `isAccepted`. */
+export async function checkCaller(session: Session, caller: string, isAccepted: boolean): Promise<void> {
+  const declared = await readDeclaredCallers(session);
   if (declared.has(caller)) return;
   const cause = `no host declares the caller "${caller}"`;
   const advice = `add ${caller}=USER to --callers (ROLLCALL_HOST_CALLERS) on its host, or ${caller} for the whole machine`;

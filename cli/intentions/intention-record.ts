@@ -9,6 +9,7 @@ import { type Intention, parseIntention, type StoredIntention } from '../../regi
 import type { IntentionChange } from '../../registry/model/intention-change.ts';
 import { intentionsPrefix } from '../../registry/model/key-kinds.ts';
 import { parseFields } from '../../registry/model/stored-json.ts';
+import { deployerOf, roleAdvice } from '../access/role-advice.ts';
 import { ExitError, exitCodes, failure } from '../exit-error.ts';
 import { emptyRecord, readRecord, rewriteRecord, type StoredRecord } from '../rules/stored-record.ts';
 import type { Session } from '../session.ts';
@@ -79,12 +80,7 @@ export async function withRightsAdvice<T>(work: () => Promise<T>, changed?: stri
   } catch (error) {
     const { cause, message } = error as Error;
     if (!isApiError(cause, 'permissionDenied')) throw error;
-    const toRead = '"rollcall access grant USER viewer"';
-    const toWrite = `"rollcall role grant-permission ROLE readwrite ${intentionsPrefix()}${changed}"`;
-    const advice =
-      changed === undefined
-        ? `${toRead} allows this`
-        : `only root changes intentions, so run this on a core node; another user needs ${toRead}, and a role with ${toWrite}`;
+    const advice = roleAdvice(changed === undefined ? 'viewer' : deployerOf(changed));
     throw new ExitError(exitCodes.error, `${message}; ${advice}`, { cause });
   }
 }

@@ -6,6 +6,7 @@ import { type GuardRecords, unconfirmedNodes } from '../../network/intentions/re
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { StoredIntention } from '../../registry/model/intention.ts';
+import type { Node } from '../../registry/model/node.ts';
 import { failure } from '../exit-error.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { recordedNodes } from '../reads/node-read.ts';
@@ -39,8 +40,11 @@ export async function readFacts(session: Session, service: string): Promise<Fact
 }
 
 export async function readStanding(session: Session, facts: Facts): Promise<Standing> {
+  return standingOf(facts, await recordedNodes(session), session.clock.wallMs());
+}
+
+export function standingOf(facts: Facts, nodes: readonly Node[], nowMs: number): Standing {
   const { instances, intention, records, service } = facts;
-  const nodes = await recordedNodes(session);
   const registered = new Set(nodes.map(({ name }) => name));
   const unconfirmed = unconfirmedNodes(records, service, intention);
   const problems = [
@@ -48,7 +52,7 @@ export async function readStanding(session: Session, facts: Facts): Promise<Stan
     weakGuardTexts(facts, unconfirmed),
     unguardedTexts(facts, instances),
   ].flatMap(firstLines);
-  const refused = refusalsOf({ ...facts, owners: nodesByAddress(records, nodes) }, session.clock.wallMs());
+  const refused = refusalsOf({ ...facts, owners: nodesByAddress(records, nodes) }, nowMs);
   return { ...facts, unconfirmed, refused, problems };
 }
 

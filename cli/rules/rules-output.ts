@@ -38,7 +38,7 @@ export function oldReadersText(readers: readonly ReaderRecord[]): string | undef
 }
 
 /** Never rejects, because the change has been made. */
-async function warnOfOldReaders(session: Session): Promise<void> {
+export async function warnOfOldReaders(session: Session): Promise<void> {
   const rows = await readRowsIfAllowed(session, readersPrefix()).catch(() => []);
   const text = oldReadersText(rows.flatMap(({ value }) => parseReaderRecord(value) ?? []));
   if (text !== undefined) session.out.complain(`Warning: ${text}`);

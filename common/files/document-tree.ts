@@ -43,16 +43,19 @@ export const documentLimits = {
   characters: 8 * 1024 * 1024,
 } as const;
 
+/** The limits that a kind of file may raise. */
+export type SizeLimits = Readonly<Record<'keysPerMapping' | 'parts', number>>;
+
 export function tooDeep(line?: number): FileProblem {
   return new FileProblem(`is nested more than ${documentLimits.depth} levels deep`, line);
 }
 
-export function tooManyKeys(line?: number): FileProblem {
-  return new FileProblem(`has a mapping with more than ${documentLimits.keysPerMapping} keys`, line);
+export function tooManyKeys(line?: number, limits: SizeLimits = documentLimits): FileProblem {
+  return new FileProblem(`has a mapping with more than ${limits.keysPerMapping} keys`, line);
 }
 
-export function tooManyParts(line?: number): FileProblem {
-  return new FileProblem(`has more than ${documentLimits.parts} names and values`, line);
+export function tooManyParts(line?: number, limits: SizeLimits = documentLimits): FileProblem {
+  return new FileProblem(`has more than ${limits.parts} names and values`, line);
 }
 
 export function plainValue(tree: Tree): unknown {

@@ -2,13 +2,13 @@
 // parser, because JSON is YAML 1.2.
 
 import { messageOf } from '../runtime/error-text.ts';
-import type { Document } from './document-tree.ts';
+import type { Document, SizeLimits } from './document-tree.ts';
 import { FileProblem } from './file-problem.ts';
 import { lineAt } from './user-text.ts';
 import { readYaml } from './yaml-documents.ts';
 
 /** Returns no document for `null`. Throws a FileProblem. */
-export function readJson(text: string): readonly Document[] {
+export function readJson(text: string, limits?: SizeLimits): readonly Document[] {
   const state = stateOf(text);
   if (state === 'incomplete') {
     throw new FileProblem('is not valid JSON: it ends too early', lineAt(text, text.trimEnd().length));
@@ -18,7 +18,7 @@ export function readJson(text: string): readonly Document[] {
     throw new FileProblem(reason, lineAt(text, firstWrongOffset(text)));
   }
   // In valid JSON, a tab is always a blank, and YAML refuses some of them.
-  return readYaml(text.replaceAll('\t', ' '));
+  return readYaml(text.replaceAll('\t', ' '), limits);
 }
 
 function stateOf(text: string): 'valid' | 'incomplete' | 'wrong' {

@@ -8,6 +8,7 @@ import {
   type Document,
   documentLimits,
   type RepeatedKey,
+  type SizeLimits,
   type Tree,
   tooDeep,
   tooManyKeys,
@@ -16,7 +17,7 @@ import {
 import { FileProblem } from './file-problem.ts';
 
 /** Values, punctuation, blanks and comments. */
-const lexemesMax = 3 * documentLimits.parts;
+const lexemesPerPart = 3;
 const documentsMax = 10_000;
 
 /** The library's own messages may quote the text. */
@@ -31,27 +32,27 @@ const reasons: Partial<Record<ErrorCode, string>> = {
 };
 
 /** Leaves out documents without content. Throws a FileProblem. */
-export function readYaml(text: string): readonly Document[] {
+export function readYaml(text: string, limits: SizeLimits = documentLimits): readonly Document[] {
   // The library creates an Error for every mistake, and their stack traces would take seconds.
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
   try {
-    return documentsOf(text);
+    return documentsOf(text, limits);
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
   }
 }
 
-function documentsOf(text: string): readonly Document[] {
+function documentsOf(text: string, limits: SizeLimits): readonly Document[] {
   const yaml = lateLibraries.yaml();
   const lines = new yaml.LineCounter();
   const lineAt = (offset: number): number => lines.linePos(offset).line;
-  const budget = { parts: documentLimits.parts, characters: documentLimits.characters };
+  const budget = { parts: limits.parts, characters: documentLimits.characters };
   const documents: Document[] = [];
   let count = 0;
   // The library's test for repeated keys is quadratic. A `%YAML 1.1` line must not change types.
   const composer = new yaml.Composer({ uniqueKeys: false, schema: 'core', resolveKnownTags: false, merge: false });
-  for (const { contents, errors, warnings } of composer.compose(tokensOf(text, lines))) {
+  for (const { contents, errors, warnings } of composer.compose(tokensOf(text, lines, limits))) {
     const [error] = errors;
     if (error !== undefined) {
       const reason = reasons[error.code] ?? 'unexpected text';
@@ -62,7 +63,7 @@ function documentsOf(text: string): readonly Document[] {
       throw new FileProblem('has an unknown tag; put a value that begins with "!" in quotes', lineAt(tag.pos[0]));
     }
     if (++count > documentsMax) throw new FileProblem(`has more than ${documentsMax} documents`);
-    const builder = new TreeBuilder(lineAt, budget);
+    const builder = new TreeBuilder(lineAt, budget, limits);
     const tree = builder.build(contents, 1, 0);
     if (!('value' in tree) || tree.value !== null) documents.push({ tree, repeated: builder.repeated });
   }
@@ -70,7 +71,7 @@ function documentsOf(text: string): readonly Document[] {
 }
 
 /** Stops at a limit before the parser has spent memory on the rest. */
-function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
+function* tokensOf(text: string, lines: LineCounter, limits: SizeLimits): Generator<CST.Token> {
   const yaml = lateLibraries.yaml();
   const parser = new yaml.Parser(lines.addNewLine);
   lines.addNewLine(0);
@@ -84,9 +85,9 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
     const open = parser.stack.at(-1);
     if (parser.stack.length > documentLimits.depth + 2) throw tooDeep(line);
     if (lexeme === yaml.CST.SCALAR) scalars++;
-    if (++lexemes > lexemesMax || scalars > documentLimits.parts) throw tooManyParts(line);
+    if (++lexemes > lexemesPerPart * limits.parts || scalars > limits.parts) throw tooManyParts(line, limits);
     const isMapping = open?.type === 'block-map' || (open?.type === 'flow-collection' && open.start.source === '{');
-    if (isMapping && open.items.length > documentLimits.keysPerMapping + 1) throw tooManyKeys(line);
+    if (isMapping && open.items.length > limits.keysPerMapping + 1) throw tooManyKeys(line, limits);
     if (open !== undefined && 'items' in open && open.items.length > documentLimits.itemsPerList + 1) {
       throw new FileProblem(`has a list with more than ${documentLimits.itemsPerList} entries`, line);
     }
@@ -110,14 +111,16 @@ class TreeBuilder {
   readonly repeated: RepeatedKey[] = [];
   readonly #lineAt: (offset: number) => number;
   readonly #budget: Budget;
+  readonly #limits: SizeLimits;
   /** `open`: its content is being read. */
   readonly #anchors = new Map<string, Anchored | 'open'>();
   /** The greatest depth within the node that is being read. */
   #deepest = 0;
 
-  constructor(lineAt: (offset: number) => number, budget: Budget) {
+  constructor(lineAt: (offset: number) => number, budget: Budget, limits: SizeLimits) {
     this.#lineAt = lineAt;
     this.#budget = budget;
+    this.#limits = limits;
   }
 
   /** `parentLine` is used for a node that is absent. */
@@ -185,7 +188,7 @@ class TreeBuilder {
         own.add(key.text);
         fields.set(key.text, { ...value, line });
       }
-      if (fields.size > documentLimits.keysPerMapping) throw tooManyKeys(line);
+      if (fields.size > this.#limits.keysPerMapping) throw tooManyKeys(line, this.#limits);
     }
     return fields;
   }
@@ -193,7 +196,7 @@ class TreeBuilder {
   #spend({ parts, characters }: Readonly<Budget>, line: number): void {
     this.#budget.parts -= parts;
     this.#budget.characters -= characters;
-    if (this.#budget.parts < 0) throw tooManyParts(line);
+    if (this.#budget.parts < 0) throw tooManyParts(line, this.#limits);
     if (this.#budget.characters < 0) {
       throw new FileProblem(`has aliases that expand to more than ${documentLimits.characters} characters`, line);
     }

@@ -84,6 +84,7 @@ export async function systemTree(
   }
   tree.directory('etc/rollcall/services');
   tree.file('usr/share/rollcall/service-definition.json', await read('deploy/schema/service-definition.json'));
+  tree.file('usr/share/rollcall/service-settings.json', await read('deploy/schema/service-settings.json'));
   tree.file('usr/lib/sysusers.d/rollcall.conf', await read('deploy/package/sysusers.conf'));
   tree.file('usr/lib/udev/rules.d/86-rollcall.rules', await read('deploy/package/links.rules'));
   tree.file(`${home}/bin/separate-users`, separateUsersLauncher, 0o755);

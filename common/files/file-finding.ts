@@ -1,7 +1,8 @@
-// What `rollcall validate` finds in a file. These are the fields of its JSON.
+// What `rollcall validate` and `rollcall apply` find in a file. These are the fields of their JSON.
 
-import { FileProblem } from '../common/files/file-problem.ts';
-import { messageOf } from '../common/runtime/error-text.ts';
+import { printableLine } from '../printable-text.ts';
+import { messageOf } from '../runtime/error-text.ts';
+import { FileProblem } from './file-problem.ts';
 
 export interface FileFinding {
   readonly file: string;
@@ -18,4 +19,10 @@ export function findingOf(file: string, error: unknown): FileFinding {
   const finding = { file, line: null, severity: 'error', field: '' } as const;
   if (error instanceof FileProblem) return { ...finding, line: error.line ?? null, message: error.reason };
   return { ...finding, message: `cannot be read: ${messageOf(error)}` };
+}
+
+/** `web.yaml:7: warning: port: …` */
+export function findingText({ file, line, severity, field, message }: FileFinding): string {
+  const parts = [line === null ? file : `${file}:${line}`, severity === 'warning' ? severity : '', field, message];
+  return printableLine(parts.filter((part) => part !== '').join(': '));
 }

@@ -1,0 +1,181 @@
+// Checks the changes of a plan against the cluster, as the commands for splits, policies and intentions check theirs.
+// It only reads. plan-writer.ts checks the permissions.
+
+import type { FileFinding } from '../../common/files/file-finding.ts';
+import { sleep } from '../../common/runtime/wait.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { everyService } from '../../registry/model/routing-keys.ts';
+import { splitText } from '../../registry/model/split.ts';
+import { ExitError } from '../exit-error.ts';
+import { listed } from '../format/columns.ts';
+import { cutTexts, guardingMs, pollMs } from '../intentions/enforce.ts';
+import { readDeclaredCallers, requireJoining, requireRelease } from '../intentions/input-checks.ts';
+import { standingOf } from '../intentions/standing.ts';
+import { readGuardRecords } from '../reads/guard-read.ts';
+import { recordedNodes } from '../reads/node-read.ts';
+import { readDivided } from '../rules/split-guard.ts';
+import { splitRefusals, splitWarnings } from '../rules/split-review.ts';
+import { readAllLayouts } from '../service/all-layouts.ts';
+import { byService, emptiedServices } from '../service/split-parts.ts';
+import type { Session } from '../session.ts';
+import { readFailoverCheck, uncheckedFailover } from '../sites/policy-options.ts';
+import { changeOf, losesSplit, placeIn, type ServicePlan } from './plan.ts';
+import type { Place } from './settings.ts';
+
+/** `refusal`: an error that --force turns into a warning. */
+export type Objection = Omit<FileFinding, 'severity'> & { readonly severity: FileFinding['severity'] | 'refusal' };
+
+/** By label. */
+export type Instances = ReadonlyMap<string, readonly Instance[]>;
+
+/** Each such check reads the other datacenters. The splits of further services are judged by this datacenter alone. */
+const remoteChecksMax = 50;
+
+export async function readInstances(session: Session): Promise<Instances> {
+  return byService((await readAllLayouts(session)).instances.map(({ instance }) => instance));
+}
+
+export function beginsToEnforce({ after, stored }: ServicePlan): boolean {
+  return after.intention?.mode === 'enforce' && stored.records.intention?.mode !== 'enforce';
+}
+
+/** `plans` has all services. */
+export async function checkPlans(session: Session, plans: readonly ServicePlan[]): Promise<Objection[]> {
+  const changed = plans.filter(({ changes }) => changes.length > 0);
+  const instances = await readInstances(session);
+  const absent = changed.filter(
+    ({ service, wanted }) =>
+      service !== everyService && !instances.has(service) && Object.keys(wanted.places).length > 0,
+  );
+  const note = `these services have no instance yet: ${listed(absent.map(({ service }) => service))}`;
+  return [
+    ...changed.flatMap(unreadableRecords),
+    ...(await checkSplits(session, plans, instances)),
+    ...(await checkPolicies(session, changed)),
+    ...(await checkIntentions(session, changed, instances)),
+    ...(await checkEnforcement(session, changed, instances)),
+    ...(absent.length === 0 ? [] : at({ file: '', line: null, field: '' }, 'warning', [note])),
+  ];
+}
+
+/** The check of `intention mode SERVICE enforce`, for the intentions that exist and have instances. */
+export async function checkEnforcement(
+  session: Session,
+  plans: readonly ServicePlan[],
+  known: Instances,
+): Promise<Objection[]> {
+  const enforced = plans.filter((it) => beginsToEnforce(it) && it.stored.records.intention !== undefined);
+  if (enforced.length === 0) return [];
+  const { clock } = session;
+  const untilMs = clock.monotonicMs() + guardingMs;
+  for (let all = known; ; all = await readInstances(session)) {
+    const [records, nodes] = await Promise.all([readGuardRecords(session), recordedNodes(session)]);
+    const standings = enforced.map((plan) => {
+      const [facts, revision] = [
+        { service: plan.service, records, instances: all.get(plan.service) ?? [] },
+        changeOf(plan, 'intention')!.modRevision,
+      ];
+      const [stored, wanted] = [plan.stored.records, plan.after].map(({ intention }) =>
+        standingOf({ ...facts, intention: { ...intention!, revision } }, nodes, clock.wallMs()),
+      );
+      // Hosts can only have confirmed what is stored, but the new list decides who would be cut.
+      return {
+        place: placeIn(plan, 'intention'),
+        problems: stored!.problems,
+        cuts: cutTexts(wanted!, 'enforce would cut'),
+      };
+    });
+    if (standings.every(({ problems }) => problems.length === 0) || clock.monotonicMs() >= untilMs)
+      return standings.flatMap(({ cuts, place, problems }) => at(place, 'refusal', [...problems, ...cuts]));
+    await sleep(clock, pollMs);
+  }
+}
+
+function unreadableRecords(plan: ServicePlan): Objection[] {
+  return plan.changes.flatMap(({ key, kind }) => {
+    const problem = plan.stored.problems[kind];
+    const place = kind === 'rules' ? placeIn(plan, kind, 'split') : placeIn(plan, kind);
+    return problem === undefined ? [] : at(place, 'refusal', [`this drops ${key}, which cannot be read: ${problem}`]);
+  });
+}
+
+async function checkSplits(
+  session: Session,
+  plans: readonly ServicePlan[],
+  instances: Instances,
+): Promise<Objection[]> {
+  const common = plans.find(({ service }) => service === everyService)?.after;
+  const haveOwn = new Set(plans.filter(({ after }) => after.rules?.split).map(({ service }) => service));
+  const found: Objection[] = [];
+  let remoteChecks = 0;
+  for (const plan of plans) {
+    const { after, service, stored } = plan;
+    const split = after.rules?.split ?? (losesSplit(plan) ? common?.rules?.split : undefined);
+    if (split === undefined || splitText(split) === splitText(stored.records.rules?.split ?? [])) continue;
+    const refusalsFor = (divided: readonly Instance[]): string[] => {
+      if (!losesSplit(plan)) return splitRefusals(split, divided);
+      const text = `without a split of its own, it has that of '*' (${splitText(split)}), which hides every available instance`;
+      return emptiedServices(split, divided).map(() => text);
+    };
+    let divided =
+      service === everyService
+        ? [...instances].flatMap(([label, members]) => (haveOwn.has(label) ? [] : members))
+        : (instances.get(service) ?? []);
+    const failsOver = service !== everyService && (after.policy ?? common?.policy)?.failover.length;
+    if (failsOver && refusalsFor(divided).length > 0 && remoteChecks++ < remoteChecksMax)
+      divided = await readDivided(session, service);
+    const place = placeIn(plan, 'split');
+    found.push(...at(place, 'refusal', refusalsFor(divided)));
+    if (!losesSplit(plan)) found.push(...at(place, 'warning', splitWarnings(split, divided)));
+  }
+  return found;
+}
+
+async function checkPolicies(session: Session, plans: readonly ServicePlan[]): Promise<Objection[]> {
+  const failing = plans.filter((plan) => changeOf(plan, 'policy') && plan.after.policy?.failover.length);
+  if (failing.length === 0) return [];
+  const check = await readFailoverCheck(session);
+  if (check === undefined) return at(placeIn(failing[0]!, 'policy'), 'warning', [uncheckedFailover]);
+  return failing.flatMap((plan) => at(placeIn(plan, 'policy'), 'error', [check(plan.after.policy!) ?? []].flat()));
+}
+
+async function checkIntentions(
+  session: Session,
+  all: readonly ServicePlan[],
+  instances: Instances,
+): Promise<Objection[]> {
+  const plans = all.filter((plan) => changeOf(plan, 'intention'));
+  const written = plans.filter(({ after }) => after.intention !== undefined);
+  const created = written.find(({ stored }) => stored.rows.intention === undefined);
+  try {
+    if (written.length > 0) await requireJoining(session);
+    if (created !== undefined) await requireRelease(session, created.service);
+  } catch (error) {
+    if (!(error instanceof ExitError) || error.cause !== undefined) throw error;
+    return at(placeIn(created ?? written[0]!, 'intention'), 'error', [error.message]);
+  }
+  const declared = written.length === 0 ? new Set() : await readDeclaredCallers(session);
+  return plans.flatMap((plan) => {
+    const { service, wanted } = plan;
+    const [before, after, place] = [plan.stored.records.intention, plan.after.intention, placeIn(plan, 'intention')];
+    if (before?.mode === 'enforce' && after === undefined)
+      return at(place, 'refusal', [`it is enforced, and without it everybody can call ${service}`]);
+    if (before?.mode === 'enforce' && wanted.intention?.mode === undefined)
+      return at(place, 'error', ['the stored mode is enforce, so say which mode you want: enforce or log']);
+    const cuts = after?.mode === 'enforce' && instances.has(service);
+    const unknown = (after?.callers ?? []).filter((it) => !declared.has(it) && !before?.callers.includes(it));
+    const unobserved = `nobody has observed the callers of ${service} yet, so enforce could cut some; apply the mode log first`;
+    return [
+      ...at(place, 'refusal', cuts && before === undefined ? [unobserved] : []),
+      ...unknown.flatMap((caller) =>
+        at(place, cuts && !instances.has(caller) ? 'refusal' : 'warning', [
+          `no host declares the caller "${caller}", so this admits nobody yet; add it to --callers on its host`,
+        ]),
+      ),
+    ];
+  });
+}
+
+export function at(place: Place, severity: Objection['severity'], messages: readonly string[]): Objection[] {
+  return messages.map((message) => ({ ...place, severity, message }));
+}

@@ -1,0 +1,73 @@
+// The settings of a service, as a file has them and as the cluster stores them, and the names and values
+// with which a file writes them. Pure.
+
+import type { FileFinding } from '../../common/files/file-finding.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
+import type { Intention } from '../../registry/model/intention.ts';
+import { entriesOf } from '../../registry/model/intention-change.ts';
+import { policyDefaults, type ServicePolicy } from '../../registry/model/service-policy.ts';
+import type { ServiceRules } from '../../registry/model/service-rules.ts';
+import type { Split } from '../../registry/model/split.ts';
+import { settingFields, type TrafficSettings, trafficSettings } from '../../registry/model/traffic-settings.ts';
+import type { policyOptions } from '../sites/policy-options.ts';
+
+export const sectionNames = ['rules', 'split', 'policy', 'intention'] as const;
+export type SectionName = (typeof sectionNames)[number];
+
+export const settingsLimits = { services: 10_000, files: 10_000, bytes: 8 * 1024 * 1024, parts: 1_000_000 } as const;
+
+export type Place = Pick<FileFinding, 'field' | 'file' | 'line'>;
+
+/** What the files say about one service. */
+export interface WantedService {
+  rules?: TrafficSettings;
+  split?: Split;
+  policy?: ServicePolicy;
+  intention?: Omit<Intention, 'mode'> & { readonly mode: Intention['mode'] | undefined };
+  readonly places: Partial<Record<SectionName, Place>>;
+}
+
+/** The records of one service. */
+export interface ServiceRecords {
+  readonly rules?: ServiceRules | undefined;
+  readonly policy?: ServicePolicy | undefined;
+  readonly intention?: Intention | undefined;
+}
+
+export type RecordKind = keyof ServiceRecords;
+
+/** Mappings are maps, because an object would reorder the tags of a split that are numbers. */
+export type Written = string | number | boolean | readonly string[] | ReadonlyMap<string, Written>;
+
+/** All fields, with the names of the flags. */
+export function policyFields(policy: ServicePolicy): ReadonlyMap<string, Written> {
+  const fields: Record<keyof typeof policyOptions, Written> = {
+    'prefer-zone': policy.preferZone,
+    'min-instances': policy.minInstances,
+    failover: policy.failover,
+    'failback-after': formatDuration(policy.failbackMs),
+    warning: policy.warning,
+  };
+  return new Map(Object.entries(fields));
+}
+
+/** The sections that are not empty. A policy with only defaults counts, because it replaces that of `*`. */
+export function sectionsOf({ intention, policy, rules = {} }: ServiceRecords): ReadonlyMap<SectionName, Written> {
+  const sections = new Map<SectionName, Written>();
+  const settings = settingFields.flatMap((field): [string, Written][] => {
+    const [{ format, name }, value] = [trafficSettings[field], rules[field]];
+    return value === undefined ? [] : [[name, format(value) === String(value) ? value : format(value)]];
+  });
+  if (settings.length > 0) sections.set('rules', new Map(settings));
+  if (rules.split?.length) sections.set('split', new Map(rules.split.map(({ percent, tag }) => [tag, percent])));
+  if (policy !== undefined) {
+    const defaults = policyFields(policyDefaults);
+    sections.set(
+      'policy',
+      new Map([...policyFields(policy)].filter(([name, it]) => `${it}` !== `${defaults.get(name)}`)),
+    );
+  }
+  if (intention !== undefined)
+    sections.set('intention', new Map(Object.entries({ mode: intention.mode, allow: entriesOf(intention) })));
+  return sections;
+}

@@ -1,0 +1,50 @@
+// Reads the rules, policies and intentions of all services at one revision.
+
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
+import { parseIntention } from '../../registry/model/intention.ts';
+import { intentionsPrefix, policiesPrefix, rulesPrefix } from '../../registry/model/key-kinds.ts';
+import { everyService, policyName } from '../../registry/model/routing-keys.ts';
+import { parsePolicy } from '../../registry/model/service-policy.ts';
+import { parseRules } from '../../registry/model/service-rules.ts';
+import { withRoleAdvice } from '../access/role-advice.ts';
+import { readRows } from '../reads/registry-read.ts';
+import type { Session } from '../session.ts';
+import type { RecordKind, ServiceRecords } from './settings.ts';
+
+export const recordKinds = {
+  rules: { prefix: rulesPrefix(), parse: parseRules },
+  policy: { prefix: policiesPrefix(), parse: parsePolicy },
+  intention: { prefix: intentionsPrefix(), parse: parseIntention },
+} as const;
+
+export const kindNames = Object.keys(recordKinds) as readonly RecordKind[];
+
+export interface StoredService {
+  /** Those that are readable. */
+  readonly records: ServiceRecords;
+  readonly rows: Partial<Record<RecordKind, Pick<KeyValue, 'modRevision' | 'value'>>>;
+  /** Why the others are not. */
+  readonly problems: Partial<Record<RecordKind, string>>;
+}
+
+/** By `policyName`. Keys with other names have no effect on hosts, and are left out. */
+export async function readStoredSettings(session: Session): Promise<ReadonlyMap<string, StoredService>> {
+  const services = new Map<string, StoredService>();
+  let revision = 0;
+  for (const kind of kindNames) {
+    const { parse, prefix } = recordKinds[kind];
+    const read = await withRoleAdvice(readRows(session, prefix, revision), 'viewer');
+    revision ||= read.revision;
+    for (const row of read.rows) {
+      const name = row.key.toString().slice(prefix.length);
+      if (name !== policyName(name) || (name === everyService && kind === 'intention')) continue;
+      const service = services.get(name) ?? { records: {}, rows: {}, problems: {} };
+      const parsed = parse(row.value);
+      if ('problem' in parsed) service.problems[kind] = parsed.problem;
+      else Object.assign(service.records, { [kind]: parsed.value });
+      service.rows[kind] = row;
+      services.set(name, service);
+    }
+  }
+  return services;
+}
