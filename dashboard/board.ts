@@ -6,6 +6,7 @@ import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { ServiceEntry } from '../registry/catalog/service-entry.ts';
 import { goneForMs } from '../registry/journal/explanation.ts';
 import { dnsLabel, serviceOctetsMax } from '../registry/model/dns-label.ts';
+import { rejectedDefinitions } from '../registry/model/node.ts';
 import { isUnchecked } from '../registry/overview/instance-state.ts';
 import type { ServiceRow } from '../registry/overview/rows.ts';
 import { serviceRow } from '../registry/overview/service-row.ts';
@@ -83,7 +84,7 @@ export class Board {
       }),
       this.#nodes.replaceAll(knownNodes(catalog, history.goneNodes(nowMs - goneNodesForMs)), change, {
         nameOf: ({ name }) => name,
-        versionOf: ({ address, gone }) => `${address} ${gone}`,
+        versionOf: ({ address, gone, rejected }) => `${address} ${gone} ${rejected}`,
         toJson: (node) => JSON.stringify(node),
       }),
     ];
@@ -147,9 +148,10 @@ function* knownServices({ catalog, history, nowMs, vacancies }: BoardSources): G
 
 function* knownNodes(catalog: Catalog, gone: ReadonlyMap<string, number>): Generator<NodeRow> {
   const present = new Set<string>();
-  for (const { name, address } of catalog.nodes()) {
+  for (const node of catalog.nodes()) {
+    const [{ name, address }, rejected] = [node, rejectedDefinitions(node)];
     present.add(name);
-    yield { name, address };
+    yield { name, address, ...(rejected.length > 0 && { rejected }) };
   }
   for (const [name, goneMs] of gone) if (!present.has(name)) yield { name, address: '', gone: goneMs };
 }

@@ -32,6 +32,7 @@ import type { Datacenters, Hello, ServiceDetails } from './messages.ts';
 import { toSeeKey, toSeeTraffic } from './page-needs.ts';
 import { addPageRoutes } from './page-routes.ts';
 import { leasesOf, serviceDetails, whyUnchangeable } from './service-details.ts';
+import { changeSplit, maySplit } from './split-change.ts';
 
 export interface DashboardRoutesOptions {
   readonly views: DashboardViews;
@@ -129,7 +130,7 @@ export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptio
         throw new ApiError(Status.NOT_FOUND, 'this service has no instance that your token may see');
       if (details === undefined)
         throw new ApiError(Status.NOT_FOUND, 'this service is not registered, and was not in the last day');
-      const may = allowedActions(client, catalog, details.name);
+      const may = { ...allowedActions(client, catalog, details.name), split: maySplit(client, dashboard, label) };
       // The responder answers with its own token, and may fail over.
       if (dashboard !== views.home) return { ...details, may };
       const [asked, responder] = [labelOfService(details.name), dns?.()];
@@ -190,6 +191,21 @@ export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptio
         const refusal = whyUnchangeable(dashboard.registry.catalog, { verb, ...subject });
         if (refusal !== undefined) throw new ApiError(Status.FAILED_PRECONDITION, refusal);
         await changeInstance(caller, { verb, ...subject, by: caller.name, writer, nowMs: clock.wallMs(), permit });
+        return {};
+      }),
+  );
+  router.post(
+    '/ui/data/split/:label',
+    writes(() => [{ ...toReadAny('service'), level: 'write' }]),
+    (context) =>
+      show(context, async (dashboard, caller) => {
+        refuseRemote(dashboard);
+        const { split, was } = context.query;
+        await changeSplit(caller, dashboard, {
+          label: context.params.label ?? '',
+          split: String(split),
+          was: String(was),
+        });
         return {};
       }),
   );

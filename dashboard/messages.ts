@@ -19,6 +19,8 @@ export interface NodeRow {
   readonly address: string;
   /** When its lease expired; absent while it is alive. */
   readonly gone?: number;
+  /** The problems of its definitions; absent if it has none. */
+  readonly rejected?: readonly string[];
 }
 
 export interface ZoneFacts {
@@ -198,6 +200,14 @@ export interface VirtualAnswer {
   readonly address?: string | undefined;
 }
 
+export type Shares = readonly { readonly tag: string; readonly percent: number }[];
+
+export interface IntentionDetails {
+  readonly mode: 'log' | 'enforce';
+  /** Callers and networks. */
+  readonly allow: readonly string[];
+}
+
 export interface ServiceDetails {
   readonly label: string;
   readonly name: string;
@@ -208,6 +218,9 @@ export interface ServiceDetails {
   readonly gone: readonly JournalEntry[];
   /** Absent if none applies. */
   readonly rules?: readonly AppliedRule[];
+  /** The one that applies; absent if none does. */
+  readonly split?: Shares;
+  readonly intention?: IntentionDetails;
   /** Absent for another datacenter, and under ACLs that hide something. */
   readonly dns?: DnsAnswer;
   /** Absent if the host has no virtual addresses. */
@@ -215,7 +228,7 @@ export interface ServiceDetails {
   /** The command that shows the same. */
   readonly command: string;
   /** What the client may do with the instances. Absent: as `Hello.mayWrite` says. */
-  readonly may?: { readonly drain: boolean; readonly remove: boolean };
+  readonly may?: { readonly drain: boolean; readonly remove: boolean; readonly split?: boolean };
 }
 
 /** The registry as it was at a time that the journal covers. */

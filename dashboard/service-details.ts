@@ -13,6 +13,7 @@ import type { InstanceEntry } from '../registry/catalog/selection.ts';
 import { type ExplainedInstance, explain } from '../registry/journal/explanation.ts';
 import { labelOfService } from '../registry/model/dns-label.ts';
 import type { Instance } from '../registry/model/instance.ts';
+import { entriesOf } from '../registry/model/intention-change.ts';
 import type { JournalEntry } from '../registry/model/journal-entry.ts';
 import { servicePrefix } from '../registry/model/key-layout.ts';
 import { portTexts } from '../registry/model/named-ports.ts';
@@ -78,6 +79,7 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
   const worstFirst = instances.toSorted((a, b) => severity(b) - severity(a) || (a.slot < b.slot ? -1 : 1));
   const foreign = foreignLayoutsOf(catalog, known);
   const rules = appliedRules(catalog.routing.rules, label);
+  const [split, intention] = [catalog.routing.rules.splitOf(label), catalog.routing.intentions.byLabel.get(label)];
   return {
     label,
     name,
@@ -91,6 +93,8 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
     })),
     gone: gone.slice(0, goneMax).map(({ end }) => end),
     ...(rules.length > 0 && { rules }),
+    ...(split.length > 0 && { split }),
+    ...(intention && { intention: { mode: intention.mode, allow: entriesOf(intention) } }),
     command: `rollcall explain ${shellWord(name)}`,
   };
 }

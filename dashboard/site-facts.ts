@@ -7,6 +7,7 @@ import { isServing } from '../registry/model/instance.ts';
 import { tierName } from '../registry/model/nearest-tier.ts';
 import { everyService } from '../registry/model/routing-keys.ts';
 import { policyText } from '../registry/model/service-policy.ts';
+import { manualWords } from '../registry/model/wording.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
 import { asAnswered, withSplit } from '../registry/resolve/selector.ts';
 import type { DatacenterFacts, MovedService, SiteFacts, ZoneFacts } from './messages.ts';
@@ -29,7 +30,10 @@ export function siteFacts(catalog: Catalog, resolver: Resolver | undefined, nowM
     })),
     policies: [...policies]
       .slice(0, rowsMax)
-      .map(([service, policy]) => ({ service, text: policy === undefined ? 'cannot be read' : policyText(policy) })),
+      .map(([service, policy]) => ({
+        service,
+        text: policy === undefined ? 'cannot be read' : policyText(policy, manualWords),
+      })),
     moved: resolver === undefined ? [] : movedServices(catalog, resolver),
   };
 }

@@ -5,11 +5,11 @@ import { nodesByAddress, refusalsOf } from '../../network/intentions/refusals.ts
 import { unconfirmedNodes } from '../../network/intentions/review.ts';
 import { entriesOf } from '../../registry/model/intention-change.ts';
 import { intentionsPrefix } from '../../registry/model/key-kinds.ts';
+import { byService } from '../../registry/resolve/split-parts.ts';
 import { listed } from '../format/columns.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { readRows } from '../reads/registry-read.ts';
 import { readAllLayouts } from '../service/all-layouts.ts';
-import { byService } from '../service/split-parts.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import { routingOf } from '../sites/routing-read.ts';

@@ -4,7 +4,7 @@
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { hasEnded, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import type { LeaseRecord } from '../../registry/model/lease-record.ts';
-import { type Node, nodeNameOf } from '../../registry/model/node.ts';
+import { type Node, nodeNameOf, rejectedDefinitions } from '../../registry/model/node.ts';
 import { isSyncNode, syncHolder } from '../../registry/model/sync-records.ts';
 import { isInMaintenance, problemOf, verdictOf } from '../../registry/model/verdict.ts';
 import { hostReleases } from '../releases.ts';
@@ -21,7 +21,7 @@ export interface ListedNode {
   readonly total: number;
   /** Only if it is gone: `deregistered` if its agent stopped on purpose. */
   readonly end?: 'expired' | 'deregistered';
-  /** Why it is gone, that it is drained, or the problem of one of its instances; otherwise empty. */
+  /** Why it is gone, that it is drained, or the problem of one of its instances or definitions; otherwise empty. */
   readonly cause: string;
   /** Only while its agent has a lease. */
   readonly release?: string;
@@ -84,6 +84,7 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
       cause: [
         syncs.has(name) && !syncing.has(name) && 'no copy of this sync is working',
         why,
+        rejectionText(known.get(name)),
         drained.has(name) && 'the node is drained',
       ]
         .filter(Boolean)
@@ -91,6 +92,11 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
       ...releases.get(name),
     };
   });
+}
+
+function rejectionText(node: Node | undefined): string {
+  const [first, ...more] = rejectedDefinitions(node ?? {});
+  return first === undefined ? '' : `rejected ${first}${more.length === 0 ? '' : ` (and ${more.length} more)`}`;
 }
 
 /** The lease has the time of the host, whose clock may be ahead. */

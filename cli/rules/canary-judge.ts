@@ -6,7 +6,7 @@
 
 import { dnsLabel } from '../../registry/model/dns-label.ts';
 import type { Split, TagShare } from '../../registry/model/split.ts';
-import { partName } from '../service/split-parts.ts';
+import { partName } from '../../registry/resolve/split-parts.ts';
 
 /** The chance that one whole watch blames a tag that is as good as the rest. */
 const falseAlarmChance = 0.01;

@@ -6,13 +6,13 @@ import type { Instance } from '../../registry/model/instance.ts';
 import { everyService, policyName } from '../../registry/model/routing-keys.ts';
 import { type Split, splitText } from '../../registry/model/split.ts';
 import { everyInstance } from '../../registry/resolve/selector.ts';
+import { emptiedServices } from '../../registry/resolve/split-parts.ts';
+import { splitRefusals, splitWarnings } from '../../registry/resolve/split-review.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readAllLayouts } from '../service/all-layouts.ts';
-import { emptiedServices } from '../service/split-parts.ts';
 import type { Session } from '../session.ts';
 import { placeInstances } from '../sites/placed-instances.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
-import { splitRefusals, splitWarnings } from './split-review.ts';
 
 export interface Guarded {
   readonly service: string;

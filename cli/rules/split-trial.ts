@@ -4,7 +4,7 @@
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { type ReportedInstance, reportedKey } from '../../registry/model/proxy-reports.ts';
 import type { Split } from '../../registry/model/split.ts';
-import { partName, tagOf, wantedShares } from '../service/split-parts.ts';
+import { partName, tagOf, wantedShares } from '../../registry/resolve/split-parts.ts';
 import { added, CanaryJudge, type Counts, type Judgement, type JudgeOptions, noCounts } from './canary-judge.ts';
 
 export interface TrialOptions extends JudgeOptions {

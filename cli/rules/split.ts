@@ -4,7 +4,7 @@ import { quoted } from '../../registry/model/dns-label.ts';
 import { isServing } from '../../registry/model/instance.ts';
 import { everyService, policyName } from '../../registry/model/routing-keys.ts';
 import { type Split, splitProblem, type TagShare } from '../../registry/model/split.ts';
-import { partName, partsOf, tagOf } from '../service/split-parts.ts';
+import { partName, partsOf, tagOf } from '../../registry/resolve/split-parts.ts';
 import { serviceOrAllOf, usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';

@@ -9,10 +9,11 @@ import { appliedRulesText } from '../../registry/model/applied-rule.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
-import { deniedServices } from '../../registry/model/node.ts';
+import { deniedServices, type Node, rejectedDefinitions } from '../../registry/model/node.ts';
 import { obstacleText } from '../../registry/resolve/resolution.ts';
 import { exitCodes } from '../exit-error.ts';
 import { columns } from '../format/columns.ts';
+import { firstLines } from '../intentions/guard-state.ts';
 import { recordedLeases, recordedNodes } from '../reads/node-read.ts';
 import { readServiceNames } from '../reads/registry-read.ts';
 import { readSyncs } from '../reads/sync-read.ts';
@@ -107,7 +108,9 @@ async function explainOne(session: Session, service: string, id: string | undefi
   for (const { key, problem } of routing.unreadable) out.complain(`unreadable: ${key}: ${problem}`);
   for (const { key, problem } of unreadable)
     out.complain(`unreadable, so not ${errorWords('answered')}: ${key}: ${problem}`);
-  for (const { name, problems = [] } of id === undefined ? await recordedNodes(session).catch(() => []) : []) {
+  const nodes = await recordedNodes(session).catch(() => []);
+  noteRejections(session, nodes, { label, isFound: instances.length > 0 });
+  for (const { name, problems = [] } of id === undefined ? nodes : []) {
     if (!problems.flatMap(deniedServices).includes(service)) continue;
     out.complain(
       `${name} may not register ${service}; to allow it: rollcall auth setup --agent ${name} --services ${service}`,
@@ -123,6 +126,15 @@ async function explainOne(session: Session, service: string, id: string | undefi
   const doubt = obstacle && `cannot tell whether service "${service}" exists: ${obstacleText(obstacle)}`;
   out.complain(`Error: ${doubt ?? (await nothingFound(session, explanation, id))}`);
   return exitCodes.error;
+}
+
+/** A rejected file need not say which service it defines, so all are suspects while the service is missing. */
+function noteRejections(session: Session, nodes: readonly Node[], { isFound = false, label = '' } = {}): void {
+  const all = nodes.flatMap((node) => rejectedDefinitions(node).map((text) => ({ node: node.name, text })));
+  const named = all.filter(({ text }) => label !== '' && labelOfService(text.split(':', 1)[0]!).includes(label));
+  const shown = named.length > 0 || isFound ? named : all;
+  for (const line of firstLines(shown.map(({ node, text }) => `${node} has rejected a definition: ${text}`)))
+    session.out.complain(line);
 }
 
 async function noteVacancy(session: Session, service: string, entries: readonly JournalEntry[]): Promise<void> {
@@ -172,6 +184,7 @@ async function explainAll(session: Session): Promise<number> {
   }
   for (const { key, problem } of unreadable)
     out.complain(`unreadable, so not ${errorWords('answered')}: ${key}: ${problem}`);
+  noteRejections(session, await recordedNodes(session).catch(() => []));
   return 0;
 }
 

@@ -2,8 +2,8 @@
 
 import type { Instance } from '../../registry/model/instance.ts';
 import type { Split } from '../../registry/model/split.ts';
+import { partName, partsOf, tagOf } from '../../registry/resolve/split-parts.ts';
 import type { ServiceOutput } from '../service-output.ts';
-import { partName, partsOf, tagOf } from './split-parts.ts';
 
 export interface TrafficShare {
   /** Empty for the remainder. */

@@ -89,6 +89,13 @@ export function deniedServices(problem: string): readonly string[] {
   return problem.startsWith(deniedText) ? problem.slice(deniedText.length).split(',') : [];
 }
 
+/** The problems of definition files and of containers, for which a service may be missing or outdated. */
+export function rejectedDefinitions({ problems = [] }: Pick<Node, 'problems'>): readonly string[] {
+  const isDefinition = (text: string): boolean =>
+    /\.(?:ya?ml|json|hcl)$|^container (?!engine$)\S+$/i.test(text.split(':', 1)[0]!);
+  return problems.filter((text) => isDefinition(text) && !text.includes(': has no effect: '));
+}
+
 function problemsField(value: unknown): Pick<Node, 'problems'> {
   const texts = (Array.isArray(value) ? value : []).filter((each: unknown) => typeof each === 'string');
   if (texts.length === 0) return {};

@@ -104,7 +104,8 @@ function judge({ services, nodes, cluster, latest }: Judged, nowMs: number): Hea
   const dead = [...nodes.values()].filter(({ gone }) => gone !== undefined);
   const total = services.size;
   const ofCluster = clusterProblems(cluster, nowMs);
-  if (total === 0 && dead.length + ofCluster.length === 0) {
+  const rejecting = [...nodes.values()].filter(({ rejected }) => rejected !== undefined);
+  if (total === 0 && dead.length + ofCluster.length + rejecting.length === 0) {
     return { ...nothing, tone: 'unknown', text: 'No service is registered yet.' };
   }
   /** By the name of a dead node: the services that are down because of it. */
@@ -131,6 +132,14 @@ function judge({ services, nodes, cluster, latest }: Judged, nowMs: number): Hea
     const down = felled.get(node.name)!;
     const rank = down.length > 0 ? conditionRank('down') : nodeRank;
     ranked.push({ rank, name: node.name, problem: () => nodeProblem(node, { services, down, nowMs }) });
+  }
+  for (const { name, rejected } of rejecting) {
+    const text = `has rejected the definition in ${short(rejected![0]!.split(':', 1)[0]!, 40)}`;
+    ranked.push({
+      rank: journalRank,
+      name,
+      problem: () => ({ place: { view: 'nodes', item: name }, name, text, tone: 'warning' }),
+    });
   }
   ranked.sort((a, b) => a.rank - b.rank || byName.compare(a.name, b.name));
   const problems = ranked.slice(0, problemsShown).map(({ problem }) => problem());

@@ -57,7 +57,7 @@ export function limitsText({ knownSince, notReporting, scanners }: UsageLimits, 
   return [
     knownSince === undefined
       ? 'No host has reported what it uses.'
-      : `Use is known since ${clockText(knownSince, nowMs)}.`,
+      : `Hosts have reported their calls since ${clockText(knownSince, nowMs)}.`,
     notReporting.total === 0 ? '' : `The reports of these hosts are missing or incomplete: ${namesText(notReporting)}.`,
     scanners.total === 0 ? '' : `Readers of all services, which do not count as callers: ${namesText(readers)}.`,
   ].filter((text) => text !== '');

@@ -30,6 +30,11 @@ export function NodeDetails() {
           its agent reaches the cluster.
         </p>
       )}
+      {(past.value === undefined ? nodes.value.get(item)?.rejected : undefined)?.map((text) => (
+        <p key={text} class="note wrong">
+          Rejected definition: <bdi>{line(text)}</bdi>
+        </p>
+      ))}
       {instances.length === 0 ? (
         <p class="note">{isKnown ? 'It has no instances.' : 'No agent and no instance names this node.'}</p>
       ) : null}

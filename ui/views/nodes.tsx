@@ -64,6 +64,9 @@ function NodeLine({
           <bdi>{line(row.name)}</bdi>
         </a>
         <small>{noteOf(row)}</small>
+        {past.value === undefined && nodes.value.get(row.name)?.rejected ? (
+          <small class="wrong">rejected definition</small>
+        ) : null}
       </th>
       <td class="number">
         {row.answered}

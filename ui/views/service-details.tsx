@@ -14,7 +14,8 @@ import { Callers } from './callers.tsx';
 import { Command } from './command.tsx';
 import { Entry } from './events.tsx';
 import { Instance } from './instance.tsx';
-import { Rules } from './rules.tsx';
+import { IntentionFacts, Rules } from './rules.tsx';
+import { SplitActions } from './split.tsx';
 import { Traffic } from './traffic.tsx';
 
 /** Rules, a policy, a token or another datacenter may change the details while the row stays the same. */
@@ -77,6 +78,8 @@ function Content({ details }: { readonly details: Details }) {
       </ol>
       {total > instances.length ? <p class="note">{total - instances.length} more, in no worse state.</p> : null}
       {rules === undefined ? null : <Rules rules={rules} />}
+      <SplitActions details={details} onChange={() => loader.reload()} />
+      <IntentionFacts intention={details.intention} />
       {datacenter === '' ? <Traffic label={label} /> : null}
       <Callers label={label} />
       {gone.length === 0 ? null : (

@@ -2,10 +2,10 @@
 // remainder is the part whose tag is empty. Pure.
 
 import { grouped } from '../../common/runtime/grouped.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import { type Instance, isServing } from '../../registry/model/instance.ts';
-import { isHiddenBy, remainderOf, type Split, type TagShare, tagShareOf } from '../../registry/model/split.ts';
-import { sharesOf } from '../../registry/resolve/shares.ts';
+import { labelOfService } from '../model/dns-label.ts';
+import { type Instance, isServing } from '../model/instance.ts';
+import { isHiddenBy, remainderOf, type Split, type TagShare, tagShareOf } from '../model/split.ts';
+import { sharesOf } from './shares.ts';
 
 /** Empty without a split. */
 export function partsOf(split: Split): TagShare[] {

@@ -1,17 +1,21 @@
 // Compares a split with the instances that it would divide, and says what is probably a mistake. Pure.
 
-import { dnsLabel, quoted } from '../../registry/model/dns-label.ts';
-import { type Instance, isServing } from '../../registry/model/instance.ts';
-import { remainderOf, type Split, type TagShare, tagShareOf } from '../../registry/model/split.ts';
-import { listed } from '../format/columns.ts';
-import { byService, emptiedServices, firstChoice } from '../service/split-parts.ts';
+import { firstNames } from '../../common/printable-text.ts';
+import { dnsLabel, quoted } from '../model/dns-label.ts';
+import { type Instance, isServing } from '../model/instance.ts';
+import { remainderOf, type Split, type TagShare, tagShareOf } from '../model/split.ts';
+import { byService, emptiedServices, firstChoice } from './split-parts.ts';
 
-/** The causes for which a command refuses the split without --force. */
-export function splitRefusals(split: Split, instances: readonly Instance[]): string[] {
+const listed = (names: readonly string[]): string => firstNames(names.toSorted(), 10);
+
+/** The causes for which a command refuses the split without --force. A tag may keep the share that it has in `before`. */
+export function splitRefusals(split: Split, instances: readonly Instance[], before: Split = []): string[] {
+  const isRaised = ({ percent, tag }: TagShare): boolean =>
+    percent > (before.find((it) => it.tag === tag)?.percent ?? 0);
   const served = new Set(instances.filter(isServing).map((instance) => tagShareOf(instance, split)));
   const emptied = emptiedServices(split, instances);
   return [
-    ...split.filter((share) => share.percent > 0 && !served.has(share)).map((it) => whyEmpty(it, split, instances)),
+    ...split.filter((share) => isRaised(share) && !served.has(share)).map((it) => whyEmpty(it, split, instances)),
     ...(emptied.length === 0 ? [] : [`this split hides every available instance of ${listed(emptied)}`]),
   ];
 }

@@ -1,0 +1,83 @@
+// Changes the split of a service from the dashboard, with the checks of `rollcall service split`. The page names the
+// split that the person saw, so nobody replaces one that they have not seen.
+
+import type { Need } from '../access/acl/rights.ts';
+import { registeredNames } from '../access/acl/sight.ts';
+import { jsonIn } from '../common/runtime/json-in.ts';
+import { RangeRequest, TxnRequest } from '../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../common/wire/api/status.ts';
+import { isUnchanged, put, remove } from '../common/wire/api/txn.ts';
+import { noteOperation, withOptionalNote } from '../registry/model/change-note.ts';
+import { labelOfService } from '../registry/model/dns-label.ts';
+import { rulesPrefix } from '../registry/model/key-kinds.ts';
+import { everyService } from '../registry/model/routing-keys.ts';
+import { parseRules, type ServiceRules } from '../registry/model/service-rules.ts';
+import { parseFields } from '../registry/model/stored-json.ts';
+import { asAnswered } from '../registry/resolve/selector.ts';
+import { splitRefusals } from '../registry/resolve/split-review.ts';
+import type { Dashboard, PageCaller } from './dashboard.ts';
+import { toChangeInstance } from './page-needs.ts';
+
+type View = Pick<Dashboard, 'hello' | 'registry'>;
+
+export interface SplitChange {
+  readonly label: string;
+  /** As JSON. An empty list removes the service's own split. */
+  readonly split: string;
+  /** The one that the page has shown, as JSON. */
+  readonly was: string;
+}
+
+export function maySplit(caller: PageCaller, view: View, label: string): boolean {
+  return isOffered(view) && caller.mayWrite && needsOf(view, label).every(caller.access().may);
+}
+
+/** Rejects with an ApiError, and has then changed nothing. */
+export async function changeSplit(caller: PageCaller, view: View, { label, split, was }: SplitChange): Promise<void> {
+  const { catalog } = view.registry;
+  caller.permit(...needsOf(view, label));
+  if (!isOffered(view)) throw refused('a host may not change splits: use the dashboard of a core node');
+  const entry = label === labelOfService(label) ? catalog.service(label) : undefined;
+  if (entry === undefined) throw new ApiError(Status.NOT_FOUND, 'this service has no instance');
+  const key = Buffer.from(rulesPrefix() + label);
+  const [stored] = (await caller.service.range(RangeRequest.create({ key }), caller.call())).kvs;
+  const common = catalog.routing.rules.splitOf(everyService);
+  const before = rulesIn(stored?.value ?? '{}').split ?? common;
+  const conflict = new ApiError(Status.ABORTED, 'the split has changed in the meantime: cancel, and look at it again');
+  if (JSON.stringify(before) !== was) throw conflict;
+  const shares = rulesIn(JSON.stringify({ split: jsonIn(split) ?? null })).split!;
+  const instances = [...asAnswered(entry, catalog.routing.policyOf(label)).members()].map(({ instance }) => instance);
+  const causes =
+    shares.length > 0 ? splitRefusals(shares, instances, before) : splitRefusals(common, instances, common);
+  if (causes.length > 0) throw refused(`${causes.join('; ')}; only "rollcall service split --force" overrides this`);
+  const value = JSON.stringify({ ...parseFields(stored?.value), split: shares.length > 0 ? shares : undefined });
+  rulesIn(value);
+  const [compare, operation] = [
+    [isUnchanged(key, stored?.modRevision ?? 0)],
+    value === '{}' ? remove(key) : put(key, value),
+  ];
+  const note = noteOperation(view.hello.name, { by: caller.name, why: 'on the dashboard' });
+  const { succeeded } = await withOptionalNote(note, (notes) =>
+    caller.service.txn(TxnRequest.create({ compare, success: [operation, ...notes] }), caller.call()),
+  );
+  if (!succeeded) throw conflict;
+}
+
+/** The user of a host has no right to rules. */
+function isOffered({ hello: { access, datacenter, role } }: View): boolean {
+  return datacenter === undefined && (role === 'server' || (access?.user ?? access?.cert) === undefined);
+}
+
+function needsOf({ registry }: View, label: string): Need[] {
+  return registeredNames(registry.catalog, label).map((name) => toChangeInstance(name, rulesPrefix() + label));
+}
+
+function rulesIn(value: Buffer | string): ServiceRules {
+  const parsed = parseRules(value);
+  if ('problem' in parsed) throw refused(parsed.problem);
+  return parsed.value;
+}
+
+function refused(message: string): ApiError {
+  return new ApiError(Status.FAILED_PRECONDITION, message);
+}
