@@ -6,7 +6,7 @@ import type { ExplainedInstance, Explanation } from '../../registry/journal/expl
 import type { Instance } from '../../registry/model/instance.ts';
 import { isLost, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import { type ChainLink, linkNames, linkText } from '../../registry/model/verdict.ts';
-import { causeIn, type Wording } from '../../registry/model/wording.ts';
+import { causeIn, manualWords, type Wording } from '../../registry/model/wording.ts';
 import type { Trouble } from '../../registry/usage/troubles.ts';
 import { columns } from '../format/columns.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
@@ -110,6 +110,8 @@ function allOkText({ checks }: Instance, words: Wording): string {
 }
 
 function linkLines({ link, state, evidence, advice }: ChainLink, words: Wording): string[] {
+  // Holds are rare, so a person needs no line for an instance without one.
+  if (link === 'held' && state === 'ok' && words === manualWords) return [];
   const shown = evidence.length > evidenceCharsMax ? `${evidence.slice(0, evidenceCharsMax)}…` : evidence;
   const line = `  ${linkText(link, words).padEnd(linkWidth)}  ${stateWords[state].padEnd(stateWidth)}  ${printableLine(shown)}`;
   if (state === 'ok' || advice === '') return [line];

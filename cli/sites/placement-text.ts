@@ -35,7 +35,7 @@ export function placementText(placed: UnderPolicy, explanation: Explanation, wor
   const hasNoZone = policy.preferZone && tiers[0]!.zone === undefined;
   const lines = [
     placementSummary(placed, explanation, words),
-    `  policy: ${policyText(policy)}; hosts go back after ${formatDuration(policy.failbackMs)}`,
+    `  policy: ${policyText(policy, words)}; hosts go back after ${formatDuration(policy.failbackMs)}`,
     ...tiers.map((tier) => `  ${tier === chosen ? '>' : ' '} ${tierText(tier)}`),
     ...tagLines(placed, words),
     ...(hasNoZone ? ['  clients in a zone may get less; --zone NAME shows what'] : []),

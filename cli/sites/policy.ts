@@ -45,7 +45,7 @@ async function set(session: Session, name: string, policy: ServicePolicy): Promi
   }
   const value = Buffer.from(formatPolicy(policy));
   await withRoleAdvice(askCluster(session, 'put', { key: keyOf(name), value }), deployerOf(name));
-  print(session, `policy of ${name}: ${policyText(policy)}`, { service: name, ...policy });
+  print(session, `policy of ${name}: ${policyText(policy, session.words)}`, { service: name, ...policy });
 }
 
 async function remove(session: Session, name: string): Promise<void> {

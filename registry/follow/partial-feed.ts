@@ -289,7 +289,11 @@ export class PartialFeed {
       mirror !== undefined && mirror instanceof PartialMirror !== wantsWhole;
     if (isRight(current)) this.#mirrors.cancel();
     if (isRight(current) || isRight(next)) return;
-    log.info(wantsWhole ? 'following the whole registry' : 'following the services in use', { used });
+    if (wantsWhole)
+      log.info('following the whole registry', {
+        reason: this.#isSmall ? 'it is small' : 'a request needs all services',
+      });
+    else log.info('following the services in use', { used });
     this.#mirrors.prepare((receiver) => (wantsWhole ? this.#openWhole(receiver) : this.#openPartial(receiver)));
   }
 

@@ -3,6 +3,7 @@
 
 import { isWholeIn } from '../../common/runtime/parsed-values.ts';
 import { isTextList, type Parsed, parseFields } from './routing-value.ts';
+import { scriptWords, type Wording } from './wording.ts';
 
 /** Instances with a warning are left out, returned if no other passes anywhere, or always returned. */
 export const warningRules = ['skip', 'last', 'use'] as const;
@@ -58,10 +59,15 @@ export function parsePolicy(value: Buffer | string): Parsed<ServicePolicy> {
 }
 
 /** `own zone, then this datacenter, then dc2; enough is 2 passing` */
-export function policyText({ failover, minInstances, preferZone, warning }: ServicePolicy): string {
+export function policyText(
+  { failover, minInstances, preferZone, warning }: ServicePolicy,
+  words: Wording = scriptWords,
+): string {
   const places = [...(preferZone ? ['own zone'] : []), 'this datacenter', ...failover];
   const where =
-    places.length === 1 ? 'all of this datacenter' : `${places.join(', then ')}; enough is ${minInstances} passing`;
+    places.length === 1
+      ? 'all of this datacenter'
+      : `${places.join(', then ')}; ${words('enough is N passing').replace('N', String(minInstances))}`;
   return where + warningTexts[warning];
 }
 
