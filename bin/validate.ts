@@ -17,6 +17,7 @@ import { attempt } from '../common/runtime/attempt.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { parseRoutesFile } from '../proxy/routes/parse-routes.ts';
 import { validateSummary } from './help.ts';
+import { complain } from './process-shell.ts';
 import { roleNames } from './roles.ts';
 import type { RunContext } from './run-role.ts';
 import { settingsFindings } from './validate-settings.ts';
@@ -84,9 +85,18 @@ async function readPaths(paths: readonly string[], named: readonly string[]): Re
     const isOnceOnly = path === '-' || attempt(() => statSync(path).isFIFO());
     if (isOnceOnly || read.some((file) => 'documents' in file && file.documents.some(isSettings))) files.push(...read);
     else definitions.push(path);
+    if (read.length === 1 && read.every(hasNoService))
+      complain(`If ${path} has the settings of a role, use: rollcall validate --role host --config-file ${path}`);
   }
   const [defined, settings] = [await readDefinitions(definitions), readSettings(files)];
   return { services: defined.services + settings.services.size, findings: [...defined.findings, ...settings.findings] };
+}
+
+function hasNoService(file: SettingsFile): boolean {
+  const tree = 'documents' in file ? file.documents[0]?.tree : undefined;
+  return (
+    tree !== undefined && 'fields' in tree && ![...tree.fields.keys()].some((key) => /^(?:service|check)s?$/i.test(key))
+  );
 }
 
 async function readDefinitions(paths: readonly string[]): Promise<{ services: number; findings: FileFinding[] }> {

@@ -80,7 +80,11 @@ export async function withRightsAdvice<T>(work: () => Promise<T>, changed?: stri
   } catch (error) {
     const { cause, message } = error as Error;
     if (!isApiError(cause, 'permissionDenied')) throw error;
-    const advice = roleAdvice(changed === undefined ? 'viewer' : deployerOf(changed));
+    const toWrite = `"rollcall role grant-permission ROLE readwrite ${intentionsPrefix()}${changed}"`;
+    const advice =
+      changed === undefined
+        ? roleAdvice('viewer')
+        : `${roleAdvice(deployerOf(changed))}; for a viewer with a role of your own, ${toWrite}`;
     throw new ExitError(exitCodes.error, `${message}; ${advice}`, { cause });
   }
 }

@@ -167,7 +167,7 @@ test('operators and ordinary users read intentions, and a change needs the grant
     t.deepEqual(await asBob(line), expected);
     t.deepEqual(await runToEnd(line.split(' '), { hostSettings, agent: host.endpoint }), expected);
   }
-  const [, grant] = /only root.*"rollcall (role grant-permission [^"]+)"/.exec(
+  const [, grant] = /grant USER deployer:db.*"rollcall (role grant-permission [^"]+)"/.exec(
     (await asBob('intention allow report db')).stderr,
   )!;
   for (const line of ['role add ROLE', grant!, 'user grant-role bob ROLE']) await core.run(...line.split(' '));
