@@ -10,6 +10,8 @@ import { aclImport } from './acl/import.ts';
 import { aclDisable, aclEnable } from './acl/mode.ts';
 import { aclStatus } from './acl/status.ts';
 import { aclTokens } from './acl/tokens.ts';
+import { apply } from './apply/apply.ts';
+import { exportSettings } from './apply/export.ts';
 import { corednsAdd, corednsRemove } from './coredns/coredns.ts';
 import { intentionAllow, intentionMode, intentionRemove, intentionRevoke } from './intentions/changes.ts';
 import { intentionList } from './intentions/list.ts';
@@ -122,6 +124,8 @@ export const registryVerbs: readonly Verb[] = [
   aclExplain,
   explain,
   doctor,
+  apply,
+  exportSettings,
 ];
 
 /** They only read the registry, so every user of a host can run them through its agent. */
