@@ -1,5 +1,5 @@
 // Reads and changes the key-value pairs of Consul's clients. A change reads what it concerns,
-// decides in memory (run-operations.ts), and is written in one transaction that fails if any of it
+// decides in memory (registry/kv), and is written in one transaction that fails if any of it
 // has changed since; then it starts again. So every change is atomic, through any agent, and a lock
 // never has two holders.
 
@@ -12,15 +12,9 @@ import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import type { TxnResponse } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { noParts, remove } from '../../common/wire/api/txn.ts';
+import { type Change, changeRequest, partsMax, stateAtWrite } from '../../registry/kv/change-request.ts';
+import { type ChangeBasis, KeepingWrites } from '../../registry/kv/keeping-writes.ts';
 import { entryOf, type Reading, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
-import type { KvEntry, LockHolder } from '../../registry/model/kv-entry.ts';
-import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
-import { type Change, changeRequest, partsMax, stateAtWrite } from './change-request.ts';
-import { restoreDroppedLocks } from './dropped-locks.ts';
-import type { EndedLocks } from './ended-locks.ts';
-import { type ChangeBasis, KeepingWrites } from './keeping-writes.ts';
-import { KeyTurns } from './key-turns.ts';
-import type { RecentDeletions } from './recent-deletions.ts';
 import {
   isReadOperation,
   isTree,
@@ -29,7 +23,13 @@ import {
   type KvState,
   pendingIndex,
   runOperations,
-} from './run-operations.ts';
+} from '../../registry/kv/run-operations.ts';
+import type { KvEntry, LockHolder } from '../../registry/model/kv-entry.ts';
+import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
+import { restoreDroppedLocks } from './dropped-locks.ts';
+import type { EndedLocks } from './ended-locks.ts';
+import { KeyTurns } from './key-turns.ts';
+import type { RecentDeletions } from './recent-deletions.ts';
 import { holderOf, readSession, type Session } from './session.ts';
 
 /** Attempts to change keys that other clients write all the time. */

@@ -1,11 +1,11 @@
 // Several agents on one model cluster, with simulated time.
 
 import { ConsulKv } from '../../../agent/kv/consul-kv.ts';
-import type { KvOperation, KvOutcome } from '../../../agent/kv/run-operations.ts';
 import { readSettings } from '../../../agent/kv/session.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { toldTo } from '../../../common/runtime/wait.ts';
+import type { KvOperation, KvOutcome } from '../../../registry/kv/run-operations.ts';
 import type { CheckStatus } from '../../../registry/model/instance.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import type { Scope } from '../../harness/rollcall.ts';

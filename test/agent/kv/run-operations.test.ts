@@ -1,5 +1,5 @@
 import test from 'ava';
-import { type KvState, pendingIndex, runOperations } from '../../../agent/kv/run-operations.ts';
+import { type KvState, pendingIndex, runOperations } from '../../../registry/kv/run-operations.ts';
 import type { KvEntry } from '../../../registry/model/kv-entry.ts';
 import { operation } from './kv-agents.ts';
 

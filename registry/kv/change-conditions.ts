@@ -3,10 +3,10 @@
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Compare } from '../../common/wire/api/generated/messages.ts';
 import { isOlder, isUnchanged } from '../../common/wire/api/txn.ts';
-import type { Rows } from '../../registry/kv/kv-reads.ts';
-import { hasSameHead } from '../../registry/kv/same-head.ts';
-import { dataKey, keyBytes } from '../../registry/model/kv-layout.ts';
+import { dataKey, keyBytes } from '../model/kv-layout.ts';
+import type { Rows } from './kv-reads.ts';
 import { isTree, type KvOperation, type KvOutcome, type KvState, type KvVerb } from './run-operations.ts';
+import { hasSameHead } from './same-head.ts';
 
 /** Neither their success nor their result depends on the value or the index that they replace. */
 const overwritingVerbs: ReadonlySet<KvVerb> = new Set(['set', 'delete', 'lock', 'unlock']);

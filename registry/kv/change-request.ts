@@ -4,10 +4,10 @@
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import type { Compare, RequestOp, ResponseOp } from '../../common/wire/api/generated/messages.ts';
 import { get, isOlder, onlyIf, put, remove, type TxnParts } from '../../common/wire/api/txn.ts';
-import type { Rows } from '../../registry/kv/kv-reads.ts';
-import { storedValue } from '../../registry/model/kv-entry.ts';
-import { dataKey, delayKey, keyBytes, lockKey } from '../../registry/model/kv-layout.ts';
+import { storedValue } from '../model/kv-entry.ts';
+import { dataKey, delayKey, keyBytes, lockKey } from '../model/kv-layout.ts';
 import { conditionsOf, overwrittenKeys } from './change-conditions.ts';
+import type { Rows } from './kv-reads.ts';
 import type { KvOperation, KvOutcome, KvState, KvVerb } from './run-operations.ts';
 
 /** etcd's default --max-txn-ops. */

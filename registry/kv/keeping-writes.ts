@@ -1,5 +1,5 @@
 // Sends the changes of Consul's clients, and keeps the values that they replace below the prefixes that
-// the operator has chosen. registry/kv/DESIGN.md has the rules.
+// the operator has chosen. DESIGN.md has the rules.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Logger } from '../../common/log.ts';
@@ -9,9 +9,12 @@ import { unless } from '../../common/wire/api/errors.ts';
 import { KeyValue, type TxnResponse } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { noParts, type TxnParts } from '../../common/wire/api/txn.ts';
-import { commitKeeping, type EndingValue } from '../../registry/kv/keep-values.ts';
-import { chosenParts, parseKeptPrefixes } from '../../registry/kv/kept-prefixes.ts';
-import type { StoreAccess } from '../../registry/kv/kept-store.ts';
+import { keptPrefixesKey } from '../model/key-kinds.ts';
+import { dataKey, keyBytes } from '../model/kv-layout.ts';
+import { unpacked } from './change-request.ts';
+import { commitKeeping, type EndingValue } from './keep-values.ts';
+import { chosenParts, parseKeptPrefixes } from './kept-prefixes.ts';
+import type { StoreAccess } from './kept-store.ts';
 import {
   callTimeoutMs,
   entryOf,
@@ -21,10 +24,7 @@ import {
   readTree,
   type StoredRow,
   TreeTooLargeError,
-} from '../../registry/kv/kv-reads.ts';
-import { keptPrefixesKey } from '../../registry/model/key-kinds.ts';
-import { dataKey, keyBytes } from '../../registry/model/kv-layout.ts';
-import { unpacked } from './change-request.ts';
+} from './kv-reads.ts';
 import type { KvOutcome } from './run-operations.ts';
 
 /** What a change has read. */
