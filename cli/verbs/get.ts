@@ -6,9 +6,12 @@ import {
   RangeRequestSortOrder as SortOrder,
   RangeRequestSortTarget as SortTarget,
 } from '../../common/wire/api/generated/messages.ts';
+import { dataPrefix } from '../../registry/model/key-kinds.ts';
+import { askCluster } from '../cluster-call.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { keyRange } from '../key-range.ts';
 import { rangeByStream } from '../range-stream.ts';
+import type { Session } from '../session.ts';
 import { defineVerb, flag, integerFlag, textFlag } from '../verb.ts';
 
 export const getOptions = {
@@ -102,6 +105,15 @@ export const get = defineVerb({
       throw badArgs('print-value-only is only for `--write-out=simple`');
     }
     printer.get(response, values.printValueOnly);
+    if (response.count === 0 && session.out.terminals?.stdout && session.out.terminals.stderr)
+      await hintAtKv(session, request.key);
     return 0;
   },
 });
+
+/** People look for Consul's keys here. The hint is a courtesy, so its failure is none of the command. */
+async function hintAtKv(session: Session, key: Buffer): Promise<void> {
+  const request = { key: Buffer.concat([Buffer.from(dataPrefix), key]), countOnly: true, serializable: true };
+  const found = await askCluster(session, 'range', request).catch(() => undefined);
+  if (found?.count) session.out.complain(`Note: Consul's KV has a key of this name; "rollcall kv get" reads it`);
+}

@@ -41,13 +41,23 @@ export interface Effects {
   readonly overwritten?: ReadonlySet<string>;
 }
 
+export interface KeepingOptions {
+  readonly service: Service;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** The prefixes whose values are kept if the writer may not read the operator's choice. Default: none. */
+  readonly chosenIfHidden?: readonly string[];
+}
+
 export class KeepingWrites {
+  readonly #chosenIfHidden: readonly string[];
   readonly #service: Service;
   readonly #access: StoreAccess;
   readonly #clock: Clock;
   readonly #log: ThrottledLog;
 
-  constructor({ clock, log, service }: { readonly service: Service; readonly clock: Clock; readonly log: Logger }) {
+  constructor({ chosenIfHidden = [], clock, log, service }: KeepingOptions) {
+    this.#chosenIfHidden = chosenIfHidden;
     this.#service = service;
     this.#access = { service, call: () => outgoingCall({ timeoutMs: callTimeoutMs }) };
     this.#clock = clock;
@@ -56,9 +66,9 @@ export class KeepingWrites {
 
   /** Reads the keys and the chosen prefixes in one call. A role that was made by hand may cover only the keys. */
   async read(keys: readonly string[], reading: Reading = {}): Promise<ChangeBasis> {
-    const { revision, rows } =
-      (await unless(['permissionDenied'], () => readKeys(this.#service, [...keys, keptPrefixesKey], reading))) ??
-      (await readKeys(this.#service, keys, reading));
+    const both = await unless(['permissionDenied'], () => readKeys(this.#service, [...keys, keptPrefixesKey], reading));
+    if (both === undefined) return { ...(await readKeys(this.#service, keys, reading)), chosen: this.#chosenIfHidden };
+    const { revision, rows } = both;
     if (rows.at(-1)?.key !== keptPrefixesKey) return { revision, rows, chosen: [] };
     return { revision, rows: rows.slice(0, -1), chosen: parseKeptPrefixes(rows.at(-1)!.value) };
   }

@@ -1,0 +1,52 @@
+// The file of `consul kv export`: a JSON list of `{"key", "flags", "value"}`, with the value in base64. Pure.
+
+import { decodeText } from '../../common/files/user-text.ts';
+import { jsonIn } from '../../common/runtime/json-in.ts';
+import { formatSize } from '../../common/runtime/units.ts';
+import type { KvEntry } from '../../registry/model/kv-entry.ts';
+import { fieldsOf } from '../../registry/model/stored-json.ts';
+import { jsonString } from '../format/go-json.ts';
+import { keyText, valueBytesMax } from './key-store.ts';
+import { base64In, flagsIn } from './kv-arguments.ts';
+
+export type Exported = Pick<KvEntry, 'flags' | 'key' | 'value'>;
+
+export const importLimits = { bytes: 64 * 1024 * 1024, keys: 100_000 } as const;
+
+export function exportText(entries: readonly Exported[]): string {
+  const items = entries.map(
+    ({ flags, key, value }) =>
+      `\t{\n\t\t"key": ${jsonString(keyText(key))},\n\t\t"flags": ${flags},\n\t\t"value": "${value.toString('base64')}"\n\t}`,
+  );
+  return items.length === 0 ? '[]\n' : `[\n${items.join(',\n')}\n]\n`;
+}
+
+/** Throws an Error that names the entry, but never quotes a value. Of two entries for a key, the later one counts. */
+export function parseExport(bytes: Buffer, prefix: string): Exported[] {
+  // JSON.parse would round flags above 2^53. Within a string, the closing quote of this name would be escaped.
+  const list = jsonIn(decodeText(bytes, { hasComments: false }).replace(/("flags"\s*:\s*)(\d+)/gi, '$1"$2"'));
+  if (!Array.isArray(list)) throw new Error('expected a JSON list, as "kv export" writes it; name a file as @FILE');
+  if (list.length > importLimits.keys) throw new Error(`more than ${importLimits.keys} keys; import it in parts`);
+  const entries = list.map((item: unknown, at) => {
+    const entry = entryIn(item, prefix);
+    if (typeof entry === 'string') throw new Error(`entry ${at + 1}: ${entry}`);
+    return [entry.key, entry] as const;
+  });
+  return [...new Map(entries).values()];
+}
+
+/** As in Go, the names of fields may have any case, so an answer of `/v1/kv/?recurse` is a valid file too. */
+function entryIn(item: unknown, prefix: string): Exported | string {
+  const fields = Object.fromEntries(Object.entries(fieldsOf(item)).map(([name, it]) => [name.toLowerCase(), it]));
+  if (typeof fields.key !== 'string' || fields.key === '') return 'it has no "key"';
+  const name = Buffer.from(fields.key).toString('latin1');
+  const key = prefix === '' ? name : `${prefix.replace(/\/$/, '')}/${name.replace(/^\//, '')}`;
+  const flags = flagsIn(typeof fields.flags === 'object' && fields.flags ? '' : String(fields.flags ?? 0));
+  const encoded = fields.value ?? '';
+  const value = typeof encoded === 'string' ? base64In(encoded) : undefined;
+  if (key.startsWith('/')) return `the key ${fields.key} begins with a slash`;
+  if (flags === undefined) return `the flags of ${fields.key} are not a whole number from 0 to 2^64-1`;
+  if (value === undefined) return `the value of ${fields.key} is not base64`;
+  if (value.length > valueBytesMax) return `the value of ${fields.key} has more than ${formatSize(valueBytesMax)}`;
+  return { key, flags, value };
+}

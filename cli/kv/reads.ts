@@ -1,0 +1,82 @@
+// `kv get`, `kv list` and `kv export`: read Consul's keys, with the output of `consul kv`.
+
+import { isUtf8 } from 'node:buffer';
+import type { KvEntry } from '../../registry/model/kv-entry.ts';
+import { keyBytes } from '../../registry/model/kv-layout.ts';
+import { failure } from '../exit-error.ts';
+import { usageError } from '../service-arguments.ts';
+import type { Session } from '../session.ts';
+import { defineVerb, flag, noOptions, textFlag, type Verb } from '../verb.ts';
+import { exportText } from './export-file.ts';
+import { keyText, readEntries, readPrefix } from './key-store.ts';
+import { keyOf } from './kv-arguments.ts';
+import { entryDetails, entryJson, printKv } from './kv-output.ts';
+
+const separator = textFlag('/', 'TEXT', 'a listed name ends at the first of these after the prefix');
+
+export const kvGet: Verb = defineVerb({
+  name: 'kv get',
+  usage: '[flags] KEY',
+  summary: "prints the value of one of Consul's keys",
+  details: 'Exits with 1 if there is no such key.',
+  options: {
+    recurse: flag('all keys that begin with KEY, each as KEY:VALUE'),
+    detailed: flag('with flags, indexes, and the session that holds the lock'),
+    base64: flag('print values in base64'),
+    keys: flag('only names, as "kv list" prints them'),
+    separator,
+  },
+  async run({ args, session, values: { base64, detailed, keys, recurse, separator } }) {
+    const key = keyOf(args);
+    if (keys) return listKeys(session, key, separator);
+    if (key === '' && !recurse) throw usageError('kv get needs a key, or --recurse');
+    const entries = await (recurse ? readPrefix(session, key) : readEntries(session, [key]));
+    if (entries.length === 0 && !recurse) throw failure(`no key exists at: ${keyText(key)}`);
+    const textOf = (entry: KvEntry): string => {
+      const value = entry.value.toString(base64 ? 'base64' : 'latin1');
+      return detailed ? entryDetails(entry, value) : `${recurse ? `${entry.key}:` : ''}${value}\n`;
+    };
+    printKv(session, {
+      json: () => (recurse ? `[${entries.map(entryJson).join()}]` : entryJson(entries[0]!)),
+      text: () => entries.map(textOf).join(detailed ? '\n' : ''),
+    });
+    return 0;
+  },
+});
+
+export const kvList: Verb = defineVerb({
+  name: 'kv list',
+  usage: '[flags] [PREFIX]',
+  summary: "lists the names of Consul's keys and folders below a prefix",
+  options: { recurse: flag('also the keys within the folders'), separator },
+  run: ({ args, session, values }) => listKeys(session, keyOf(args), values.recurse ? '' : values.separator),
+});
+
+async function listKeys(session: Session, prefix: string, separator: string): Promise<number> {
+  const mark = Buffer.from(separator).toString('latin1');
+  const cut = ({ key }: KvEntry): string => {
+    const at = mark === '' ? -1 : key.indexOf(mark, prefix.length);
+    return at < 0 ? key : key.slice(0, at + mark.length);
+  };
+  const names = [...new Set((await readPrefix(session, prefix, { keysOnly: true })).map(cut))];
+  printKv(session, {
+    json: () => JSON.stringify(names.map(keyText)),
+    text: () => names.map((it) => `${it}\n`).join(''),
+  });
+  return 0;
+}
+
+export const kvExport: Verb = defineVerb({
+  name: 'kv export',
+  usage: '[flags] [PREFIX]',
+  summary: 'prints the keys below a prefix as JSON, for "kv import" of Rollcall or Consul',
+  options: noOptions,
+  async run({ args, session }) {
+    const entries = await readPrefix(session, keyOf(args));
+    const unfit = entries.find(({ key }) => !isUtf8(keyBytes(key)));
+    if (unfit) session.out.complain(`Warning: the export changes names that are not UTF-8: ${keyText(unfit.key)}`);
+    const text = exportText(entries);
+    session.out.write(session.out.terminals?.stdout ? text : Buffer.from(text));
+    return 0;
+  },
+});

@@ -1,0 +1,126 @@
+// The `kv` verbs: beside a real Consul, and in a secured cluster beside an agent.
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { peopleOf } from '../../access/people.ts';
+import { foundCluster, hostNode } from '../../harness/joined-cluster.ts';
+import { send, startRealConsul } from '../../harness/real-consul.ts';
+import { execute, temporaryDirectory } from '../../harness/rollcall.ts';
+import { missingTools, testUnless } from '../../harness/tools.ts';
+import { startCoreNode } from '../core-node.ts';
+import { runToEnd } from '../verb-run.ts';
+
+const allBytes = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
+const kvAt =
+  (endpoint: string, stdin: Buffer | string = '') =>
+  (...argv: string[]) =>
+    runToEnd([`--endpoints=${endpoint}`, 'kv', ...argv], { stdin });
+
+testUnless(missingTools('consul'))('commands print what those of Consul print, and exports go both ways', async (t) => {
+  t.timeout(120_000);
+  const [endpoint, { url }] = await Promise.all([startCoreNode(t), startRealConsul(t)]);
+  const kv = kvAt(endpoint);
+  const consul = async (verb: string, ...argv: string[]) =>
+    (await execute('consul', ['kv', verb, `-http-addr=${url}`, ...argv])).stdout;
+  const ours = async (...argv: string[]) => Buffer.from((await kv(...argv)).stdout, 'latin1').toString();
+  for (const argv of [
+    ['put', '--flags=18446744073709551615', 'a/<ü> "flags":1', 'one\ntwo'],
+    ['put', '--base64', 'b/bytes', allBytes.toString('base64')],
+    ['put', 'a/folder/'],
+    ['put', '--cas', 'a/folder/new', 'x'],
+    ['get', '/a/folder/new'],
+    ['get', '--base64', 'b/bytes'],
+    ['get', '--recurse', 'a'],
+    ['get', '--keys', 'a/'],
+    ['export'],
+    ['export', 'nothing'],
+    ['delete', 'nothing'],
+    ['delete', '--recurse', 'a/f'],
+    ['export', 'a'],
+  ])
+    t.is(await ours(...argv), await consul(argv[0]!, ...argv.slice(1)), argv.join(' '));
+
+  const [fromUs, fromConsul] = [await ours('export'), await consul('export')];
+  t.is(await ours('import', '--prefix=copy', fromConsul), await consul('import', '--prefix=copy', fromUs));
+  t.is(await ours('export'), await consul('export'));
+});
+
+test('values survive, conditions hold, and bad input changes nothing', async (t) => {
+  t.timeout(120_000);
+  const endpoint = await startCoreNode(t);
+  const kv = kvAt(endpoint);
+  const file = join(temporaryDirectory(t), 'file');
+  await kvAt(endpoint, allBytes)('put', 'a/bytes', '-');
+  t.is((await kv('get', 'a/bytes')).stdout, `${allBytes.toString('latin1')}\n`);
+  const { modifyIndex } = JSON.parse((await kv('get', 'a/bytes', '-w', 'json')).stdout);
+  const before = (await kv('export')).stdout;
+  const good = '{"key":"good","value":""}';
+  for (const [exitCode, message, ...argv] of [
+    [1, /no key exists at: b/, 'get', 'b'],
+    [1, /the key exists/, 'put', '--cas', 'a/bytes', 'x'],
+    [1, /ModifyIndex is not/, 'put', '--cas', `--modify-index=${modifyIndex + 1}`, 'a/bytes', 'x'],
+    [1, /ModifyIndex is not/, 'delete', '--cas', `--modify-index=${modifyIndex + 1}`, 'a/bytes'],
+    [1, /not base64/, 'put', '--base64', 'b', '!!!!'],
+    [1, /at most 512/, 'put', 'b', 'x'.repeat(512 * 1024 + 1)],
+    [1, /cannot read/, 'put', 'b', `@${file}`],
+    [2, /slash/, 'put', '/b', 'x'],
+    [2, /--flags/, 'put', '--flags=18446744073709551616', 'b'],
+    [2, /--all/, 'delete', '--recurse', ''],
+    [2, /--all/, 'delete', '--recurse', '/'],
+    [1, /@FILE/, 'import', 'keys.json'],
+    [1, /entry 2: the value of b is not base64/, 'import', `[${good},{"key":"b","value":"?"}]`],
+    [1, /entry 2: the flags/, 'import', `[${good},{"key":"b","flags":-1}]`],
+    [1, /entry 2: it has no "key"/, 'import', `[${good},null]`],
+  ] as const) {
+    const result = await kv(...argv);
+    t.regex(result.stderr, message);
+    t.is(result.exitCode, exitCode);
+  }
+  t.is((await kv('export')).stdout, before);
+
+  const large = Buffer.alloc(512 * 1024, 'x').toString('base64');
+  const many = Array.from({ length: 300 }, (_, at) => ({ key: `many/${at}`, value: at < 4 ? large : 'eA==' }));
+  writeFileSync(file, `\ufeff${JSON.stringify(many, undefined, 1).replaceAll('\n', '\r\n')}`, 'utf16le');
+  t.is(JSON.parse((await kv('import', `@${file}`, '-w', 'json')).stdout).length, 300);
+  t.is((await kv('list')).stdout, 'a/\nmany/\n');
+  t.is((await kv('put', '--cas', `--modify-index=${modifyIndex}`, 'a/bytes', `x`)).exitCode, 0);
+  await kv('delete', '--all');
+  t.is((await kv('list', '--recurse', '-w', 'json')).stdout, '[]\n');
+});
+
+test('an editor works below its prefix, and changes keep locks and earlier values', async (t) => {
+  t.timeout(120_000);
+  const [core] = await foundCluster(t, 1);
+  const host = await (await hostNode(t, 'a')).start(await core.token('--kv'));
+  const api = (path: string, body?: unknown) =>
+    send(`http://${host.endpoint}/v1/${path}`, body === undefined ? {} : { method: 'PUT', body });
+  const people = peopleOf(core);
+  await people.byPassword('edda', 'editor:app/');
+  const edda = (...argv: string[]) => people.runAs('edda', 'kv', ...argv);
+  const kept = () => core.run('get', '--prefix', '--print-value-only', '/rollcall-kv/versions');
+  const { ID } = (await api('session/create', {})).json as { ID: string };
+  await api(`kv/app/lock?acquire=${ID}`, 'first');
+
+  t.like(await edda('put', '--flags=7', 'app/lock', 'second'), { exitCode: 0, stderr: '' });
+  t.like((await api('kv/app/lock')).json, [{ Session: ID, LockIndex: 1, Flags: 7, Value: btoa('second') }]);
+  t.regex((await edda('get', '--detailed', 'app/lock')).stdout, new RegExp(`^Session {10}${ID}$`, 'm'));
+  t.like(await edda('delete', 'app/lock'), { exitCode: 0, stderr: '' });
+  await edda('put', 'app/lock', 'third');
+  await edda('put', 'app/lock', 'fourth');
+  const other = (await api('session/create', {})).json as { ID: string };
+  t.is((await api(`kv/app/lock?acquire=${other.ID}`, 'fifth')).json, true, 'the deletion has ended the lock');
+  t.like(await edda('delete', '--recurse', 'app/'), { exitCode: 0, stderr: '' });
+  for (const value of ['first', 'second', 'third', 'fifth']) t.true((await kept()).includes(value), value);
+
+  t.regex((await edda('put', 'db/host', 'x')).stderr, /needs the role editor:db\/ /);
+  t.regex((await edda('export')).stderr, /needs the role editor:\* /);
+  const mixed = [...Array.from({ length: 60 }, (_, at) => ({ key: `app/${at}` })), { key: 'db/host' }];
+  t.is((await edda('import', JSON.stringify(mixed))).exitCode, 1);
+  t.like(await edda('list', 'app/'), { exitCode: 0, stdout: '' });
+
+  await core.run('earlier-values', 'keep', 'chosen/');
+  for (const key of ['chosen/a', 'other/a']) for (const n of [1, 2]) await core.run('kv', 'put', key, `${key}-${n}`);
+  t.regex(await kept(), /chosen\/a-1/);
+  t.notRegex(await kept(), /other\/a/);
+});
