@@ -116,7 +116,9 @@ function rowsOf(name: PartName): (readonly [string, Option])[] {
     const section = option.section === titles[name] ? option.section : `${titles[name]}, ${part}`;
     if (name === 'agent') return [flag, { ...option, section }];
     const { aliases: _aliases, env: _env, fileKeys: _fileKeys, short: _short, ...rest } = option;
-    return [hostFlag(name, flag), { ...rest, section, help: withHostFlags(name, option.help) }];
+    // The port serves the metrics of the whole host, so it also has the name that it has on a core node.
+    const aliases = flag === 'listen-metrics-urls' ? { aliases: [flag] } : {};
+    return [hostFlag(name, flag), { ...rest, ...aliases, section, help: withHostFlags(name, option.help) }];
   });
 }
 

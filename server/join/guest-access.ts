@@ -1,13 +1,18 @@
 // Guests are clients without a certificate. While the cluster accepts passwords, a guest may log in, and with
 // its token it may do what its user may. Without a token it may make no call, not even one that is open to all.
 
+import type { IncomingMessage } from 'node:http';
 import { callToken } from '../../common/client/call-token.ts';
+import { GatewayCall } from '../../common/port/gateway/gateway-call.ts';
 import type { Guests } from '../../common/port/serve/guest-sides.ts';
 import { needsLogin } from '../../common/port/serve/guest-sides.ts';
+import { basicLogin, V2Credentials } from '../../common/port/v2-api/v2-credentials.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { decorated } from '../../common/wire/api/decorated-service.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import type { AuthenticateRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
 import type { CoreNode } from '../node/core-node.ts';
 
@@ -15,6 +20,8 @@ export class GuestAccess implements Guests {
   readonly service: Service;
   readonly #node: Pick<CoreNode, 'hasUsers' | 'requireUser'>;
   readonly #acceptsPasswords: () => boolean;
+  readonly #lanes: LoginLanes;
+  readonly #scrapers: V2Credentials;
   #onChange = (): void => {};
 
   constructor(
@@ -23,6 +30,8 @@ export class GuestAccess implements Guests {
     acceptsPasswords: () => boolean,
   ) {
     this.#node = node;
+    this.#lanes = lanes;
+    this.#scrapers = new V2Credentials(node.service);
     this.#acceptsPasswords = acceptsPasswords;
     node.onUsersChange(() => this.changed());
     this.service = decorated(node.service, {
@@ -49,6 +58,17 @@ export class GuestAccess implements Guests {
   async requireLogin(call: Call): Promise<void> {
     if (!this.#hasToken(call)) throw needsLogin;
     await this.#node.requireUser(call);
+  }
+
+  /** A remembered password waits in its lane too, or a guesser would know the right one by its quick answer. */
+  async requireScraper(request: IncomingMessage): Promise<void> {
+    const [login, call] = [basicLogin(request.headers.authorization), new GatewayCall(request)];
+    if (login === undefined || !this.isOpen) return this.requireLogin(call);
+    try {
+      await this.#lanes.run(login, call, () => this.#scrapers.as(request, (user) => this.requireLogin(user)));
+    } catch (error) {
+      throw isApiError(error, 'authFailed') ? new ApiError(Status.UNAUTHENTICATED, (error as Error).message) : error;
+    }
   }
 
   onChange(listener: () => void): void {

@@ -1,6 +1,7 @@
 // The sides of a client port for guests: clients that have shown no certificate, and may log in with a password.
 // They have their own service and routes, so nothing that is open to other clients is open to them by mistake.
 
+import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Right } from '../../runtime/route-declaration.ts';
 import type { Call } from '../../wire/api/call.ts';
@@ -19,6 +20,8 @@ export interface Guests {
   readonly service: Service;
   /** Rejects unless the guest has logged in. */
   requireLogin(call: Call): Promise<void>;
+  /** Like `requireLogin`, but Basic authentication counts too, which is all that Prometheus can send. */
+  requireScraper(request: IncomingMessage): Promise<void>;
   /** Calls the listener whenever `isOpen` may have changed. */
   onChange(listener: () => void): void;
 }
@@ -46,7 +49,8 @@ export function guestSides(
   const afterLogin =
     (guard: Guard | undefined): Guard =>
     async (context, proceed, needs) => {
-      await guests.requireLogin(new GatewayCall(context.req));
+      if (context.path === '/metrics') await guests.requireScraper(context.req);
+      else await guests.requireLogin(new GatewayCall(context.req));
       return guard === undefined ? proceed() : guard(context, proceed, needs);
     };
   const rights = ['public', 'cluster', ...Object.keys(guards)] as Right[];

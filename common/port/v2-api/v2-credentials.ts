@@ -45,12 +45,9 @@ export class V2Credentials {
 
   /** Undefined while authentication is disabled: then credentials do not matter, as in etcd. */
   async #authenticate(id: string, header: string, call: Call): Promise<string | undefined> {
-    const text = Buffer.from(header.replace(scheme, ''), 'base64').toString();
-    const colon = text.indexOf(':');
-    const [name, password] = colon < 0 ? [text, ''] : [text.slice(0, colon), text.slice(colon + 1)];
     this.#tokens.delete(id);
     try {
-      const { token } = await this.#service.authenticate(AuthenticateRequest.create({ name, password }), call);
+      const { token } = await this.#service.authenticate(basicLogin(header)!, call);
       const [oldest] = this.#tokens.keys();
       if (this.#tokens.size >= tokensMax && oldest !== undefined) this.#tokens.delete(oldest);
       this.#tokens.set(id, token);
@@ -60,6 +57,15 @@ export class V2Credentials {
       throw error;
     }
   }
+}
+
+/** Undefined for an Authorization header of another scheme. */
+export function basicLogin(header = ''): AuthenticateRequest | undefined {
+  if (!scheme.test(header)) return undefined;
+  const text = Buffer.from(header.replace(scheme, ''), 'base64').toString();
+  const colon = text.indexOf(':');
+  const [name, password] = colon < 0 ? [text, ''] : [text.slice(0, colon), text.slice(colon + 1)];
+  return AuthenticateRequest.create({ name, password });
 }
 
 function withToken(call: Call, token: string | undefined): Call {
