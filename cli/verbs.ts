@@ -11,6 +11,7 @@ import { aclDisable, aclEnable } from './acl/mode.ts';
 import { aclStatus } from './acl/status.ts';
 import { aclTokens } from './acl/tokens.ts';
 import { corednsAdd, corednsRemove } from './coredns/coredns.ts';
+import { debug } from './debug/debug.ts';
 import { intentionAllow, intentionMode, intentionRemove, intentionRevoke } from './intentions/changes.ts';
 import { intentionList } from './intentions/list.ts';
 import { intentionShow } from './intentions/show.ts';
@@ -19,6 +20,8 @@ import { authPasswords } from './join/auth-passwords.ts';
 import { certRotate } from './join/cert-rotate.ts';
 import { joinTokenCreate, joinTokenList, joinTokenRevoke } from './join/join-token.ts';
 import { joinTokenPrepare } from './join/prepare-tokens.ts';
+import { kvDelete, kvImport, kvPut } from './kv/changes.ts';
+import { kvExport, kvGet, kvList } from './kv/reads.ts';
 import { resolverSetup } from './resolver/setup.ts';
 import { serviceRules } from './rules/rules.ts';
 import { serviceSplit } from './rules/split.ts';
@@ -40,6 +43,7 @@ import { serviceWait } from './service/wait.ts';
 import { serviceWatch } from './service/watch.ts';
 import { datacenterAdd, datacenterList, datacenterRemove } from './sites/datacenter.ts';
 import { servicePolicy } from './sites/policy.ts';
+import { status } from './status/status.ts';
 import type { Verb } from './verb.ts';
 import { alarmDisarm, alarmList } from './verbs/alarm.ts';
 import { authDisable, authEnable, authStatus } from './verbs/auth.ts';
@@ -110,6 +114,12 @@ export const registryVerbs: readonly Verb[] = [
   datacenterAdd,
   datacenterList,
   datacenterRemove,
+  kvGet,
+  kvPut,
+  kvList,
+  kvDelete,
+  kvExport,
+  kvImport,
   earlierValuesKeep,
   earlierValuesPurge,
   aclImport,
@@ -122,6 +132,8 @@ export const registryVerbs: readonly Verb[] = [
   aclExplain,
   explain,
   doctor,
+  status,
+  debug,
 ];
 
 /** They only read the registry, so every user of a host can run them through its agent. */
@@ -137,6 +149,7 @@ export const readingVerbs: readonly Verb[] = [
   intentionList,
   intentionVerify,
   explain,
+  status,
 ];
 
 export const verbs: readonly Verb[] = [
@@ -228,6 +241,7 @@ export const groupSummaries: Readonly<Record<string, string>> = {
   node: 'lists the nodes, and drains them',
   intention: 'who may call a service',
   datacenter: 'the other datacenters that this cluster knows',
+  kv: "reads, writes, exports and imports Consul's keys",
   'earlier-values': 'which replaced values of keys are kept for 30 days; purges them',
   acl: "Consul's ACLs: imports, enables and explains them",
   lease: 'grants, renews and revokes leases',

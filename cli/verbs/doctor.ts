@@ -6,7 +6,7 @@ import { KnownRecords } from '../../access/identity/known-records.ts';
 import { rotationReport } from '../../access/identity/rotation-report.ts';
 import { type AskedMember, isRefusal, isStoreFull } from '../../common/client/cluster-facts.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
-import { serverFacts, serverMetrics } from '../../common/client/server-facts.ts';
+import { type ServerFacts, serverFacts, serverMetrics } from '../../common/client/server-facts.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
@@ -97,31 +97,49 @@ const answerMs = 3_000;
 const slowAnswerMs = 10_000;
 const probesMax = 2_000;
 
+export const domainFlag = textFlag('rollcall.internal', 'DOMAIN', 'the domain of the service names');
+
 export const doctor = defineVerb({
   name: 'doctor',
   usage: '[flags]',
   summary: 'looks for problems of the cluster, the registry and this host, and says what to do',
   details: 'Exits with 1 if there is a problem; warnings alone do not count.',
-  options: { domain: textFlag('rollcall.internal', 'DOMAIN', 'the domain of the service names') },
+  options: { domain: domainFlag },
   async run({ advice, values, session }) {
-    const cluster = await clusterFindings(session, advice);
-    const registry = await registryFindings(session, {
-      ...values,
-      members: cluster.releases,
-      refusesKeeper: cluster.refusesKeeper,
-      advice,
-    });
-    const findings = [
-      ...cluster.findings,
-      ...registry,
-      ...resolverUnitFindings((await readFiles()).resolved),
-      ...(await virtualCheck(session, values.domain)),
-    ];
+    const { findings } = await examine(session, advice, values.domain);
     if (session.printer.format === 'json') session.out.write(`${JSON.stringify(findings)}\n`);
     else session.out.write(findings.map(lineOf).join(''));
     return findings.some(({ state }) => state === 'problem') ? exitCodes.error : 0;
   },
 });
+
+export interface Examination {
+  readonly findings: readonly Finding[];
+  /** What each member has answered. Empty if the members are not known. */
+  readonly reports: readonly MemberReport[];
+}
+
+export async function examine(session: Session, advice: MachineAdvice, domain: string): Promise<Examination> {
+  const cluster = await clusterFindings(session, advice);
+  const registry = await registryFindings(session, {
+    domain,
+    members: cluster.releases,
+    refusesKeeper: cluster.refusesKeeper,
+    advice,
+  });
+  const findings = [
+    ...cluster.findings,
+    ...registry,
+    ...resolverUnitFindings((await readFiles()).resolved),
+    ...(await virtualCheck(session, domain)),
+  ];
+  return { findings, reports: cluster.reports ?? [] };
+}
+
+/** Needs no login, and never rejects. */
+export function factsOf(session: Session, url: string): Promise<ServerFacts> {
+  return serverFacts(url, readClientTls(session.global));
+}
 
 function lineOf({ state, subject, text, advice }: Finding): string {
   const word = state === 'problem' ? 'PROBLEM' : state;
@@ -133,6 +151,7 @@ interface ClusterFindings {
   readonly findings: readonly Finding[];
   /** The members that run Rollcall and answer. */
   readonly releases: readonly RunningRelease[];
+  readonly reports?: readonly MemberReport[];
   /** The store is full, and has no reserve for discovery. */
   readonly refusesKeeper?: boolean;
 }
@@ -183,7 +202,7 @@ async function quorumFindings(session: Session, asked: readonly AskedEndpoint[])
     const releases = reports.flatMap(({ facts: { release }, member: name }): RunningRelease[] =>
       release === undefined ? [] : [{ kind: 'member', name, release }],
     );
-    return { findings, releases, refusesKeeper: versions.length > 0 && isStoreFull(statuses) };
+    return { findings, releases, reports, refusesKeeper: versions.length > 0 && isStoreFull(statuses) };
   } catch (error) {
     return { findings: unlistedFindings(asked, error), releases: [] };
   }

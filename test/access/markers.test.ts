@@ -2,14 +2,15 @@
 // finds none. The routes are those of docs/access.md, which routes.test.ts compares with the declared ones, so a
 // new route is visited too.
 
-import { writeFileSync } from 'node:fs';
+import { statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { journalEntry, packEntry } from '../../registry/model/journal-entry.ts';
 import { dataPrefix, journalPrefix, keyKinds } from '../../registry/model/key-kinds.ts';
 import { digestOf } from '../../registry/model/token-digest.ts';
+import { runToEnd } from '../cli/verb-run.ts';
 import { eventually } from '../harness/eventually.ts';
-import { temporaryDirectory } from '../harness/rollcall.ts';
+import { execute, temporaryDirectory } from '../harness/rollcall.ts';
 import { idOf, linkedSites, peopleOf, putInstance, startHost, type Visitor } from './people.ts';
 import { listedRoutes } from './table.ts';
 
@@ -201,4 +202,64 @@ test('no door shows a secret, or a name that its client may not see', async (t) 
   const { text } = await host.visit(duringOutage)('/ui/data/stream');
   t.regex(text, /"web"/);
   t.notRegex(text, new RegExp(everything));
+});
+
+test('the archive of `debug` has no secret and no value of a key, also while the cluster is down', async (t) => {
+  t.timeout(300_000);
+  const { core, host, put, root } = await linkedSites(t);
+  const directory = temporaryDirectory(t);
+  const joinToken = (await core.token()).slice('--join='.length);
+  await put('kv/config/password', 'zzsecret');
+  await core.run('put', '/plain', 'zzsecret');
+  await core.run('put', '/rollcall/services/broken/one', 'zzsecret {');
+  await put('query', { Name: 'query', Token: root, Service: { Service: 'web' } }, 'POST');
+  const HTTP = 'http://ann:zzsecret@127.0.0.1:1/zzsecret?token=zzsecret';
+  await put('agent/service/register', {
+    Name: 'web',
+    Port: 80,
+    Meta: { password: 'zzsecret' },
+    Checks: [
+      { CheckID: 'ttl', TTL: '1h' },
+      { HTTP, Interval: '1s', Header: { Authorization: ['zzsecret'] } },
+    ],
+  });
+  await put('agent/check/update/ttl', { Status: 'critical', Output: 'zzsecret' });
+  await eventually('the output', async () => (await core.run('service', 'list')).includes('zzsecret'));
+  const stored = await core.run('get', '--prefix', '/');
+  const secrets = [
+    ...['zzsecret', 'PRIVATE KEY', root, joinToken.split('.').at(-1)!],
+    ...Array.from(stored.matchAll(/"(?:secret|digest|Token|passwordMark)":"([\w-]{16,})"/g), ([, it]) => it!),
+  ];
+  const log = join(directory, 'log');
+  const planted = [
+    '2026-03-01T12:00:00.000Z WARN  a check has failed output=zzsecret error="connect ECONNREFUSED"',
+    '{"level":"warn","ts":"2026-03-01T12:00:00.000Z","msg":"cannot read a file: zzsecret","output":"zzsecret"}',
+    joinToken,
+  ];
+  writeFileSync(log, [core.process.output(), host.machine.process.output(), ...planted].join('\n'));
+  const debug = (name: string) =>
+    runToEnd([...core.flags(), 'debug', join(directory, name), `--log=${log}`, '--dial-timeout=5s'], {
+      env: { CONSUL_HTTP_ADDR: host.url, CONSUL_HTTP_TOKEN: root, ROLLCALL_HOST_WEBHOOK_URL: 'https://a/zzsecret' },
+      hostSettings: () =>
+        `ROLLCALL_JOIN=${joinToken}\nROLLCALL_USER=ann:zzsecret\nROLLCALL_HOST_CONSUL_ADDR=http://ann:zzsecret@a\nROLLCALL_ZONE=east\n`,
+    });
+  const contentOf = async (name: string) => {
+    t.like(await debug(name), { exitCode: 0 });
+    t.is(statSync(join(directory, name)).mode & 0o777, 0o600);
+    const { stdout } = await execute('tar', ['-xOzf', join(directory, name)]);
+    t.deepEqual(
+      secrets.filter((it) => decoded(stdout).includes(it)),
+      [],
+    );
+    for (const part of ['"east"', 'a check has failed ECONNREFUSED', 'WARN cannot read a file\n', 'rollcall_agent_'])
+      t.true(stdout.includes(part), part);
+    return stdout;
+  };
+
+  const whole = await contentOf('up.tar.gz');
+  for (const part of ['etcd_server_has_leader 1', '"service": "web"', '"node": "a"', '"subject": "quorum"'])
+    t.true(whole.includes(part), part);
+  t.regex((await debug('up.tar.gz')).stderr, /EEXIST/);
+  await core.process.end('SIGKILL');
+  t.regex(await contentOf('down.tar.gz'), /the registry: no core node answers/);
 });
