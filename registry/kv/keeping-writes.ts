@@ -1,5 +1,5 @@
 // Sends the changes of Consul's clients, and keeps the values that they replace below the prefixes that
-// the operator has chosen. registry/kv/DESIGN.md has the rules.
+// the operator has chosen. DESIGN.md has the rules.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Logger } from '../../common/log.ts';
@@ -9,9 +9,12 @@ import { unless } from '../../common/wire/api/errors.ts';
 import { KeyValue, type TxnResponse } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { noParts, type TxnParts } from '../../common/wire/api/txn.ts';
-import { commitKeeping, type EndingValue } from '../../registry/kv/keep-values.ts';
-import { chosenParts, parseKeptPrefixes } from '../../registry/kv/kept-prefixes.ts';
-import type { StoreAccess } from '../../registry/kv/kept-store.ts';
+import { keptPrefixesKey } from '../model/key-kinds.ts';
+import { dataKey, keyBytes } from '../model/kv-layout.ts';
+import { unpacked } from './change-request.ts';
+import { commitKeeping, type EndingValue } from './keep-values.ts';
+import { chosenParts, parseKeptPrefixes } from './kept-prefixes.ts';
+import type { StoreAccess } from './kept-store.ts';
 import {
   callTimeoutMs,
   entryOf,
@@ -21,10 +24,7 @@ import {
   readTree,
   type StoredRow,
   TreeTooLargeError,
-} from '../../registry/kv/kv-reads.ts';
-import { keptPrefixesKey } from '../../registry/model/key-kinds.ts';
-import { dataKey, keyBytes } from '../../registry/model/kv-layout.ts';
-import { unpacked } from './change-request.ts';
+} from './kv-reads.ts';
 import type { KvOutcome } from './run-operations.ts';
 
 /** What a change has read. */
@@ -41,13 +41,23 @@ export interface Effects {
   readonly overwritten?: ReadonlySet<string>;
 }
 
+export interface KeepingOptions {
+  readonly service: Service;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** The prefixes whose values are kept if the writer may not read the operator's choice. Default: none. */
+  readonly chosenIfHidden?: readonly string[];
+}
+
 export class KeepingWrites {
+  readonly #chosenIfHidden: readonly string[];
   readonly #service: Service;
   readonly #access: StoreAccess;
   readonly #clock: Clock;
   readonly #log: ThrottledLog;
 
-  constructor({ clock, log, service }: { readonly service: Service; readonly clock: Clock; readonly log: Logger }) {
+  constructor({ chosenIfHidden = [], clock, log, service }: KeepingOptions) {
+    this.#chosenIfHidden = chosenIfHidden;
     this.#service = service;
     this.#access = { service, call: () => outgoingCall({ timeoutMs: callTimeoutMs }) };
     this.#clock = clock;
@@ -56,9 +66,9 @@ export class KeepingWrites {
 
   /** Reads the keys and the chosen prefixes in one call. A role that was made by hand may cover only the keys. */
   async read(keys: readonly string[], reading: Reading = {}): Promise<ChangeBasis> {
-    const { revision, rows } =
-      (await unless(['permissionDenied'], () => readKeys(this.#service, [...keys, keptPrefixesKey], reading))) ??
-      (await readKeys(this.#service, keys, reading));
+    const both = await unless(['permissionDenied'], () => readKeys(this.#service, [...keys, keptPrefixesKey], reading));
+    if (both === undefined) return { ...(await readKeys(this.#service, keys, reading)), chosen: this.#chosenIfHidden };
+    const { revision, rows } = both;
     if (rows.at(-1)?.key !== keptPrefixesKey) return { revision, rows, chosen: [] };
     return { revision, rows: rows.slice(0, -1), chosen: parseKeptPrefixes(rows.at(-1)!.value) };
   }
