@@ -63,7 +63,10 @@ export const serviceDrain = defineVerb({
     const request = { ...values, what: `${service}/${id}`, command: 'rollcall service drain' };
     if (found === undefined) await (values.undo ? undo : drain)(session, [{ service, slot }], request);
     else if (values.undo) await undoProcess(session, found.instance, request);
-    else await drain(session, [found.instance], { ...request, verify: () => refuseSuccessor(session, found) });
+    else {
+      const served = servedBy([found.instance]);
+      await drain(session, [found.instance], { ...request, served, verify: () => refuseSuccessor(session, found) });
+    }
     return 0;
   },
 });
@@ -80,7 +83,8 @@ export const nodeDrain = defineVerb({
     const isThere = (it: Instance): boolean => it.node === node || it.sourceNode?.toLowerCase() === node.toLowerCase();
     const instancesThere = async (): Promise<readonly Instance[]> =>
       withoutTwins((await readInstances(session)).filter(isThere));
-    if ((await instancesThere()).length === 0 && !(await isKnownNode(session, node))) {
+    const before = await instancesThere();
+    if (before.length === 0 && !(await isKnownNode(session, node))) {
       throw new ExitError(exitCodes.error, `node "${node}" has no instances`);
     }
     const command = `rollcall node drain${values.undo ? ' --undo' : ''}`;
@@ -88,7 +92,7 @@ export const nodeDrain = defineVerb({
     // Their own marks are what readers confirm, and all that releases before 0.3 know.
     const own = await instancesThere();
     const what = `${own.length} ${own.length === 1 ? 'instance' : 'instances'} on ${node}`;
-    const request = { ...values, what, command: 'rollcall node drain' };
+    const request = { ...values, what, command: 'rollcall node drain', served: servedBy(before) };
     if (values.undo) await undo(session, await marksOfNode(session, node, own), request);
     else await drain(session, own, request);
     if (!isMarked && !values.undo) {
@@ -148,6 +152,21 @@ async function refuseSuccessor(session: Session, { instance, key, lease }: Liste
   throw new ExitError(exitCodes.error, printableLine(`${text}; drain that`));
 }
 
+function servedBy(instances: readonly Instance[]): readonly string[] {
+  return [...new Set(instances.filter(isServing).map(({ service }) => service))];
+}
+
+/** Never rejects, because the marks are set. */
+async function warnOfLastInstances(session: Session, { served = [] }: DrainRequest): Promise<void> {
+  if (served.length === 0) return;
+  const instances = await readInstances(session, served.length === 1 ? served[0] : undefined).catch(() => undefined);
+  if (instances === undefined) return;
+  const left = new Set(servedBy(instances).map(labelOfService));
+  for (const service of served.filter((name) => !left.has(labelOfService(name)))) {
+    session.out.complain(`Warning: this drains the last available instance of ${service}; --undo takes that back`);
+  }
+}
+
 /** The instances that are left may be hidden, or so new that some callers could only use the drained ones. */
 async function reviewRest(session: Session, drained: readonly Marked[]): Promise<void> {
   const { rules } = (await readRoutingIfAllowed(session)).table;
@@ -191,13 +210,19 @@ interface DrainRequest {
   /** For messages. */
   readonly what: string;
   readonly command: string;
+  /** The services that had an available instance among the drained ones. */
+  readonly served?: readonly string[];
   /** Runs when everybody has confirmed the drain. */
   readonly verify?: () => Promise<void>;
 }
 
+function namesOf(marked: readonly Marked[]): { service: string; id: string }[] {
+  return marked.map((it) => ({ service: it.service, id: 'id' in it ? it.id : it.slot }));
+}
+
 async function undo(session: Session, marks: readonly Marked[], { command, what }: DrainRequest): Promise<void> {
   await markDrained(session, marks, { isDrained: false, command: `${command} --undo` });
-  session.out.write(`no longer drained: ${what}\n`);
+  session.out.write(`no longer drained: ${what}\n`, { isDrained: false, instances: namesOf(marks) });
 }
 
 async function drain(session: Session, instances: readonly Marked[], request: DrainRequest): Promise<void> {
@@ -206,6 +231,7 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
   const allKinds: readonly OpenKind[] = ['requests', 'waiting', 'connections'];
   const kinds = allKinds.slice(0, request.connections ? 3 : request.requestsOnly ? 1 : 2);
   const revision = await markDrained(session, instances, { isDrained: true, command });
+  await warnOfLastInstances(session, request);
   // They are given all the time that there is, but may as well be idle, so they do not fail the drain.
   const awaited = kinds.at(-1) === 'waiting' ? [...kinds, 'unsure' as const] : kinds;
   const progress = await awaitDrain(session, { instances, revision }, { timeoutMs: timeout, kinds: awaited });
@@ -239,7 +265,11 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
   const ofKubernetes = kubernetesLine(instances.filter((it) => 'id' in it));
   if (ofKubernetes !== undefined) session.out.complain(ofKubernetes);
   const readers = count === 1 ? '1 DNS responder or proxy has' : `${count} DNS responders and proxies have`;
-  session.out.write(`drained ${what}: ${readers} confirmed it\n`);
+  session.out.write(`drained ${what}: ${readers} confirmed it\n`, {
+    isDrained: true,
+    instances: namesOf(instances),
+    confirmed: count,
+  });
   const connections = openText(progress, 'waiting', 'connections');
   if (connections !== '') session.out.write(`still open: ${connections}\n`);
 }
