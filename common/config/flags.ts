@@ -5,7 +5,7 @@
 
 import { UsageError } from '../runtime/role.ts';
 import type { Assignment } from './assignment.ts';
-import { nearestName } from './nearest.ts';
+import { isDestructive, nearestName } from './nearest.ts';
 import type { Option, OptionTable } from './option.ts';
 
 /**
@@ -138,11 +138,19 @@ function takeApart(argument: string, lookup: Lookup): Flag | 'help' | 'version' 
     const shortName = lookup.short.get(word.slice(0, 1));
     if (shortName !== undefined) return { name: shortName, written: `-${word.slice(0, 1)}`, value: argument.slice(2) };
   }
+  throw new UsageError(`unknown flag ${argument.slice(0, dashes)}${word}${flagHint(word, lookup)}`);
+}
+
+/** How kubectl and Consul choose a format. */
+const formatFlags: readonly string[] = ['o', 'ojson', 'output', 'format'];
+
+function flagHint(word: string, { long }: Lookup): string {
+  if (formatFlags.includes(word) && long.has('write-out')) return '; -w chooses the format, as in -w json';
   // The roles name some settings alike, such as --listen and --listen-addr.
-  const longer = [...lookup.long.keys()].filter((known) => word !== '' && known.startsWith(`${word}-`));
-  const nearest = nearestName(word, lookup.long.keys()) ?? (longer.length === 1 ? longer[0] : undefined);
-  const hint = nearest === undefined ? '' : `; did you mean --${nearest}?`;
-  throw new UsageError(`unknown flag ${argument.slice(0, dashes)}${word}${hint}`);
+  const longer = [...long.keys()].filter((known) => word !== '' && known.startsWith(`${word}-`));
+  const nearest =
+    nearestName(word, long.keys()) ?? (longer.length === 1 ? longer.find((name) => !isDestructive(name)) : undefined);
+  return nearest === undefined ? '' : `; did you mean --${nearest}?`;
 }
 
 /** `: dnsmasq, unbound or bind` if the option has a list of values. */

@@ -1,12 +1,22 @@
 // "Did you mean": finds the known name closest to a mistyped one.
 
+/** Commands and flags that delete data, end access, take instances out or skip a safety check. */
+const destructiveWords = /(?:^| )(?:del|deregister|forget|drain|retire|release|disable|disarm|compaction|rotate|yes)$/;
+/** These also count as a part of a name: `revoke-role`, `ETCD_FORCE_NEW_CLUSTER`. */
+const destructiveParts = /(?:^|[ _-])(?:revoke|remove|delete|restore|purge|prune|force|replace|drop)(?:$|[ _-])/i;
+
+export function isDestructive(name: string): boolean {
+  return destructiveWords.test(name) || destructiveParts.test(name);
+}
+
 /**
  * The closest of `names`, if the number of edits is at most a third of the word's length (but at
- * least two); otherwise undefined. The first one wins a tie.
+ * least two); otherwise undefined. The first one wins a tie. A destructive name is never a guess.
  */
 export function nearestName(word: string, names: Iterable<string>): string | undefined {
   let best: string | undefined;
-  let bestDistance = Math.max(2, Math.floor(word.length / 3)) + 1;
+  // An edit of every character is no similarity.
+  let bestDistance = Math.min(word.length, Math.max(2, Math.floor(word.length / 3)) + 1);
   for (const name of names) {
     if (Math.abs(name.length - word.length) >= bestDistance) continue;
     const distance = editDistance(word, name);
@@ -15,7 +25,7 @@ export function nearestName(word: string, names: Iterable<string>): string | und
       bestDistance = distance;
     }
   }
-  return best;
+  return best === undefined || isDestructive(best) ? undefined : best;
 }
 
 /** Longer words are not names, and would take long to compare. */
