@@ -46,7 +46,10 @@ const lazyExports: Plugin = {
 };
 
 const programOptions = {
-  entryPoints: ['bin/main.js', ...threads].map((path) => join(compiled, path)),
+  entryPoints: [
+    { in: join(compiled, 'bin/entry.js'), out: 'main' },
+    ...threads.map((path) => ({ in: join(compiled, path), out: basename(path, '.js') })),
+  ],
   entryNames: '[name]',
   outdir: program,
   bundle: true,
@@ -82,7 +85,7 @@ export interface ProgramFile {
   readonly contents: Buffer;
 }
 
-/** The modules of the program, and their source maps. `options` take precedence. */
+/** The modules of the program, their source maps, and the help texts. `options` take precedence. */
 export async function programFiles(
   options: Pick<BuildOptions, 'external' | 'plugins' | 'sourcemap'> = {},
 ): Promise<readonly ProgramFile[]> {
@@ -95,9 +98,11 @@ export async function programFiles(
   const results = await Promise.all(
     [programOptions, lateOptions].map((each) => build({ ...each, ...options, define, plugins, write: false })),
   );
-  return results
+  const modules = results
     .flatMap(({ outputFiles }) => outputFiles)
     .map(({ path, contents }) => ({ name: basename(path), contents: Buffer.from(contents) }));
+  const { helpTexts } = await import('./help-texts.ts');
+  return [...modules, { name: 'help.json', contents: Buffer.from(JSON.stringify([...(await helpTexts())])) }];
 }
 
 async function bundleProgram(): Promise<void> {

@@ -1,9 +1,8 @@
-// The output of `rollcall help` and `rollcall <command> --help`.
+// The output of `rollcall <command> --help` for roles and the other commands that are not verbs.
 
 import { environmentName } from '../common/config/environment.ts';
 import type { OptionTable } from '../common/config/option.ts';
 import { flagsHelp } from '../common/config/option-text.ts';
-import { productVersion } from '../common/version.ts';
 import { roleNames, roles, type ServingName, syncNames } from './roles.ts';
 
 export interface CommandSummary {
@@ -16,15 +15,36 @@ export const validateSummary = 'checks definition files, routes and settings, wi
 export const guardSummary = 'applies intentions in the kernel of this machine; needs root';
 export const runSummary = 'wraps one process: registers it, passes signals on, deregisters it';
 
-const syncSummary = { name: 'sync', summary: 'registers the services of another system: sync kubernetes, sync consul' };
+const syncSummary = 'registers the services of another system';
+
+/** The commands that are not verbs. */
+export const ownSummaries: readonly CommandSummary[] = [
+  ...roleNames.map((name) => ({ name, summary: roles[name].summary })),
+  { name: 'guard', summary: guardSummary },
+  { name: 'sync', summary: syncSummary },
+  { name: 'dev', summary: devSummary },
+  { name: 'run', summary: runSummary },
+  { name: 'validate', summary: validateSummary },
+  { name: 'help', summary: 'shows the help of a command' },
+];
 
 export function syncHelp(): string {
   const lines = syncNames.map((name) => `  rollcall ${name} [flags]   ${roles[name].summary}`);
-  return ['Usage:', ...lines, '', 'rollcall sync SOURCE --help shows the flags.', ''].join('\n');
+  return [
+    `rollcall sync - ${syncSummary}`,
+    '',
+    'Usage:',
+    ...lines,
+    '',
+    'rollcall sync SOURCE --help shows the flags.',
+    '',
+  ].join('\n');
 }
 
 export function roleHelp(name: ServingName, table: OptionTable): string {
-  const { summary, prefixes } = roles[name];
+  const { summary, prefixes, mostUsed = [] } = roles[name];
+  const first = mostUsed.map((flag) => [flag, { ...table[flag]!, section: 'Most used' }] as const);
+  const others = Object.entries(table).filter(([flag]) => !mostUsed.includes(flag));
   const variable = environmentName(prefixes[0]!, Object.keys(table)[0]!);
   const also = prefixes.length > 1 ? `, or ${environmentName(prefixes[1]!, Object.keys(table)[0]!)}` : '';
   return [
@@ -32,36 +52,10 @@ export function roleHelp(name: ServingName, table: OptionTable): string {
     '',
     `Usage: rollcall ${name} [flags]`,
     '',
-    flagsHelp(table),
+    flagsHelp(Object.fromEntries([...first, ...others])),
     '',
     `Each flag is also an environment variable (--${Object.keys(table)[0]!} is ${variable}${also}) and a key of the`,
     'file that --config-file names. Flags override the environment, which overrides the file.',
-    '',
-  ].join('\n');
-}
-
-export function overview(verbs: readonly CommandSummary[]): string {
-  const line = ({ name, summary }: CommandSummary): string => `  ${name.padEnd(12)} ${summary}`;
-  return [
-    `rollcall ${productVersion} - service discovery on an etcd v3 core`,
-    '',
-    'Usage: rollcall COMMAND [flags]',
-    '',
-    'Roles:',
-    ...roleNames.map((name) => line({ name, summary: roles[name].summary })),
-    line({ name: 'guard', summary: guardSummary }),
-    line(syncSummary),
-    line({ name: 'dev', summary: devSummary }),
-    line({ name: 'run', summary: runSummary }),
-    '',
-    'Client commands (same flags and output as etcdctl):',
-    ...verbs.map(line),
-    '',
-    'Other:',
-    line({ name: 'validate', summary: validateSummary }),
-    line({ name: 'help', summary: 'shows this text, or the help of a command' }),
-    '',
-    'rollcall COMMAND --help shows the help of a command.',
     '',
   ].join('\n');
 }

@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { withoutJoinTokens } from '../access/trust/join-token.ts';
 import { consulModesIn } from '../cli/consul/mode-flags.ts';
-import { nearestName } from '../common/config/nearest.ts';
+import { withExamples } from '../cli/examples.ts';
 import { keepTicksFast } from '../common/runtime/keep-ticks-fast.ts';
 import { realClock } from '../common/runtime/real-clock.ts';
 import { UsageError } from '../common/runtime/role.ts';
@@ -12,16 +12,25 @@ import { systemRandom } from '../common/runtime/system-random.ts';
 import { versionText } from '../common/version-text.ts';
 import { withCommandFirst } from './command-first.ts';
 import { prepareFirstProcess } from './first-process.ts';
-import { overview, syncHelp } from './help.ts';
+import { syncHelp } from './help.ts';
 import { withoutSecrets } from './hidden-secrets.ts';
 import { usersLibraryPath } from './library-path.ts';
-import { complain, failureOf, installFatalHandlers, nameProcess, processShell } from './process-shell.ts';
+import {
+  complain,
+  failureOf,
+  installFatalHandlers,
+  nameProcess,
+  type ProcessShell,
+  processShell,
+} from './process-shell.ts';
 import { rawArguments } from './raw-arguments.ts';
 import { roleNames, syncNames } from './roles.ts';
 import type { RunContext } from './run-role.ts';
 import { verbEnvironment } from './verb-environment.ts';
 
-const context: RunContext = { shell: processShell, clock: realClock, random: systemRandom };
+/** Commands print their help through it, and so get their examples. */
+const shell: ProcessShell = { ...processShell, print: (text) => processShell.print(withExamples(text)) };
+const context: RunContext = { shell, clock: realClock, random: systemRandom };
 
 /** Commands that are neither a role nor a client verb. */
 const ownCommands = ['guard', 'sync', 'dev', 'run', 'validate', 'help'] as const;
@@ -43,29 +52,24 @@ async function dispatch(argv: readonly string[]): Promise<number> {
   if (word === 'validate') return (await import('./validate.ts')).runValidate(rest, context);
   if (word === '--version') return processShell.print(versionText());
   const { verbSummaries, runVerb, isVerb } = await import('../cli/main.ts');
-  switch (word) {
-    case undefined:
-    case '--help':
-    case '-h':
-      return processShell.print(overview(verbSummaries));
-    case 'help':
-      return rest.length === 0 ? processShell.print(overview(verbSummaries)) : dispatch([...rest, '--help']);
-    default:
-      break;
+  if (word === 'help' && rest.join() === 'flags')
+    return shell.print((await import('../cli/verb-help.ts')).globalFlagsHelp());
+  if (word === 'help' && rest.length > 0) return dispatch([...rest, '--help']);
+  if (word === undefined || ['help', '--help', '-h'].includes(word)) {
+    return shell.print((await import('./overview.ts')).overview(verbSummaries));
   }
   // etcdctl's global flags may come before the verb.
   if (word.startsWith('-') || isVerb(word)) {
     return runVerb(argv, verbEnvironment(context, [...roleNames, ...ownCommands]));
   }
-  const nearest = nearestName(word, [...roleNames, ...ownCommands, ...verbSummaries.map((v) => v.name)]);
-  const hint = nearest === undefined ? '' : `; did you mean "${nearest}"?`;
-  throw new UsageError(`unknown command "${word}"${hint}`);
+  const { unknownCommand } = await import('../cli/command-hints.ts');
+  throw unknownCommand(word, rest, [...roleNames, ...ownCommands, ...verbSummaries.map((v) => v.name)]);
 }
 
 async function dispatchSync([source, ...rest]: readonly string[]): Promise<number> {
   const name = syncNames.find((each) => each === `sync ${source}`);
   if (name !== undefined) return (await import('./run-role.ts')).runRole(name, rest, context);
-  if (source === '--help' || source === '-h') return processShell.print(syncHelp());
+  if (source === '--help' || source === '-h') return shell.print(syncHelp());
   const hint = source?.startsWith('-') ? '; its flags belong after it' : '';
   throw new UsageError(`expected a source: ${syncNames.map((each) => `"rollcall ${each}"`).join(' or ')}${hint}`);
 }

@@ -20,19 +20,22 @@ export interface RoleInfo {
    * etcd.conf works unchanged.
    */
   readonly prefixes: readonly string[];
+  /** The flags with which --help begins, if the option table does not begin with them. */
+  readonly mostUsed?: readonly string[];
 }
 
 export const roles: Readonly<Record<ServingName, RoleInfo>> = {
   server: {
     summary: 'core node: serves the etcd v3 API from a Raft log and RocksDB',
     prefixes: ['ROLLCALL_', 'ETCD_'],
+    mostUsed: ['init', 'join', 'join-file', 'address', 'name', 'data-dir', 'config-file', 'log-level'],
   },
   host: {
     summary: 'agent, DNS responder and proxy in one process: runs on every host',
     prefixes: ['ROLLCALL_HOST_'],
   },
   agent: {
-    summary: 'sidecar: registers services, checks and heartbeats them',
+    summary: 'agent: registers and checks the services of a host, and serves the HTTP API',
     prefixes: ['ROLLCALL_AGENT_'],
   },
   dns: {
@@ -40,7 +43,7 @@ export const roles: Readonly<Record<ServingName, RoleInfo>> = {
     prefixes: ['ROLLCALL_DNS_'],
   },
   proxy: {
-    summary: 'local node that forwards clients to the cluster',
+    summary: 'proxy: balances connections and requests over the instances of services',
     prefixes: ['ROLLCALL_PROXY_'],
   },
   'sync kubernetes': {

@@ -4,22 +4,27 @@
 import { withoutJoinTokens } from '../access/trust/join-token.ts';
 import { readCredentials } from '../common/client/read-credentials.ts';
 import { discoverEndpoints } from '../common/client/srv-endpoints.ts';
+import type { Origin } from '../common/config/assignment.ts';
 import { parseFlags } from '../common/config/flags.ts';
 import { loadOptions } from '../common/config/load-options.ts';
-import { nearestName } from '../common/config/nearest.ts';
 import type { OptionTable } from '../common/config/option.ts';
-import { flagsHelp } from '../common/config/option-text.ts';
 import { printableLine, printableText } from '../common/printable-text.ts';
 import { StartError, UsageError } from '../common/runtime/role.ts';
 import { readAnyWay } from './agent-reads.ts';
+import { type Arguments, withActionAlias } from './aliases.ts';
+import { unknownCommand } from './command-hints.ts';
+import { isEtcdctls, matching } from './command-names.ts';
 import { ExitError, exitCodes } from './exit-error.ts';
 import { type GlobalValues, globalOptions } from './global-options.ts';
 import { withHostSettings, withMachineSettings } from './host-settings.ts';
+import { promptingOnStderr, withJsonOutput } from './json-output.ts';
 import type { Output } from './output.ts';
+import { withProfile } from './profile.ts';
 import { withPassword } from './secret-prompt.ts';
 import { createSession, type Session, type SessionEnvironment } from './session.ts';
 import { machineAdvice, withSettingsHint } from './settings-hint.ts';
 import type { Verb } from './verb.ts';
+import { groupHelp, verbHelp } from './verb-help.ts';
 import { groupNames, groupSummaries, readingVerbs, registryVerbs, verbs } from './verbs.ts';
 
 export interface VerbSummary {
@@ -38,7 +43,7 @@ export const verbSummaries: readonly VerbSummary[] = [
  * (`compact`).
  */
 export function isVerb(word: string): boolean {
-  return matching([word]).length > 0;
+  return matching(verbs, [word]).length > 0;
 }
 
 export function runVerb(argv: readonly string[], surroundings: SessionEnvironment): Promise<number> {
@@ -87,28 +92,13 @@ function exitCodeOf(error: unknown): number | undefined {
   return error instanceof UsageError || error instanceof StartError ? exitCodes.error : undefined;
 }
 
-/**
- * Verbs that begin with these words; the last word may be abbreviated. An exact match excludes
- * longer names.
- */
-function matching(words: readonly string[]): readonly Verb[] {
-  // These abbreviations are older than `virtual`, `resolver` and `service split`, and keep their meaning.
-  const wanted = words
-    .join(' ')
-    .replace(/^v$/, 'version')
-    .replace(/^r$/, 'role')
-    .replace(/^service s$/, 'service show');
-  const inGroup = verbs.filter(({ name }) => name === wanted || name.startsWith(`${wanted} `));
-  return inGroup.length > 0 ? inGroup : verbs.filter(({ name }) => name.startsWith(wanted));
-}
-
 async function dispatch(argv: readonly string[], environment: SessionEnvironment): Promise<number> {
   const words = afterGlobalFlags(argv);
   const globalFlags = argv.slice(0, argv.length - words.length);
   const [word = '', ...remaining] = words;
-  const verb = matching([word])[0];
+  const verb = matching(verbs, [word])[0];
   const command = verb?.name.split(' ')[0];
-  if (word === '' || verb === undefined || command === undefined || !isUnique(word)) throw unknownVerb(word);
+  if (word === '' || verb === undefined || command === undefined || !isUnique(word)) throw unknownVerb(word, remaining);
   const rest = [...globalFlags, ...remaining];
   return verb.name === command ? run(verb, rest, environment) : dispatchGroup(command, rest, environment);
 }
@@ -124,7 +114,7 @@ function afterGlobalFlags(argv: readonly string[]): readonly string[] {
 
 /** Whether the word identifies one verb, or one group of verbs. */
 function isUnique(word: string): boolean {
-  return new Set(matching([word]).map(({ name }) => name.split(' ')[0])).size === 1;
+  return new Set(matching(verbs, [word]).map(({ name }) => name.split(' ')[0])).size === 1;
 }
 
 /**
@@ -140,39 +130,53 @@ async function dispatchGroup(group: string, argv: readonly string[], environment
     environment.out.write(groupHelp(group));
     return 0;
   }
-  const [verb, ...others] = matching([group, word]);
-  if (verb === undefined || others.length > 0) throw unknownVerb(`${group} ${word}`);
+  const [verb, ...others] = matching(verbs, [group, word]);
+  if (verb === undefined || others.length > 0) throw unknownVerb(`${group} ${word}`, remaining);
   const leading = wantsHelp ? ['--help'] : argv.slice(0, argv.length - positionals.length);
   return run(verb, [...leading, ...remaining], environment);
 }
 
-async function run(verb: Verb, argv: readonly string[], environment: SessionEnvironment): Promise<number> {
-  const table: OptionTable = { ...verb.options, ...globalOptions };
+async function run(named: Verb, argv: readonly string[], environment: SessionEnvironment): Promise<number> {
+  const table: OptionTable = { ...named.options, ...globalOptions };
   const loaded = loadOptions(table, {
     argv,
     env: environment.env,
-    prefixes: [...(verb.prefixes ?? []), 'ROLLCALL_', 'ETCDCTL_'],
+    prefixes: [...(named.prefixes ?? []), 'ROLLCALL_', 'ETCDCTL_'],
     positionals: 'mixed',
     // The environment may contain variables of the roles; they are not mistakes here.
     foreign: () => true,
   });
   if (loaded.wantsHelp) {
-    environment.out.write(verbHelp(verb));
+    environment.out.write(verbHelp(named));
     return 0;
   }
-  const values: unknown = loaded.values;
-  const { positionals: args, afterDashes, origins } = loaded;
-  const invocation = { args, afterDashes, values: loaded.values, given: origins };
+  const { positionals: args, afterDashes, origins, values } = loaded;
+  const [verb, invocation] = withActionAlias(named, { args, afterDashes, values, given: origins });
+  const isJson = values.writeOut === 'json' && origins.get('write-out')?.name !== 'ETCDCTL_WRITE_OUT';
+  const runWith = (out: Output): Promise<number> => runInSession(verb, invocation, origins, { ...environment, out });
+  return isJson && !isEtcdctls(verb.name)
+    ? withJsonOutput(verb.name, environment.out, runWith)
+    : runWith(environment.out);
+}
+
+async function runInSession(
+  verb: Verb,
+  invocation: Arguments,
+  origins: ReadonlyMap<string, Origin>,
+  environment: SessionEnvironment,
+): Promise<number> {
+  const values = invocation.values as unknown as GlobalValues;
   if (verb.isOffline) {
     const session = createSession(environment, {
-      global: values as GlobalValues,
+      global: values,
       endpoints: [],
       credentials: undefined,
     });
     return verb.run({ ...invocation, session, advice: {} });
   }
-  const shared = withHostSettings(values as GlobalValues, loaded.origins, environment.readFile);
-  const host = withMachineSettings(shared, loaded.origins, environment.findMachine ?? (() => undefined));
+  const { findMachine = () => undefined, input, out, readFile } = environment;
+  const saved = withProfile(values, origins, environment);
+  const host = saved ?? withMachineSettings(withHostSettings(values, origins, readFile), origins, findMachine);
   const { global } = host;
   if (verb.name === 'doctor')
     for (const warning of host.warnings ?? []) environment.out.complain(`Warning: ${warning}`);
@@ -180,7 +184,9 @@ async function run(verb: Verb, argv: readonly string[], environment: SessionEnvi
     lookupSrv: environment.lookupSrv,
     complain: environment.out.complain,
   });
-  const credentials = readCredentials(await withPassword(global, environment));
+  // The prompt for a saved user must not end up in the file of `rollcall get … > FILE`.
+  const terminal = { input, out: saved?.used.has('user') ? promptingOnStderr(out) : out };
+  const credentials = readCredentials(await withPassword(global, terminal));
   const session = createSession(environment, {
     global,
     endpoints,
@@ -188,7 +194,7 @@ async function run(verb: Verb, argv: readonly string[], environment: SessionEnvi
     problem: host.problem,
     usesRegistry: verb.usesRegistry ?? registryVerbs.includes(verb),
   });
-  const given = loaded.origins.get('endpoints') ?? loaded.origins.get('discovery-srv');
+  const given = origins.get('endpoints') ?? origins.get('discovery-srv');
   const settings = { host, endpoints: given, isAnonymous: credentials === undefined };
   const runIn = async (session: Session): Promise<number> =>
     verb.run({ ...invocation, session, advice: machineAdvice(settings) });
@@ -202,32 +208,7 @@ async function run(verb: Verb, argv: readonly string[], environment: SessionEnvi
   }
 }
 
-function unknownVerb(words: string): UsageError {
-  const nearest = nearestName(
-    words,
-    verbs.map(({ name }) => name),
-  );
-  return new UsageError(`unknown command "${words}"${nearest === undefined ? '' : `; did you mean "${nearest}"?`}`);
-}
-
-function groupHelp(group: string): string {
-  const members = verbs.filter(({ name }) => name.startsWith(`${group} `));
-  return [
-    `rollcall ${group} - ${groupSummaries[group]}`,
-    '',
-    ...members.map(({ name, summary }) => `  ${name.padEnd(22)} ${summary}`),
-    '',
-  ].join('\n');
-}
-
-function verbHelp({ name, usage, summary, details, options, isOffline }: Verb): string {
-  return [
-    `rollcall ${name} - ${summary}`,
-    '',
-    `Usage: rollcall ${name} ${usage}`.trimEnd(),
-    '',
-    ...(details === undefined ? [] : [details, '']),
-    flagsHelp({ ...options, ...(isOffline ? { 'write-out': globalOptions['write-out'] } : globalOptions) }),
-    '',
-  ].join('\n');
+function unknownVerb(words: string, rest: readonly string[]): UsageError {
+  const names = verbs.map(({ name }) => name);
+  return unknownCommand(words, rest, names);
 }

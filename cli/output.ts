@@ -1,8 +1,13 @@
 // Where a verb writes: stdout, stderr, and a line that shows its progress.
 
+/** The facts of a message, for scripts. The lists of several messages are joined. */
+export type Fields = Readonly<Record<string, unknown>>;
+
 export interface Output {
-  /** Writes to stdout. */
-  write(chunk: string | Uint8Array): void;
+  /** Writes to stdout. `fields` appear only with `-w json` (json-output.ts). */
+  write(chunk: string | Uint8Array, fields?: Fields): void;
+  /** Asks for a password, if that must not go to stdout. */
+  readonly prompt?: (text: string) => void;
   /** Writes a line to stderr. */
   complain(line: string): void;
   /**

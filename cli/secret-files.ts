@@ -1,6 +1,6 @@
 // Adapter: the files that keep passwords and tokens.
 
-import { appendFile, stat } from 'node:fs/promises';
+import { appendFile, stat, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { readUserBytesLater, readUserTextLater } from '../common/files/user-file.ts';
 import { encodedLike } from '../common/files/user-text.ts';
@@ -35,6 +35,14 @@ export async function writeSecretFile(path: string, text: string): Promise<void>
 export async function appendToFile(path: string, text: string): Promise<void> {
   const present = await readUserBytesLater(path).catch(() => Buffer.alloc(0));
   await appendFile(path, encodedLike(present, text), { mode: 0o644 }).catch(failed);
+}
+
+/** Resolves with whether there was such a file. */
+export function removeFile(path: string): Promise<boolean> {
+  return unlink(path).then(
+    () => true,
+    (error: NodeJS.ErrnoException) => (error.code === 'ENOENT' ? false : failed(error)),
+  );
 }
 
 function failed(error: Error): never {

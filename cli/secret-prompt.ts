@@ -58,11 +58,16 @@ function secretReader({ input, out }: Pick<SessionEnvironment, 'input' | 'out'>)
   if (isTerminal(input)) return (prompt) => askTerminal(input, out, prompt);
   const lines = createLineReader(input);
   return async (prompt) => {
-    out.write(prompt);
+    show(out, prompt);
     const line = (await lines.next()) ?? lines.rest();
-    out.write('\n');
+    show(out, '\n');
     return line.replace(/\r$/, '');
   };
+}
+
+function show(out: Output, text: string): void {
+  if (out.prompt === undefined) out.write(text);
+  else out.prompt(text);
 }
 
 export function isTerminal(input: Readable): input is Terminal {
@@ -70,14 +75,14 @@ export function isTerminal(input: Readable): input is Terminal {
 }
 
 async function askTerminal(terminal: Terminal, out: Output, prompt: string): Promise<string> {
-  out.write(prompt);
+  show(out, prompt);
   terminal.setRawMode(true);
   try {
     return await readKeys(terminal);
   } finally {
     terminal.setRawMode(false);
     terminal.pause();
-    out.write('\n');
+    show(out, '\n');
   }
 }
 

@@ -30,6 +30,7 @@ import { serviceHistory } from './service/history.ts';
 import { serviceList } from './service/list.ts';
 import { nodeForget } from './service/node-forget.ts';
 import { nodeList } from './service/node-list.ts';
+import { nodeShow } from './service/node-show.ts';
 import { serviceRegister } from './service/register.ts';
 import { serviceRelease } from './service/release.ts';
 import { serviceResolve } from './service/resolve.ts';
@@ -66,6 +67,7 @@ import { makeMirror } from './verbs/make-mirror.ts';
 import { memberAdd, memberList, memberPromote, memberRemove, memberUpdate } from './verbs/member.ts';
 import { migrate } from './verbs/migrate.ts';
 import { moveLeader } from './verbs/move-leader.ts';
+import { profileVerbs } from './verbs/profile.ts';
 import { put } from './verbs/put.ts';
 import { roleAdd, roleDelete, roleGet, roleGrantPermission, roleList, roleRevokePermission } from './verbs/role.ts';
 import { snapshotRestore } from './verbs/snapshot-restore.ts';
@@ -93,6 +95,7 @@ export const registryVerbs: readonly Verb[] = [
   nodeDrain,
   nodeForget,
   nodeList,
+  nodeShow,
   serviceCallers,
   serviceTraffic,
   serviceHistory,
@@ -133,6 +136,7 @@ export const readingVerbs: readonly Verb[] = [
   serviceCallers,
   serviceHistory,
   nodeList,
+  nodeShow,
   intentionShow,
   intentionList,
   intentionVerify,
@@ -201,6 +205,7 @@ export const verbs: readonly Verb[] = [
   accessGrant,
   accessList,
   accessRevoke,
+  ...profileVerbs,
   dashboardLink,
   dashboardSessions,
   dashboardRevoke,
@@ -243,6 +248,7 @@ export const groupSummaries: Readonly<Record<string, string>> = {
   'join-token': 'tokens with which hosts and core nodes join a secure cluster',
   token: "tokens for the agent's HTTP API",
   access: 'gives people a role; lists and ends all access of a person or a machine',
+  profile: 'saves your endpoints, CA and user, so that commands need no flags',
   dashboard: 'links that sign people in to the dashboard, and their sessions',
   resolver: "lets the programs of this machine resolve Rollcall's names",
   virtual: 'addresses at which any program reaches a service through the local proxy',

@@ -33,7 +33,8 @@ export function checkName(name: string, argument: string): void {
 export async function printLink(session: Session, link: Omit<NewSignIn, 'kind'>, url: string): Promise<void> {
   const { mayWrite, name, roles, ttlMs } = link;
   const page = url === '' ? await ownPage(session) : pageAt(url);
-  session.out.write(`${page}#${linkPath}${await asRoot(signIns(session).add({ ...link, kind: 'link' }))}\n`);
+  const address = `${page}#${linkPath}${await asRoot(signIns(session).add({ ...link, kind: 'link' }))}`;
+  session.out.write(`${address}\n`, { url: address, name, mayWrite, roles, ttlMs });
   const rights = roles ? `as ${roles.join(' and ')}` : mayWrite ? 'with the right to make changes' : 'as a reader';
   session.out.complain(`It signs ${name} in once, ${rights}, within ${formatDuration(ttlMs)}.`);
 }

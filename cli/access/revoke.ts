@@ -49,7 +49,7 @@ async function endAll(session: Session, name: string): Promise<number> {
       isComplete &&= typeof end !== 'string';
       if (typeof end === 'string')
         session.out.complain(`Others may depend on the ${what}, so it stays; "${end}" ends it`);
-      else await end().then(() => session.out.write(`ended the ${what}\n`));
+      else await end().then(() => session.out.write(`ended the ${what}\n`, { ended: [{ kind, id }] }));
     }
   };
   await endEach(found);
@@ -73,13 +73,13 @@ async function endRoles(session: Session, name: string, roles: readonly string[]
   for (const role of roles.filter((each) => ofUser.includes(storedRole(each)))) {
     const request = AuthUserRevokeRoleRequest.create({ name, role: storedRole(role) });
     await asRoot(session.client.userRevokeRole(request, session.call()));
-    session.out.write(`ended the role ${role}\n`);
+    session.out.write(`ended the role ${role}\n`, { ended: [{ kind: 'role', id: role }] });
   }
   // The second list has the links that became sessions meanwhile.
   for (const read of [async () => links, readLinks]) {
     for (const link of await read()) {
       await asRoot(signIns(session).end(link));
-      session.out.write(`ended the ${link.kind} ${link.id}\n`);
+      session.out.write(`ended the ${link.kind} ${link.id}\n`, { ended: [{ kind: link.kind, id: link.id }] });
     }
   }
   return 0;

@@ -28,6 +28,7 @@ export const authPasswords = defineVerb({
     }
     session.out.write(
       isOn ? 'on: a user with a password needs no certificate\n' : 'off: every client needs a certificate\n',
+      { isOn },
     );
     return 0;
   },

@@ -84,7 +84,8 @@ export const joinTokenCreate = defineVerb({
     // Every core node can prove the oldest CA that is still accepted.
     const digest = digestOf(authority.lineage[authority.trusted - 1]!);
     const token = { ...use, cluster: authority.cluster, authority: digest, secret, endpoints };
-    session.out.write(`${formatToken(token)}\n`);
+    const text = formatToken(token);
+    session.out.write(`${text}\n`, { token: text, id: tokenIdOf(secret), expires: record.expiresMs });
     return 0;
   },
 });
@@ -172,7 +173,7 @@ export const joinTokenRevoke = defineVerb({
     if (!(await orExit(revokeToken(joinStore(session), id, session.clock.wallMs())))) {
       throw new ExitError(exitCodes.error, `the cluster has no token ${id}`);
     }
-    session.out.write(`revoked ${id}\n`);
+    session.out.write(`revoked ${id}\n`, { revoked: [id] });
     return 0;
   },
 });

@@ -25,7 +25,7 @@ export const serviceDeregister = defineVerb({
     }
     const { key, slot, instances } = await findInstance(session, service, id);
     await changeWithNote(session, [remove(key)], 'rollcall service deregister');
-    session.out.write(`deregistered ${service}/${id}\n`);
+    session.out.write(`deregistered ${service}/${id}\n`, { service, id });
     const holder = await holderOf(
       session,
       instances.find((listed) => listed.key === key),

@@ -47,7 +47,9 @@ export async function forget(session: Session, node: string): Promise<void> {
   if (ended.length === 0) await refuseUnlessFailed(session, node);
   for (const name of ended.length === 0 ? [node] : ended) {
     const kept = await orExit(forgetNode(session.client, name, () => session.call()));
-    session.out.write(name === node ? `forgot ${node}\n` : `forgot ${name}, which was ${node}\n`);
+    session.out.write(name === node ? `forgot ${node}\n` : `forgot ${name}, which was ${node}\n`, {
+      forgotten: [name],
+    });
     if (kept.length > 0) session.out.complain(`Warning: this user may not delete its records below ${kept.join(', ')}`);
     await warnOfHolds(session, name);
   }

@@ -77,7 +77,11 @@ export const serviceRegister = defineVerb({
       const lease = leaseOf(values.lease);
       const placed = at(await addressOf(host, session), instance);
       await orExit(putInstance(session, placed, lease));
-      session.out.write(`registered ${describe(placed)} under lease ${hex16(lease)}\n`);
+      session.out.write(`registered ${describe(placed)} under lease ${hex16(lease)}\n`, {
+        service: placed.service,
+        id: placed.id,
+        lease: hex16(lease),
+      });
       return 0;
     } finally {
       host.close();
@@ -198,7 +202,11 @@ async function keepRegistered(session: Session, { instance, host }: Kept, ttlSec
       }
       known = { placed, lease };
       lastTrouble = '';
-      out.write(`registered ${describe(placed)} under lease ${hex16(lease)} (TTL ${ttlSeconds}s)\n`);
+      out.write(`registered ${describe(placed)} under lease ${hex16(lease)} (TTL ${ttlSeconds}s)\n`, {
+        service: placed.service,
+        id: placed.id,
+        lease: hex16(lease),
+      });
     } catch (error) {
       trouble(error);
       throw error;

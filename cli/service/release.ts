@@ -30,7 +30,7 @@ export const serviceRelease = defineVerb({
     }
     for (const { key, instance } of held) {
       await changeWithNote(session, [remove(key)], 'rollcall service release');
-      session.out.write(`dropped ${service}/${instance.id}\n`);
+      session.out.write(`dropped ${service}/${instance.id}\n`, { service, dropped: [instance.id] });
     }
     return 0;
   },

@@ -32,7 +32,10 @@ export const serviceRetire = defineVerb({
     const { retired, vacancies } = await readVacancies(session, entries);
     if (values.undo) {
       await changeWithNote(session, [remove(retiredPrefix() + label)], 'rollcall service retire --undo');
-      session.out.write(`${service} ${retired.has(label) ? 'is no longer' : 'was not'} retired\n`);
+      session.out.write(`${service} ${retired.has(label) ? 'is no longer' : 'was not'} retired\n`, {
+        service,
+        isRetired: false,
+      });
       return 0;
     }
     const hasInstances = (await readServiceNames(session)).some((name) => labelOfService(name) === label);
@@ -42,7 +45,7 @@ export const serviceRetire = defineVerb({
     const record = put(retiredPrefix() + label, formatRetirement(session.clock.wallMs()));
     await changeWithNote(session, [record], 'rollcall service retire');
     const rest = hasInstances ? '; its instances stay until you stop them' : '';
-    session.out.write(`${service} is retired until a new instance registers${rest}\n`);
+    session.out.write(`${service} is retired until a new instance registers${rest}\n`, { service, isRetired: true });
     return 0;
   },
 });

@@ -67,6 +67,7 @@ export const datacenterAdd = defineVerb({
       const linked = await link(session, { datacenter: unknown, own: own ?? defaultDatacenter, token });
       session.out.write(
         `${before === undefined ? 'added' : 'changed'} ${name} at ${linked.urls.join(',')}, cluster ${linked.clusterId}\n`,
+        { name, urls: linked.urls },
       );
       return 0;
     }
@@ -83,7 +84,10 @@ export const datacenterAdd = defineVerb({
       );
     }
     const cluster = clusterId === '' ? '' : `, cluster ${clusterId}`;
-    session.out.write(`${before === undefined ? 'added' : 'changed'} ${name} at ${urls.value.join(',')}${cluster}\n`);
+    session.out.write(`${before === undefined ? 'added' : 'changed'} ${name} at ${urls.value.join(',')}${cluster}\n`, {
+      name,
+      urls: urls.value,
+    });
     return 0;
   },
 });
@@ -133,7 +137,7 @@ export const datacenterRemove = defineVerb({
     const name = unreadable.some(({ key }) => key === datacentersPrefix() + args[0]) ? args[0]! : lower;
     const { deleted } = await askCluster(session, 'deleteRange', { key: keyOf(name) });
     if (deleted === 0) throw failure(`there is no datacenter "${name}"; see "rollcall datacenter list"`);
-    session.out.write(`removed ${name}\n`);
+    session.out.write(`removed ${name}\n`, { name });
     if (table.datacenters.get(name)?.link !== undefined) session.out.complain(`Warning: ${linkStays(name)}`);
     const users = [...policies].flatMap(([service, policy]) => (policy?.failover.includes(name) ? [service] : []));
     if (users.length > 0) session.out.complain(`Warning: these policies now skip ${name}: ${users.join(', ')}`);

@@ -72,7 +72,7 @@ export const dashboardRevoke: Verb = defineVerb({
     if (unknown !== undefined) throw new ExitError(exitCodes.error, `no session or link has the id or name ${unknown}`);
     const chosen = all.filter(({ id, name }) => values.all || args.includes(id) || args.includes(name));
     for (const each of values.all ? (['all'] as const) : chosen) await asRoot(store.end(each));
-    for (const { id } of chosen) session.out.write(`revoked ${id}\n`);
+    for (const { id } of chosen) session.out.write(`revoked ${id}\n`, { revoked: [id] });
     return 0;
   },
 });

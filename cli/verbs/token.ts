@@ -30,7 +30,7 @@ export const tokenCreate = defineVerb({
     const line = tokenLine(token, values.read ? 'read' : 'write', values.name);
     const text = existing === '' || existing.endsWith('\n') ? `${line}\n` : `\n${line}\n`;
     await appendToFile(path, text);
-    session.out.write(`${token}\n`);
+    session.out.write(`${token}\n`, { token });
     return 0;
   },
 });

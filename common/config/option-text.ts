@@ -81,7 +81,8 @@ function flagHelp(name: string, option: Option): string[] {
   return [...lines, ...wrapped.map((line) => ' '.repeat(helpIndent) + line)];
 }
 
-function wrap(text: string, width: number): string[] {
+/** Breaks the text at blanks into lines of at most `width` characters. */
+export function wrap(text: string, width: number): string[] {
   const lines: string[] = [];
   let line = '';
   for (const word of text.split(' ')) {

@@ -34,7 +34,7 @@ export function manualPage(): string {
     '.SH ROLES',
     ...commands.flatMap(definition),
     '.SH CLIENT COMMANDS',
-    'They take the flags of etcdctl and print what it prints.',
+    'Those that etcdctl has take its flags, and print what it prints.',
     ...verbSummaries.flatMap(definition),
     '.SH FILES',
     ...files.flatMap(definition),

@@ -52,7 +52,13 @@ export function recordedEnvironment(options: VerbOptions = {}, input = new PassT
     random: systemRandom,
     input,
     // Connecting takes longer on a machine that also runs other tests.
-    env: { ...process.env, ETCDCTL_DIAL_TIMEOUT: '20s', ETCDCTL_COMMAND_TIMEOUT: '30s', ...options.env },
+    env: {
+      ...process.env,
+      XDG_CONFIG_HOME: '/nonexistent',
+      ETCDCTL_DIAL_TIMEOUT: '20s',
+      ETCDCTL_COMMAND_TIMEOUT: '30s',
+      ...options.env,
+    },
     onInterrupt: (listener) => interrupts.push(listener),
     relaySignals: () => {},
     uptimeMs: () => realClock.monotonicMs(),

@@ -1,0 +1,21 @@
+// The first module of the bundled program. It prints a help text that the build has rendered
+// (help-texts.ts), because loading the program takes several times as long as starting Node.js.
+// For everything else, it loads main.ts.
+
+import { readFileSync } from 'node:fs';
+
+function renderedHelp(argv: readonly string[]): string | undefined {
+  const hasFlag = argv.at(-1) === '--help' || argv.at(-1) === '-h';
+  if (argv.length > 0 && argv[0] !== 'help' && !hasFlag) return undefined;
+  const command = (hasFlag ? argv.slice(0, -1) : argv.slice(1)).join(' ');
+  const texts: [string, string][] = JSON.parse(readFileSync(new URL('help.json', import.meta.url), 'utf8'));
+  return new Map(texts).get(command);
+}
+
+const help = renderedHelp(process.argv.slice(2));
+if (help === undefined) await import('./main.ts');
+else {
+  // A reader that leaves early is no error.
+  process.stdout.on('error', ({ code }: NodeJS.ErrnoException) => process.exit(code === 'EPIPE' ? 0 : 1));
+  process.stdout.write(help);
+}

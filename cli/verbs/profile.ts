@@ -1,0 +1,91 @@
+// `profile save`, `profile show` and `profile remove`. ../profile.ts reads the file for other commands.
+
+import { resolve } from 'node:path';
+import { environmentName } from '../../common/config/environment.ts';
+import { failure } from '../exit-error.ts';
+import { type ProfileFlag, parseProfile, profileFlags, profilePath, readProfile } from '../profile.ts';
+import { removeFile, textOfFile, writeSecretFile } from '../secret-files.ts';
+import { usageError } from '../service-arguments.ts';
+import { printService } from '../service-output.ts';
+import type { Session } from '../session.ts';
+import { defineVerb, type Invocation, noOptions, type Verb } from '../verb.ts';
+
+const save = defineVerb({
+  name: 'profile save',
+  usage: '--endpoints URL,… [--cacert FILE] [--cert FILE --key FILE] [--user NAME [--password-file FILE]]',
+  summary: 'saves the cluster and your credentials for later commands',
+  details:
+    'It replaces rollcall/profile.env in $XDG_CONFIG_HOME or ~/.config. Flags and variables override the profile.\n' +
+    'A password from --password or ROLLCALL_PASSWORD is saved as plain text. Without one, commands ask for it.',
+  options: noOptions,
+  async run({ args, given, session }) {
+    const path = pathOf({ args, session });
+    if (!given.has('endpoints')) throw usageError('profile save needs --endpoints');
+    const settings = await settingsOf(session);
+    const lines = settings.map(([name, value]) => `${environmentName('ROLLCALL_', name)}="${escaped(value)}"\n`);
+    const readBack = parseProfile(lines.join(''));
+    const changed = settings.find(([name, value]) => String(readBack.get(name)) !== value);
+    if (changed) throw usageError(`--${changed[0]}: a value within blanks or quotes cannot be saved`);
+    await writeSecretFile(path, lines.join(''));
+    session.out.write(`saved ${path}\n`, { path });
+    return 0;
+  },
+});
+
+const show = defineVerb({
+  name: 'profile show',
+  usage: '',
+  summary: 'shows the saved settings, except the password',
+  options: noOptions,
+  async run({ args, session }) {
+    const path = pathOf({ args, session });
+    const profile = readProfile(path, session.readFile);
+    if (profile === undefined) throw failure(`there is no ${path}; "rollcall profile save" writes it`);
+    const shown = (name: ProfileFlag, text: string): string => (name === 'user' ? text.split(':')[0]! : text);
+    const rows = [...profile].map(([name, value]) => [name, name === 'password' ? '(saved)' : shown(name, `${value}`)]);
+    rows.push(['path', path]);
+    printService(session, { header: ['SETTING', 'VALUE'], rows, json: Object.fromEntries(rows) });
+    return 0;
+  },
+});
+
+const remove = defineVerb({
+  name: 'profile remove',
+  usage: '',
+  summary: 'removes the saved settings',
+  options: noOptions,
+  async run({ args, session }) {
+    const path = pathOf({ args, session });
+    session.out.write((await removeFile(path)) ? `removed ${path}\n` : `there is no ${path}\n`, { path });
+    return 0;
+  },
+});
+
+export const profileVerbs: readonly Verb[] = [save, show, remove].map((verb) => ({ ...verb, isOffline: true }));
+
+function pathOf({ args, session }: Pick<Invocation, 'args' | 'session'>): string {
+  if (args.length > 0) throw usageError('the profile commands take no arguments');
+  const path = profilePath(session.env);
+  if (path === undefined) throw failure('neither XDG_CONFIG_HOME nor HOME is an absolute path');
+  return path;
+}
+
+/** Files get absolute paths, because later commands run in other directories. */
+async function settingsOf({ global }: Session): Promise<(readonly [ProfileFlag, string])[]> {
+  const { cacert, cert, endpoints, key, password, passwordFile } = global;
+  if ((cert === '') !== (key === '')) throw usageError('--cert and --key go together');
+  if (global.user === '' && password + passwordFile !== '') throw usageError('a password needs --user');
+  const files = { cacert, cert, key, 'password-file': passwordFile };
+  for (const name of ['cacert', 'cert', 'key', 'password-file'] as const) {
+    if (files[name] === '') continue;
+    if ((await textOfFile(files[name])) === undefined) throw failure(`--${name}: there is no file ${files[name]}`);
+    files[name] = resolve(files[name]);
+  }
+  const [user = '', ...rest] = global.user.split(':');
+  const all = { ...files, endpoints: endpoints.join(), user, password: password || rest.join(':') };
+  return profileFlags.flatMap((name) => (all[name] === '' ? [] : [[name, all[name]] as const]));
+}
+
+function escaped(value: string): string {
+  return value.replace(/["\\`$]/g, '\\$&');
+}
