@@ -29,7 +29,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'kv list': ['config/'],
   'kv delete': ['config/web/port'],
   'kv export': ['config/ > keys.json'],
-  'kv import': ['keys.json'],
+  'kv import': ['@keys.json'],
   'service list': ['', '--at 14:05'],
   'service show': ['web'],
   'service resolve': ['web --tag v2'],

@@ -10,6 +10,7 @@ import { loadOptions } from '../common/config/load-options.ts';
 import type { OptionTable } from '../common/config/option.ts';
 import { printableLine, printableText } from '../common/printable-text.ts';
 import { StartError, UsageError } from '../common/runtime/role.ts';
+import { withMissingRole } from './access/role-advice.ts';
 import { readAnyWay } from './agent-reads.ts';
 import { type Arguments, withActionAlias } from './aliases.ts';
 import { unknownCommand } from './command-hints.ts';
@@ -152,7 +153,8 @@ async function run(named: Verb, argv: readonly string[], environment: SessionEnv
   }
   const { positionals: args, afterDashes, origins, values } = loaded;
   const [verb, invocation] = withActionAlias(named, { args, afterDashes, values, given: origins });
-  const isJson = values.writeOut === 'json' && origins.get('write-out')?.name !== 'ETCDCTL_WRITE_OUT';
+  const format = origins.get('write-out');
+  const isJson = values.writeOut === 'json' && !(format?.kind === 'environment' && format.name === 'ETCDCTL_WRITE_OUT');
   const runWith = (out: Output): Promise<number> => runInSession(verb, invocation, origins, { ...environment, out });
   return isJson && !isEtcdctls(verb.name)
     ? withJsonOutput(verb.name, environment.out, runWith)
@@ -199,10 +201,12 @@ async function runInSession(
   const runIn = async (session: Session): Promise<number> =>
     verb.run({ ...invocation, session, advice: machineAdvice(settings) });
   const explained = (error: unknown): unknown => withSettingsHint(error, settings);
+  const onlyReads = readingVerbs.includes(verb) || verb.onlyReads?.(invocation) === true;
   try {
-    if (readingVerbs.includes(verb) || verb.onlyReads?.(invocation))
-      return await readAnyWay({ environment, explained, given: origins, host, run: runIn, session });
+    if (onlyReads) return await readAnyWay({ environment, explained, given: origins, host, run: runIn, session });
     return await runIn(session).catch((error: unknown) => Promise.reject(explained(error)));
+  } catch (error) {
+    throw isEtcdctls(verb.name) ? error : withMissingRole(error, [verb.name, ...invocation.args].join(' '), onlyReads);
   } finally {
     await session.close();
   }

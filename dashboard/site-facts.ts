@@ -28,12 +28,10 @@ export function siteFacts(catalog: Catalog, resolver: Resolver | undefined, nowM
       urls,
       ...linkFacts(resolver, name, nowMs),
     })),
-    policies: [...policies]
-      .slice(0, rowsMax)
-      .map(([service, policy]) => ({
-        service,
-        text: policy === undefined ? 'cannot be read' : policyText(policy, manualWords),
-      })),
+    policies: [...policies].slice(0, rowsMax).map(([service, policy]) => ({
+      service,
+      text: policy === undefined ? 'cannot be read' : policyText(policy, manualWords),
+    })),
     moved: resolver === undefined ? [] : movedServices(catalog, resolver),
   };
 }
