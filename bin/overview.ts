@@ -7,7 +7,7 @@ import { type CommandSummary, ownSummaries } from './help.ts';
 
 /** Each of these commands gets a line with its summary. */
 const tasks: Readonly<Record<string, readonly string[]>> = {
-  'Everyday work': ['status', 'service', 'node', 'explain', 'doctor', 'intention', 'kv', 'apply', 'export'],
+  'Everyday work': ['status', 'service', 'node', 'explain', 'doctor', 'intention', 'kv', 'apply', 'export', 'debug'],
   'Run Rollcall': ['dev', 'server', 'host', 'run', 'validate'],
   'Give access': ['access', 'profile', 'dashboard', 'join-token'],
 };

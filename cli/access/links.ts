@@ -35,6 +35,7 @@ export async function printLink(session: Session, link: Omit<NewSignIn, 'kind'>,
   const page = url === '' ? await ownPage(session) : pageAt(url);
   const address = `${page}#${linkPath}${await asRoot(signIns(session).add({ ...link, kind: 'link' }))}`;
   session.out.write(`${address}\n`, { url: address, name, mayWrite, roles, ttlMs });
+  if (session.printer.format === 'json') return;
   const rights = roles ? `as ${roles.join(' and ')}` : mayWrite ? 'with the right to make changes' : 'as a reader';
   session.out.complain(`It signs ${name} in once, ${rights}, within ${formatDuration(ttlMs)}.`);
 }
