@@ -73,7 +73,7 @@ const order: Readonly<Record<string, string>> = {
   dns: 'recursion threads',
   proxy: 'sockets balance attempts tunnel routes reports http|front virtual|handover',
   sync: 'consul|kubernetes',
-  cli: 'format printers reads sites coredns concurrency completion check virtual resolver join service rules intentions consul acl access restore doctor certificates verbs kv status debug',
+  cli: 'format printers reads sites coredns concurrency completion check virtual resolver join service rules intentions apply consul acl access restore doctor certificates verbs kv status debug',
   ui: 'model browser views',
   server:
     'storage raft commands peer mvcc lease watch cluster bootstrap snapshot-file auth apply replica concurrency service audit node options dashboard proxy-mode metrics join',
@@ -294,6 +294,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['agent/data-directory.ts', 'the files of --data-dir'],
   ['agent/webhooks/webhooks.ts', 'the file with the secret'],
   ['cli/certificates/certificate-directory.ts', 'certificates and keys'],
+  ['cli/apply/settings-files.ts', 'the files of settings'],
   ['cli/backup-directory.ts', 'snapshot files'],
   ['cli/child-command.ts', 'a child process'],
   ['cli/debug/archive.ts', 'the archive for a bug report'],

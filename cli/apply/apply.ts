@@ -1,9 +1,9 @@
 // `apply`: makes the rules, splits, policies and intentions in the cluster those of some files. DESIGN.md has the rules.
 
 import { type FileFinding, findingText } from '../../common/files/file-finding.ts';
-import { deployerOf, roleAdvice } from '../access/role-advice.ts';
 import { ExitError, exitCodes, failure } from '../exit-error.ts';
-import { firstLines } from '../intentions/guard-state.ts';
+import { firstLines } from '../format/first-lines.ts';
+import { deployerOf, roleAdvice } from '../role-advice.ts';
 import { warnOfOldReaders } from '../rules/rules-output.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';

@@ -6,8 +6,8 @@ import { intentionsPrefix, policiesPrefix, rulesPrefix } from '../../registry/mo
 import { everyService, policyName } from '../../registry/model/routing-keys.ts';
 import { parsePolicy } from '../../registry/model/service-policy.ts';
 import { parseRules } from '../../registry/model/service-rules.ts';
-import { withRoleAdvice } from '../access/role-advice.ts';
 import { readRows } from '../reads/registry-read.ts';
+import { withRoleAdvice } from '../role-advice.ts';
 import type { Session } from '../session.ts';
 import type { RecordKind, ServiceRecords } from './settings.ts';
 

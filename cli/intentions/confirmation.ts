@@ -6,10 +6,11 @@ import { type GuardRecords, unconfirmedNodes } from '../../network/intentions/re
 import type { StoredIntention } from '../../registry/model/intention.ts';
 import { type IntentionChange, intentionChangeText } from '../../registry/model/intention-change.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
+import { firstLines } from '../format/first-lines.ts';
 import { awaitGuardRecords } from '../reads/guard-read.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import type { Session } from '../session.ts';
-import { firstLines, unconfirmedText, weakGuardTexts } from './guard-state.ts';
+import { unconfirmedText, weakGuardTexts } from './guard-state.ts';
 import { failureFor, readIntention } from './intention-record.ts';
 
 export interface Wait {

@@ -3,11 +3,12 @@
 import { sleep } from '../../common/runtime/wait.ts';
 import { sightingKeptMs } from '../../registry/model/guard-records.ts';
 import { failure } from '../exit-error.ts';
+import { firstLines } from '../format/first-lines.ts';
 import { timeText } from '../format/wall-time.ts';
 import { placeOf } from '../service/place.ts';
 import type { Session } from '../session.ts';
 import { awaitConfirmations, confirmChange, type Wait } from './confirmation.ts';
-import { firstLines, isProtected, unguardedCause } from './guard-state.ts';
+import { isProtected, unguardedCause } from './guard-state.ts';
 import { changeIntention, failureFor, noIntention, readCreationMs, readIntention } from './intention-record.ts';
 import { type Facts, instanceReader, readFacts, readStanding, type Standing } from './standing.ts';
 import { differs, tryInstances } from './trials.ts';

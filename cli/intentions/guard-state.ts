@@ -11,13 +11,6 @@ import { placeOf } from '../service/place.ts';
 
 type Subject = Pick<ReviewedIntention, 'records' | 'service'>;
 
-/** Further lines of one kind are only counted. */
-const linesMax = 20;
-
-export function firstLines(lines: readonly string[]): readonly string[] {
-  return lines.length > linesMax ? [...lines.slice(0, linesMax), `and ${lines.length - linesMax} more`] : lines;
-}
-
 export const guardTroubles = {
   away: { text: 'its guard does not answer, so the kernel keeps its last plan', advice: `run ${guardAdvice} there` },
   open: { text: 'it is open, so it enforces nothing', advice: 'run "rollcall guard close" there' },

@@ -9,8 +9,8 @@ import { type Intention, parseIntention, type StoredIntention } from '../../regi
 import type { IntentionChange } from '../../registry/model/intention-change.ts';
 import { intentionsPrefix } from '../../registry/model/key-kinds.ts';
 import { parseFields } from '../../registry/model/stored-json.ts';
-import { deployerOf, roleAdvice } from '../access/role-advice.ts';
 import { ExitError, exitCodes, failure } from '../exit-error.ts';
+import { deployerOf, roleAdvice } from '../role-advice.ts';
 import { emptyRecord, readRecord, rewriteRecord, type StoredRecord } from '../rules/stored-record.ts';
 import type { Session } from '../session.ts';
 

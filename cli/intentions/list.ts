@@ -7,6 +7,7 @@ import { entriesOf } from '../../registry/model/intention-change.ts';
 import { intentionsPrefix } from '../../registry/model/key-kinds.ts';
 import { byService } from '../../registry/resolve/split-parts.ts';
 import { listed } from '../format/columns.ts';
+import { firstLines } from '../format/first-lines.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { readRows } from '../reads/registry-read.ts';
 import { readAllLayouts } from '../service/all-layouts.ts';
@@ -14,7 +15,7 @@ import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import { routingOf } from '../sites/routing-read.ts';
 import { defineVerb, noOptions } from '../verb.ts';
-import { firstLines, unguardedTexts } from './guard-state.ts';
+import { unguardedTexts } from './guard-state.ts';
 import { withRightsAdvice } from './intention-record.ts';
 
 export const intentionList = defineVerb({

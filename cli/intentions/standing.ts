@@ -8,12 +8,13 @@ import type { Instance } from '../../registry/model/instance.ts';
 import type { StoredIntention } from '../../registry/model/intention.ts';
 import type { Node } from '../../registry/model/node.ts';
 import { failure } from '../exit-error.ts';
+import { firstLines } from '../format/first-lines.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import { readServiceNames } from '../reads/registry-read.ts';
 import { readAllLayouts } from '../service/all-layouts.ts';
 import type { Session } from '../session.ts';
-import { firstLines, unconfirmedText, unguardedTexts, weakGuardTexts } from './guard-state.ts';
+import { unconfirmedText, unguardedTexts, weakGuardTexts } from './guard-state.ts';
 import { noIntention, readIntention } from './intention-record.ts';
 
 export interface Facts {

@@ -13,7 +13,7 @@ import { deniedServices, type Node, rejectedDefinitions } from '../../registry/m
 import { obstacleText } from '../../registry/resolve/resolution.ts';
 import { exitCodes } from '../exit-error.ts';
 import { columns } from '../format/columns.ts';
-import { firstLines } from '../intentions/guard-state.ts';
+import { firstLines } from '../format/first-lines.ts';
 import { recordedLeases, recordedNodes } from '../reads/node-read.ts';
 import { readServiceNames } from '../reads/registry-read.ts';
 import { readSyncs } from '../reads/sync-read.ts';

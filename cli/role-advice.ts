@@ -1,10 +1,10 @@
 // Says in a refusal which named role the user lacks.
 
-import { shellWord } from '../../common/shell-word.ts';
-import { isApiError } from '../../common/wire/api/errors.ts';
-import { everyService } from '../../registry/model/routing-keys.ts';
-import { beginsWith } from '../command-names.ts';
-import { ExitError, exitCodes, RemoteError } from '../exit-error.ts';
+import { shellWord } from '../common/shell-word.ts';
+import { isApiError } from '../common/wire/api/errors.ts';
+import { everyService } from '../registry/model/routing-keys.ts';
+import { beginsWith } from './command-names.ts';
+import { ExitError, exitCodes, RemoteError } from './exit-error.ts';
 
 /** The role that may change all settings of this service. */
 export function deployerOf(service: string): string {
