@@ -23,6 +23,9 @@ export interface ListedNode {
   readonly end?: 'expired' | 'deregistered';
   /** Why it is gone, that it is drained, or the problem of one of its instances or definitions; otherwise empty. */
   readonly cause: string;
+  readonly isDrained?: true;
+  /** Why its agent has rejected definitions. Absent if it has accepted all. */
+  readonly rejected?: readonly string[];
   /** Only while its agent has a lease. */
   readonly release?: string;
 }
@@ -71,6 +74,7 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
   return [...names].sort().map((name) => {
     const end = known.has(name) ? undefined : ends.get(name);
     const hasFailed = !known.has(name) && failed.has(name);
+    const rejected = rejectedDefinitions(known.get(name) ?? {});
     const why = end?.cause ?? (hasFailed ? 'its lease expired' : drained.has(name) ? undefined : problems.get(name));
     return {
       node: name,
@@ -84,18 +88,19 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
       cause: [
         syncs.has(name) && !syncing.has(name) && 'no copy of this sync is working',
         why,
-        rejectionText(known.get(name)),
+        rejectionText(rejected),
         drained.has(name) && 'the node is drained',
       ]
         .filter(Boolean)
         .join('; '),
+      ...(drained.has(name) && { isDrained: true }),
+      ...(rejected.length > 0 && { rejected }),
       ...releases.get(name),
     };
   });
 }
 
-function rejectionText(node: Node | undefined): string {
-  const [first, ...more] = rejectedDefinitions(node ?? {});
+function rejectionText([first, ...more]: readonly string[]): string {
   return first === undefined ? '' : `rejected ${first}${more.length === 0 ? '' : ` (and ${more.length} more)`}`;
 }
 

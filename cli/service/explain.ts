@@ -91,12 +91,14 @@ async function explainOne(session: Session, service: string, id: string | undefi
   const virtualAddresses = id === undefined && !isPortless ? await addressesOf(session, service) : undefined;
   const intention = routing.table.intentions.byLabel.get(label);
   const admission = intention && (await readOwnAdmission(session, { service: label, intention, instances: explained }));
+  const nodes = await recordedNodes(session).catch(() => []);
+  const rejected = rejections(nodes, { label, isFound: instances.length > 0 });
   if (printer.format === 'json') {
     const placement = policy && placementJson(placed, explanation);
     const rules = applied.length === 0 ? undefined : applied;
     const slots = [...refusing].map(({ slot }) => slot);
     out.write(
-      `${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement, rules, troubles, virtualAddresses, intention: admission })}\n`,
+      `${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement, rules, troubles, virtualAddresses, intention: admission, ...field(rejected) })}\n`,
     );
   } else if (isFound) {
     if (policy !== undefined) out.write(`${placementText({ ...placed, policy }, explanation, words)}\n`);
@@ -108,8 +110,7 @@ async function explainOne(session: Session, service: string, id: string | undefi
   for (const { key, problem } of routing.unreadable) out.complain(`unreadable: ${key}: ${problem}`);
   for (const { key, problem } of unreadable)
     out.complain(`unreadable, so not ${errorWords('answered')}: ${key}: ${problem}`);
-  const nodes = await recordedNodes(session).catch(() => []);
-  noteRejections(session, nodes, { label, isFound: instances.length > 0 });
+  noteRejections(session, rejected);
   for (const { name, problems = [] } of id === undefined ? nodes : []) {
     if (!problems.flatMap(deniedServices).includes(service)) continue;
     out.complain(
@@ -128,13 +129,29 @@ async function explainOne(session: Session, service: string, id: string | undefi
   return exitCodes.error;
 }
 
+interface Rejection {
+  readonly node: string;
+  readonly text: string;
+  /** Nothing connects it with the service that was asked for. */
+  readonly isGuess: boolean;
+}
+
 /** A rejected file need not say which service it defines, so all are suspects while the service is missing. */
-function noteRejections(session: Session, nodes: readonly Node[], { isFound = false, label = '' } = {}): void {
+function rejections(nodes: readonly Node[], { isFound = false, label = '' } = {}): Rejection[] {
   const all = nodes.flatMap((node) => rejectedDefinitions(node).map((text) => ({ node: node.name, text })));
-  const named = all.filter(({ text }) => label !== '' && labelOfService(text.split(':', 1)[0]!).includes(label));
-  const shown = named.length > 0 || isFound ? named : all;
-  for (const line of firstLines(shown.map(({ node, text }) => `${node} has rejected a definition: ${text}`)))
-    session.out.complain(line);
+  const named = all.filter(({ text }) => labelOfService(text.split(':', 1)[0]!).includes(label));
+  const isGuess = named.length === 0 && !isFound;
+  return (isGuess ? all : named).map((it) => ({ ...it, isGuess }));
+}
+
+function noteRejections({ out }: Session, rejected: readonly Rejection[]): void {
+  if (rejected[0]?.isGuess) out.complain('The service may be in one of these definitions:');
+  for (const line of firstLines(rejected.map(({ node, text }) => `${node} has rejected a definition: ${text}`)))
+    out.complain(line);
+}
+
+function field(rejected: readonly Rejection[]): { rejected?: readonly Rejection[] } {
+  return rejected.length === 0 ? {} : { rejected };
 }
 
 async function noteVacancy(session: Session, service: string, entries: readonly JournalEntry[]): Promise<void> {
@@ -167,8 +184,10 @@ async function explainAll(session: Session): Promise<number> {
   const { rules } = (await readRoutingIfAllowed(session)).table;
   const services = withTroubles(judgedServices(instances, entries, nowMs, words, rules), troubles);
   const wrong = services.filter(({ problem }) => problem !== undefined);
+  const rejected = rejections(await recordedNodes(session).catch(() => []));
   const more = '"rollcall explain NAME" says more';
-  if (printer.format === 'json') out.write(`${JSON.stringify({ services: wrong, unreadable, troubles })}\n`);
+  if (printer.format === 'json')
+    out.write(`${JSON.stringify({ services: wrong, unreadable, troubles, ...field(rejected) })}\n`);
   else if (services.length === 0) out.write('no service is registered\n');
   else if (wrong.length === 0) out.write(`all instances of all services are ${words('answered')} and well\n`);
   else {
@@ -184,7 +203,7 @@ async function explainAll(session: Session): Promise<number> {
   }
   for (const { key, problem } of unreadable)
     out.complain(`unreadable, so not ${errorWords('answered')}: ${key}: ${problem}`);
-  noteRejections(session, await recordedNodes(session).catch(() => []));
+  noteRejections(session, rejected);
   return 0;
 }
 

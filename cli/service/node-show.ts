@@ -38,6 +38,8 @@ export const nodeShow: Verb = defineVerb({
       rows: instances.map(({ service, id, port, isAvailable }) => [service, id, `${port}`, isAvailable ? 'yes' : 'no']),
       json: { ...row, instances },
     });
+    const further = session.printer.format === 'json' ? [] : (row.rejected?.slice(1) ?? []);
+    for (const text of further) session.out.write(`${printableLine(`also rejected: ${text}`)}\n`);
     return 0;
   },
 });

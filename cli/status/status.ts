@@ -2,6 +2,7 @@
 // much is shown, and the exit code.
 
 import { printableLine } from '../../common/printable-text.ts';
+import type { Condition } from '../../registry/overview/condition.ts';
 import { exitCodes } from '../exit-error.ts';
 import { columns } from '../format/columns.ts';
 import { timeText } from '../format/wall-time.ts';
@@ -19,8 +20,8 @@ export const status: Verb = defineVerb({
   usage: '[flags]',
   summary: 'shows on one screen which core nodes, hosts and services are up, and which are failing',
   details:
-    'Exits with 1 if a core node or a service is down, if there is an alarm or no leader, or if the registry\n' +
-    'cannot be read. A failed host, or a service that still has an available instance, does not count.',
+    'Exits with 1 if a core node is down, if a service is down or wholly drained, if there is an alarm or no leader,\n' +
+    'or if the registry cannot be read. A failed host, or a service that still has an available instance, does not count.',
   options: noOptions,
   async run({ advice, args, session }) {
     if (args.length > 0) throw usageError('status takes no arguments; "rollcall explain NAME" is for one service');
@@ -29,7 +30,8 @@ export const status: Verb = defineVerb({
     const registry = await readRegistryStatus(session, core);
     const isKnown = typeof registry !== 'string';
     const isCoreWell = core.leader !== '' && core.alarms.length === 0 && !core.nodes.some(isDown);
-    const ok = isCoreWell && isKnown && !registry.services.some(({ condition }) => condition === 'down');
+    const ok =
+      isCoreWell && isKnown && !registry.services.some(({ condition }) => ['down', 'paused'].includes(condition));
     if (session.printer.format === 'json') {
       session.out.write(
         `${JSON.stringify({ ok, core, ...(isKnown ? summaryOf(registry) : { problem: registry }) })}\n`,
@@ -49,18 +51,25 @@ function isDown({ state }: CoreStatus['nodes'][number]): boolean {
 
 interface Summary {
   readonly isStale: boolean;
-  readonly hosts: { readonly up: number; readonly failed: readonly ListedNode[] };
-  readonly services: { readonly ok: number; readonly failing: readonly JudgedService[] };
+  readonly hosts: { readonly up: number } & Readonly<Record<'failed' | 'drained' | 'rejecting', readonly ListedNode[]>>;
+  readonly services: { readonly ok: number } & Readonly<Record<'failing' | 'drained', readonly JudgedService[]>>;
 }
 
 /** A host that has left on purpose, and a node without an agent, are neither up nor failed. */
 function summaryOf({ hosts, isStale, services }: RegistryStatus): Summary {
   const failed = hosts.filter(({ end }) => end === 'expired').sort((a, b) => (b.since ?? 0) - (a.since ?? 0));
   const failing = services.filter(({ condition }) => !['ok', 'paused', 'unchecked'].includes(condition));
+  const drained = services.filter(({ condition }) => condition === 'paused');
+  const up = hosts.filter(({ status }) => status === 'up');
   return {
     isStale,
-    hosts: { up: hosts.filter(({ status }) => status === 'up').length, failed },
-    services: { ok: services.length - failing.length, failing },
+    hosts: {
+      up: up.length,
+      failed,
+      drained: up.filter(({ isDrained }) => isDrained),
+      rejecting: up.filter(({ rejected }) => rejected),
+    },
+    services: { ok: services.length - failing.length - drained.length, failing, drained },
   };
 }
 
@@ -76,17 +85,28 @@ function coreLines({ alarms, leader, nodes, problem }: CoreStatus): string[] {
 
 function registryLines(registry: RegistryStatus): string[] {
   const { hosts, isStale, services } = summaryOf(registry);
-  const failed = hosts.failed.map((it) => [it.node, 'FAILED', `since ${timeText(it.since)}`, it.cause]);
-  const failing = services.failing.map(({ condition, passing, problem = '', service, total }) => {
-    return [service, condition === 'down' ? 'DOWN' : condition, `${passing} of ${total} available`, problem];
+  const hostRows = [
+    ...hosts.failed.map((it) => [it.node, 'FAILED', `since ${timeText(it.since)}`, it.cause]),
+    ...hosts.drained.map((it) => [it.node, 'drained', '', '']),
+    ...hosts.rejecting.map((it) => [it.node, 'up', `rejected definitions: ${it.rejected!.length}`, it.rejected![0]!]),
+  ];
+  const words: Partial<Record<Condition, string>> = { down: 'DOWN', paused: 'DRAINED' };
+  const serviceRows = [...services.failing, ...services.drained].map((it) => {
+    return [
+      it.service,
+      words[it.condition] ?? it.condition,
+      `${it.passing} of ${it.total} available`,
+      it.problem ?? '',
+    ];
   });
+  const drained = ({ length }: readonly unknown[]): string => (length === 0 ? '' : `, ${length} drained`);
   return [
     ...(isStale ? ['Without a leader, this is the last known state.'] : []),
-    `Hosts: ${hosts.up} up, ${failed.length} failed`,
-    ...firstOf(failed, '"rollcall node list" shows all'),
+    `Hosts: ${hosts.up} up, ${hosts.failed.length} failed${drained(hosts.drained)}`,
+    ...firstOf(hostRows, '"rollcall node list" shows all'),
     '',
-    `Services: ${services.ok} ok, ${failing.length} failing`,
-    ...firstOf(failing, '"rollcall service list" shows all, and "rollcall explain NAME" says why'),
+    `Services: ${services.ok} ok, ${services.failing.length} failing${drained(services.drained)}`,
+    ...firstOf(serviceRows, '"rollcall service list" shows all, and "rollcall explain NAME" says why'),
   ];
 }
 

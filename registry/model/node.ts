@@ -93,7 +93,9 @@ export function deniedServices(problem: string): readonly string[] {
 export function rejectedDefinitions({ problems = [] }: Pick<Node, 'problems'>): readonly string[] {
   const isDefinition = (text: string): boolean =>
     /\.(?:ya?ml|json|hcl)$|^container (?!engine$)\S+$/i.test(text.split(':', 1)[0]!);
-  return problems.filter((text) => isDefinition(text) && !text.includes(': has no effect: '));
+  return problems.filter(
+    (text) => isDefinition(text) && !/: (?:has no effect|services kept from its last valid version): /.test(text),
+  );
 }
 
 function problemsField(value: unknown): Pick<Node, 'problems'> {

@@ -1,15 +1,19 @@
 // `status` while a secured cluster loses one core node after the other.
 
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import test from 'ava';
 import { peopleOf, putInstance } from '../access/people.ts';
 import { eventually } from '../harness/eventually.ts';
 import { foundCluster, hostNode } from '../harness/joined-cluster.ts';
+import { temporaryDirectory } from '../harness/rollcall.ts';
 import { runToEnd } from './verb-run.ts';
 
 test('status shows what is failing, on one screen, for as long as anything answers', async (t) => {
   t.timeout(240_000);
   const [core, second, third] = await foundCluster(t, 3);
-  const host = await (await hostNode(t, 'a')).start(await core.token(), '--lease-ttl=5s');
+  const services = temporaryDirectory(t);
+  const host = await (await hostNode(t, 'a')).start(await core.token(), '--lease-ttl=5s', `--config-dir=${services}`);
   const people = peopleOf(core);
   await people.byPassword('vera', 'viewer');
   const status = (...more: string[]) =>
@@ -24,6 +28,11 @@ test('status shows what is failing, on one screen, for as long as anything answe
   });
   t.regex(ofAgent.stdout, /^Core nodes: unknown: the agent.*Services: 1 ok/s);
 
+  t.regex((await runToEnd([...core.flags(), 'node', 'remove', 'a'])).stderr, /a is running/);
+  writeFileSync(join(services, 'mailer.yaml'), 'service: mailer\nport: x\n');
+  await shows(/a {2}up {2}rejected definitions: 1 {2}.*mailer\.yaml/);
+  t.like(JSON.parse(await core.run('explain', '-w', 'json')).rejected, [{ node: 'a' }]);
+
   await host.process.end('SIGKILL');
   await shows(/Hosts: 0 up, 1 failed\n {2}a {2}FAILED/);
   t.is((await status()).exitCode, 0);
@@ -37,6 +46,8 @@ test('status shows what is failing, on one screen, for as long as anything answe
   await shows(/2 of 3 up, core-[12] leads.*core-3 {2}DOWN/s);
   await second!.process.end('SIGKILL');
   await shows(/1 of 3 up, NO LEADER.*last known state.*30 failing/s);
+  const refused = await runToEnd([...core.flags(), 'kv', 'get', 'a', '--command-timeout=2s']);
+  t.regex(refused.stderr, /may have lost their majority/);
   await core.process.end('SIGKILL');
   const down = await status();
   t.regex(down.stdout, /endpoint {2}DOWN.*unknown: no core node answers/s);
