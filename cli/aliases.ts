@@ -7,9 +7,10 @@ import type { Invocation, Verb } from './verb.ts';
 /** Each alias stays in the group of its verb. */
 export const aliases: ReadonlyMap<string, string> = new Map([
   ['service remove', 'service deregister'],
-  ['node remove', 'node forget'],
   ['kv show', 'kv get'],
   ['kv remove', 'kv delete'],
+  ['profile list', 'profile show'],
+  ['member show', 'member list'],
   ['acl list', 'acl tokens'],
   ['acl show', 'acl status'],
   ['access show', 'access list'],
@@ -35,6 +36,7 @@ export function withActionAlias(verb: Verb, typed: Arguments): [Verb, Arguments]
   if (action === 'list' && (verb.name === 'service rules' || verb.name === 'service policy')) {
     return [verb, { ...typed, args: ['show', ...args] }];
   }
+  if (action === 'list' && verb.name === 'acl tokens') return [verb, { ...typed, args }];
   if (verb.name !== 'service split' || typed.given.has('remove') || typed.given.has('watch')) return [verb, typed];
   if (action === 'list' && args.length === 0) return [splitList(verb), typed];
   // With a share, or alone, the first word is the name of a service.

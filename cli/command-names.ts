@@ -3,7 +3,16 @@
 import { aliases } from './aliases.ts';
 
 /** Commands and groups that match only in full, so that older abbreviations keep their meaning: `ex` is `explain`. */
-const unabbreviated: readonly string[] = ['apply', 'debug', 'export', 'kv', 'node show', 'profile', 'status'];
+const unabbreviated: readonly string[] = [
+  'apply',
+  'debug',
+  'export',
+  'kv',
+  'node remove',
+  'node show',
+  'profile',
+  'status',
+];
 
 /** These abbreviations are older than `virtual`, `resolver` and `service split`, and keep their meaning. */
 const fixedAbbreviations: ReadonlyMap<string, string> = new Map([
@@ -37,6 +46,6 @@ export function matching<Named extends { readonly name: string }>(
 }
 
 /** Compares whole words. */
-export function beginsWith(name: string, words: string): boolean {
+function beginsWith(name: string, words: string): boolean {
   return name === words || name.startsWith(`${words} `);
 }

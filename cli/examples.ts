@@ -50,6 +50,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'node show': ['host-a'],
   'node drain': ['host-a', 'host-a --undo'],
   'node forget': ['host-a'],
+  'node remove': ['host-a'],
   'intention allow': ['billing db', '10.9.0.0/24 db'],
   'intention revoke': ['billing db'],
   'intention mode': ['db enforce'],

@@ -33,7 +33,7 @@ import { nodeDrain, serviceDrain } from './service/drain.ts';
 import { explain } from './service/explain.ts';
 import { serviceHistory } from './service/history.ts';
 import { serviceList } from './service/list.ts';
-import { nodeForget } from './service/node-forget.ts';
+import { nodeForget, nodeRemove } from './service/node-forget.ts';
 import { nodeList } from './service/node-list.ts';
 import { nodeShow } from './service/node-show.ts';
 import { serviceRegister } from './service/register.ts';
@@ -100,6 +100,7 @@ export const registryVerbs: readonly Verb[] = [
   serviceDrain,
   nodeDrain,
   nodeForget,
+  nodeRemove,
   nodeList,
   nodeShow,
   serviceCallers,

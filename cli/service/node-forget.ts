@@ -11,16 +11,17 @@ import { nearestNames } from '../../common/config/nearest.ts';
 import { isAbsent } from '../../common/wire/api/txn.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
+import { isServing } from '../../registry/model/instance.ts';
 import { joinPrefix } from '../../registry/model/key-kinds.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
-import { readNodes, recordedLeases } from '../reads/node-read.ts';
+import { readNodes, recordedLeases, recordedNodes } from '../reads/node-read.ts';
 import { readRegistry } from '../reads/registry-read.ts';
 import { readSyncs } from '../reads/sync-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, noOptions } from '../verb.ts';
+import { defineVerb, flag, noOptions } from '../verb.ts';
 import { retireIdentity } from './bridge-identity.ts';
 import { readJournalIfPossible } from './journal-read.ts';
 import { suggestion } from './known-names.ts';
@@ -28,7 +29,7 @@ import { suggestion } from './known-names.ts';
 export const nodeForget = defineVerb({
   name: 'node forget',
   usage: 'NODE',
-  summary: 'removes a failed host, with its instances, from the lists of members, nodes and health',
+  summary: 'removes a host for good, with its instances and its access',
   details:
     'A host that has joined also loses its access, even if it still runs or has been renamed, and needs a new token to\n' +
     'return. Any other host registers again if its agent returns. A drain of the node stays until it is taken back.\n' +
@@ -42,7 +43,25 @@ export const nodeForget = defineVerb({
   },
 });
 
+/** People guess this name, so it does not cut off a running host by surprise. */
+export const nodeRemove = defineVerb({
+  name: 'node remove',
+  usage: '[flags] NODE',
+  summary: 'is "node forget", but refuses a host that is running',
+  options: { force: flag('also remove a running host, which then needs a new token to return') },
+  async run({ args: [node, ...more], session, values }) {
+    if (!node || more.length > 0) throw usageError('node remove needs one argument, the name of the node');
+    if (!values.force && (await recordedNodes(session)).some(({ name }) => name === node)) {
+      const advice = `"rollcall node drain" takes it out of service, and --force removes it with its instances`;
+      throw new ExitError(exitCodes.error, `${node} is running; ${advice}`);
+    }
+    await forget(session, node);
+    return 0;
+  },
+});
+
 export async function forget(session: Session, node: string): Promise<void> {
+  const available = (await readRegistry(session)).instances.map((it) => it.instance).filter(isServing);
   const ended = await (isSyncNode(node) ? endSync : endAccess)(session, node);
   if (ended.length === 0) await refuseUnlessFailed(session, node);
   for (const name of ended.length === 0 ? [node] : ended) {
@@ -52,6 +71,10 @@ export async function forget(session: Session, node: string): Promise<void> {
     });
     if (kept.length > 0) session.out.complain(`Warning: this user may not delete its records below ${kept.join(', ')}`);
     await warnOfHolds(session, name);
+    const elsewhere = new Set(available.filter((it) => it.node !== name).map(({ service }) => service));
+    const last = available.filter((it) => it.node === name && !it.hold && !elsewhere.has(it.service));
+    for (const service of new Set(last.map((it) => it.service)))
+      session.out.complain(`Warning: ${name} had the last available instance of ${service}`);
   }
 }
 
