@@ -37,16 +37,46 @@ const equivalents: ReadonlyMap<string, string> = new Map([
   ['describe', '"rollcall explain SERVICE" or "rollcall node show NODE"'],
   ['tls', '"rollcall cert create"'],
   ['snapshot inspect', '"rollcall snapshot status FILE"'],
+  ['config delete', '"rollcall service rules remove NAME" or "rollcall service policy remove NAME"'],
+  ['connect', '"rollcall intention" to say who may call a service, and "rollcall virtual" to reach services by name'],
+  ['keygen', '"rollcall join-token create"; there is no gossip, so there is no key for it'],
+  ['login', '"rollcall profile save" for yourself; workloads log in with "consul login"'],
+  ['intention deny', '"rollcall intention mode SERVICE enforce", which denies every caller that is not allowed'],
+  ['kv set', '"rollcall kv put KEY VALUE"'],
+  ['service get', '"rollcall service show NAME"'],
+  ['service describe', '"rollcall service show NAME" or "rollcall explain NAME"'],
+  ['service status', '"rollcall service list" or "rollcall status"'],
+  ['token list', '"rollcall join-token list" or "rollcall acl tokens"'],
+  ['earlier-values list', '"rollcall earlier-values keep" without a prefix'],
+  ['import', '"rollcall apply -f FILE" for settings, and "rollcall kv import @FILE" for keys'],
+  ['diff', '"rollcall apply -f FILE --dry-run"'],
+  ['plan', '"rollcall apply -f FILE --dry-run"'],
+  ['logs', '"rollcall service history NAME", or "journalctl -u rollcall-host" for the log'],
+  ['drain', '"rollcall node drain NODE" or "rollcall service drain NAME ID"'],
+  ['cordon', '"rollcall node drain NODE"'],
+  ['uncordon', '"rollcall node drain NODE --undo"'],
+  ['backup', '"rollcall snapshot save FILE"'],
+  ['restore', '"rollcall snapshot restore --help"'],
   ['acl policy', '"rollcall acl create-token --policy NAME --rules TEXT"'],
 ]);
 
 /** `unknown` has no meaning, and `rest` are the arguments after it. `names` are the commands to guess from. */
 export function unknownCommand(unknown: string, rest: readonly string[], names: readonly string[]): UsageError {
-  const phrases = [2, 1, 0].map((count) => [unknown, ...rest.slice(0, count)].join(' '));
+  const [group = '', word] = unknown.split(' ');
+  const phrases = [...[2, 1, 0].map((count) => [unknown, ...rest.slice(0, count)].join(' ')), group];
   const equivalent = phrases.map((phrase) => equivalents.get(phrase)).find((text) => text !== undefined);
-  const nearest = nearestName(unknown, names);
-  const [group, word] = unknown.split(' ');
+  const nearest = word === undefined ? nearestName(unknown, names) : nearestInGroup(group, word, names);
   const overview = word === undefined ? '' : `; "rollcall ${group} --help" lists the commands`;
   const guess = nearest === undefined ? overview : `; did you mean "${nearest}"?`;
   return new UsageError(`unknown command "${unknown}"${equivalent === undefined ? guess : `; use ${equivalent}`}`);
+}
+
+/** Only the mistyped word is compared, or the name of the group would make every command look similar. */
+function nearestInGroup(group: string, word: string, names: readonly string[]): string | undefined {
+  const members = names.map((name) => name.split(' ')).filter(([first, second]) => second && first!.startsWith(group));
+  const nearest = nearestName(
+    word,
+    members.map(([, second]) => second!),
+  );
+  return members.find(([, second]) => second === nearest)?.join(' ');
 }

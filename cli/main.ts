@@ -23,7 +23,7 @@ import { withProfile } from './profile.ts';
 import { withMissingRole } from './role-advice.ts';
 import { withPassword } from './secret-prompt.ts';
 import { createSession, type Session, type SessionEnvironment } from './session.ts';
-import { machineAdvice, withSettingsHint } from './settings-hint.ts';
+import { machineAdvice, withOutageHint, withSettingsHint } from './settings-hint.ts';
 import type { Verb } from './verb.ts';
 import { groupHelp, verbHelp } from './verb-help.ts';
 import { groupNames, groupSummaries, readingVerbs, registryVerbs, verbs } from './verbs.ts';
@@ -101,7 +101,9 @@ async function dispatch(argv: readonly string[], environment: SessionEnvironment
   const command = verb?.name.split(' ')[0];
   if (word === '' || verb === undefined || command === undefined || !isUnique(word)) throw unknownVerb(word, remaining);
   const rest = [...globalFlags, ...remaining];
-  return verb.name === command ? run(verb, rest, environment) : dispatchGroup(command, rest, environment);
+  return verb.name === command
+    ? run(verb, rest, environment)
+    : dispatchGroup({ group: command, typed: word }, rest, environment);
 }
 
 function afterGlobalFlags(argv: readonly string[]): readonly string[] {
@@ -122,7 +124,11 @@ function isUnique(word: string): boolean {
  * The group's flags and the global ones may come before its verb: `endpoint --cluster -w table
  * status`.
  */
-async function dispatchGroup(group: string, argv: readonly string[], environment: SessionEnvironment): Promise<number> {
+async function dispatchGroup(
+  { group, typed }: Readonly<Record<'group' | 'typed', string>>,
+  argv: readonly string[],
+  environment: SessionEnvironment,
+): Promise<number> {
   const ofGroup = verbs.filter(({ name }) => name.startsWith(`${group} `));
   const flags: OptionTable = Object.assign({}, ...ofGroup.map(({ options }) => options), globalOptions);
   const { positionals, wantsHelp } = parseFlags(flags, argv, 'before-rest');
@@ -132,7 +138,7 @@ async function dispatchGroup(group: string, argv: readonly string[], environment
     return 0;
   }
   const [verb, ...others] = matching(verbs, [group, word]);
-  if (verb === undefined || others.length > 0) throw unknownVerb(`${group} ${word}`, remaining);
+  if (verb === undefined || others.length > 0) throw unknownVerb(`${typed} ${word}`, remaining);
   const leading = wantsHelp ? ['--help'] : argv.slice(0, argv.length - positionals.length);
   return run(verb, [...leading, ...remaining], environment);
 }
@@ -206,7 +212,9 @@ async function runInSession(
     if (onlyReads) return await readAnyWay({ environment, explained, given: origins, host, run: runIn, session });
     return await runIn(session).catch((error: unknown) => Promise.reject(explained(error)));
   } catch (error) {
-    throw isEtcdctls(verb.name) ? error : withMissingRole(error, [verb.name, ...invocation.args].join(' '), onlyReads);
+    throw isEtcdctls(verb.name)
+      ? error
+      : withMissingRole(withOutageHint(error), [verb.name, ...invocation.args].join(' '), onlyReads);
   } finally {
     await session.close();
   }

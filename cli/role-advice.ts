@@ -3,7 +3,6 @@
 import { shellWord } from '../common/shell-word.ts';
 import { isApiError } from '../common/wire/api/errors.ts';
 import { everyService } from '../registry/model/routing-keys.ts';
-import { beginsWith } from './command-names.ts';
 import { ExitError, exitCodes, RemoteError } from './exit-error.ts';
 
 /** The role that may change all settings of this service. */
@@ -42,7 +41,7 @@ const alsoForViewers: readonly string[] = [
 export function withMissingRole(error: unknown, command: string, onlyReads: boolean): unknown {
   if (!(error instanceof ExitError) || error instanceof RemoteError) return error;
   if (!isApiError(error.cause, 'permissionDenied') || !/permission denied\)?$/.test(error.message)) return error;
-  const isThis = (words: string): boolean => beginsWith(command, words);
+  const isThis = (words: string): boolean => `${command} `.startsWith(`${words} `);
   const toChange = Object.entries(roleToChange).find(([words]) => isThis(words))?.[1];
   const role = onlyReads || alsoForViewers.some(isThis) ? 'viewer' : toChange;
   const advice = role === undefined ? 'this needs the role root: run it as root on a core node' : roleAdvice(role);

@@ -39,6 +39,15 @@ export function withSettingsHint(error: unknown, { host, endpoints, isAnonymous 
   return new ExitError(error.exitCode, isGuess ? hint : `${error.message}; ${hint}`, { cause: error });
 }
 
+/** For our own verbs: says what a bare timeout of a call most likely means. Returns other errors unchanged. */
+export function withOutageHint(error: unknown): unknown {
+  if (!(error instanceof ExitError) || error instanceof RemoteError) return error;
+  if (!/^(?:context deadline exceeded|etcdserver: (?:no leader|request timed out))(?:$|;)/.test(error.message))
+    return error;
+  const hint = 'the core nodes may have lost their majority, which "rollcall status" shows';
+  return new ExitError(error.exitCode, `${error.message}; ${hint}`, { cause: error.cause });
+}
+
 /** For `doctor`: what an endpoint that cannot be asked may have to do with this machine. */
 export function machineAdvice({ endpoints, host }: CommandSettings): MachineAdvice {
   if (endpoints !== undefined) return {};

@@ -57,7 +57,10 @@ async function applyFiles(
 ): Promise<number> {
   const { emptyFiles, findings, services: wanted } = readSettings(await readSettingsFiles(paths, session.input));
   report.judge(findings, unchanged);
-  const input = { wanted, stored: await readStoredSettings(session), nowMs: session.clock.wallMs() };
+  const stored = await readStoredSettings(session).catch((error: Error) => {
+    throw Object.assign(error, { message: `${error.message}; ${unchanged}` });
+  });
+  const input = { wanted, stored, nowMs: session.clock.wallMs() };
   const all = planOf({ ...input, prunes: values.prune });
   const plans = all.filter(({ changes }) => changes.length > 0);
   if (values.prune && emptyFiles.length > 0 && textOf(all) !== textOf(planOf({ ...input, prunes: false })))

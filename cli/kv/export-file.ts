@@ -1,5 +1,6 @@
 // The file of `consul kv export`: a JSON list of `{"key", "flags", "value"}`, with the value in base64. Pure.
 
+import { jsonProblem } from '../../common/files/json-document.ts';
 import { decodeText } from '../../common/files/user-text.ts';
 import { jsonIn } from '../../common/runtime/json-in.ts';
 import { formatSize } from '../../common/runtime/units.ts';
@@ -24,7 +25,10 @@ export function exportText(entries: readonly Exported[]): string {
 /** Throws an Error that names the entry, but never quotes a value. Of two entries for a key, the later one counts. */
 export function parseExport(bytes: Buffer, prefix: string): Exported[] {
   // JSON.parse would round flags above 2^53. Within a string, the closing quote of this name would be escaped.
-  const list = jsonIn(decodeText(bytes, { hasComments: false }).replace(/("flags"\s*:\s*)(\d+)/gi, '$1"$2"'));
+  const text = decodeText(bytes, { hasComments: false });
+  const list = jsonIn(text.replace(/("flags"\s*:\s*)(\d+)(?![\d.e])/gi, '$1"$2"'));
+  const problem = list === undefined && text.trimStart().startsWith('[') ? jsonProblem(text) : undefined;
+  if (problem !== undefined) throw new Error(`line ${problem.line} ${problem.reason}`);
   if (!Array.isArray(list)) throw new Error('expected a JSON list, as "kv export" writes it; name a file as @FILE');
   if (list.length > importLimits.keys) throw new Error(`more than ${importLimits.keys} keys; import it in parts`);
   const entries = list.map((item: unknown, at) => {

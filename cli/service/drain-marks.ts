@@ -1,7 +1,6 @@
 // Sets the marks of drained instances and nodes, or takes them back.
 
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
-import { isApiError } from '../../common/wire/api/errors.ts';
 import { LeaseGrantRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
 import type { DrainMark } from '../../registry/model/drained-instances.ts';
@@ -19,6 +18,7 @@ import { changeWithNote } from '../change-author.ts';
 import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
 import { readRows } from '../reads/registry-read.ts';
+import { withRoleAdvice } from '../role-advice.ts';
 import type { Session } from '../session.ts';
 
 /** etcd's default --max-txn-ops is 128. */
@@ -49,19 +49,15 @@ export async function markDrained(
     const value = formatDrainedMark(sinceMs, spreadMs, 'id' in instance ? instance : undefined);
     return isDrained ? put(key, value, lease) : remove(key);
   });
+  const services = new Set(instances.map(({ service }) => service));
+  const role = services.size === 1 ? `operator:${[...services][0]}` : 'operator';
   for (let start = 0; start < operations.length; start += marksPerCall) {
-    await changeWithNote(session, operations.slice(start, start + marksPerCall), command).catch(withRoleAdvice);
+    await withRoleAdvice(changeWithNote(session, operations.slice(start, start + marksPerCall), command), role);
   }
   const last = instances.at(-1);
   if (last === undefined) return 0;
   const request = RangeRequest.create({ key: Buffer.from(drainedKey(last.service, last.slot)), keysOnly: true });
   return (await askCluster(session, 'range', request)).kvs[0]?.modRevision ?? 0;
-}
-
-function withRoleAdvice(error: Error): never {
-  if (isApiError(error.cause, 'permissionDenied'))
-    error.message += '; a person needs the role operator for each of these services';
-  throw error;
 }
 
 /** The marks in one service, or in all. */

@@ -15,6 +15,7 @@ import { silentLogger } from '../../common/log.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
 import { Task } from '../../common/runtime/task.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import { DeleteRangeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { leaseTtl } from '../../registry/catalog/registry-options.ts';
 import { dnsLabel, labelProblem } from '../../registry/model/dns-label.ts';
@@ -182,7 +183,8 @@ async function keepRegistered(session: Session, { instance, host }: Kept, ttlSec
   let lastTrouble = '';
   /** Reports each problem once, however often the attempt is repeated. */
   const trouble = (error: unknown): void => {
-    const message = messageOf(error);
+    const role = isApiError(error, 'permissionDenied') ? ' (this needs the role root, or the rights of a host)' : '';
+    const message = messageOf(error) + role;
     if (message !== lastTrouble) out.complain(`currently not registered: ${message}; trying again`);
     lastTrouble = message;
   };
@@ -232,6 +234,6 @@ async function keepRegistered(session: Session, { instance, host }: Kept, ttlSec
   void task.stop();
   if (keeper.leaseId !== undefined) await sayGoodbye(session.client, instance.node, keeper.leaseId);
   await orExit(keeper.revoke(), undefined, 'could not deregister; the lease will expire by itself');
-  out.write(`deregistered ${instance.service}/${instance.id}\n`);
+  if (known !== undefined) out.write(`deregistered ${instance.service}/${instance.id}\n`);
   return 0;
 }

@@ -145,6 +145,7 @@ function takeApart(argument: string, lookup: Lookup): Flag | 'help' | 'version' 
 const formatFlags: readonly string[] = ['o', 'ojson', 'output', 'format'];
 
 function flagHint(word: string, { long }: Lookup): string {
+  if (/^\d/.test(word)) return '; write "--" before an argument that begins with a dash';
   if (formatFlags.includes(word) && long.has('write-out')) return '; -w chooses the format, as in -w json';
   // The roles name some settings alike, such as --listen and --listen-addr.
   const longer = [...long.keys()].filter((known) => word !== '' && known.startsWith(`${word}-`));

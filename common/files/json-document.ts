@@ -9,16 +9,20 @@ import { readYaml } from './yaml-documents.ts';
 
 /** Returns no document for `null`. Throws a FileProblem. */
 export function readJson(text: string, limits?: SizeLimits): readonly Document[] {
-  const state = stateOf(text);
-  if (state === 'incomplete') {
-    throw new FileProblem('is not valid JSON: it ends too early', lineAt(text, text.trimEnd().length));
-  }
-  if (state === 'wrong') {
-    const reason = 'is not valid JSON: look for a missing or extra comma, quote or bracket, or a comment';
-    throw new FileProblem(reason, lineAt(text, firstWrongOffset(text)));
-  }
+  const problem = jsonProblem(text);
+  if (problem !== undefined) throw problem;
   // In valid JSON, a tab is always a blank, and YAML refuses some of them.
   return readYaml(text.replaceAll('\t', ' '), limits);
+}
+
+/** Undefined for valid JSON. */
+export function jsonProblem(text: string): FileProblem | undefined {
+  const state = stateOf(text);
+  if (state === 'valid') return undefined;
+  if (state === 'incomplete')
+    return new FileProblem('is not valid JSON: it ends too early', lineAt(text, text.trimEnd().length));
+  const reason = 'is not valid JSON: look for a missing or extra comma, quote or bracket, or a comment';
+  return new FileProblem(reason, lineAt(text, firstWrongOffset(text)));
 }
 
 function stateOf(text: string): 'valid' | 'incomplete' | 'wrong' {

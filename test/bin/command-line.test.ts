@@ -15,7 +15,7 @@ test.serial('help and version answer without starting anything', async (t) => {
   const help = await rollcall('help');
   t.is(help.code, 0);
   for (const word of ['server', 'host', 'agent', 'dns', 'proxy', 'dev', 'run', 'service', 'get', 'watch', 'lease']) {
-    t.regex(help.stdout, new RegExp(`^  ${word} `, 'm'), word);
+    t.regex(help.stdout, new RegExp(` ${word}(,| )`), word);
   }
   t.is((await rollcall()).stdout, help.stdout);
   t.is((await rollcall('--help')).stdout, help.stdout);

@@ -72,6 +72,10 @@ test("Consul's commands get their equivalent", async (t) => {
     ['intention create web db', /use "rollcall intention allow CALLER SERVICE"/],
     ['catalog nodes', /use "rollcall node list"/],
     ['operator raft list-peers', /use "rollcall member list"/],
+    ['join 10.0.0.1', /host --join TOKEN/],
+    ['cert list', /"rollcall cert --help" lists/],
+    ['service lst', /did you mean "service list"/],
+    ['kv put a -5', /write "--" before/],
     ['service list -o json', /-w json/],
   ] as const)
     t.regex((await execute(process.execPath, [rollcallBin, ...typed.split(' ')])).stderr, hint);
@@ -94,6 +98,9 @@ test('splits can be listed, shown and removed, and a drain warns of the last ins
 
   t.notRegex((await run('service', 'drain', 'web', 'a')).stderr, /last available/);
   t.regex((await run('node', 'drain', 'host-b')).stderr, /last available instance of web/);
+  const status = await run('status');
+  t.regex(status.stdout, /0 ok, 0 failing, 1 drained\n {2}web +DRAINED +0 of 2/);
+  t.is(status.exitCode, 1);
 });
 
 test('the profile names the cluster until a command names another, and keeps its password to itself', async (t) => {
