@@ -65,8 +65,14 @@ async function applyFiles(
   const plans = all.filter(({ changes }) => changes.length > 0);
   if (values.prune && emptyFiles.length > 0 && textOf(all) !== textOf(planOf({ ...input, prunes: false })))
     throw failure(`${emptyFiles[0]} has no service, and an empty file never prunes; ${unchanged}`);
+  const confirm = async (): Promise<void> =>
+    report.judge(
+      await confirmIntentions(session, all, values.timeout),
+      'all changes are stored, but not all have taken effect; run this again to wait once more',
+    );
   if (plans.length === 0) {
     report.say('no differences');
+    if (!values.dryRun) await confirm();
     return 0;
   }
   if (values.dryRun) for (const plan of plans) report.show(plan);
@@ -93,10 +99,7 @@ async function applyFiles(
   }
   report.say(`${counted(plans)} changed`);
   if (plans.some((plan) => changeOf(plan, 'rules')?.value)) await warnOfOldReaders(session);
-  report.judge(
-    await confirmIntentions(session, plans, values.timeout),
-    'all changes are stored, but not all have taken effect',
-  );
+  await confirm();
   return 0;
 }
 

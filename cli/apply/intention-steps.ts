@@ -40,13 +40,15 @@ export async function checkLatestCallers(
   return checkEnforcement(session, plans, await readInstances(session));
 }
 
-/** After the writes. */
+/** After the writes. An enforced intention of the files counts also if it is unchanged (DESIGN.md, rule 8). */
 export async function confirmIntentions(
   session: Session,
   all: readonly ServicePlan[],
   timeoutMs: number,
 ): Promise<Objection[]> {
-  const plans = all.filter((plan) => changeOf(plan, 'intention'));
+  const isAwaited = (plan: ServicePlan): boolean =>
+    changeOf(plan, 'intention') !== undefined || plan.wanted.intention?.mode === 'enforce';
+  const plans = all.filter(isAwaited);
   if (plans.length === 0) return [];
   const { records, unconfirmed } = await awaitHosts(session, plans, timeoutMs);
   const registered = new Set((await recordedNodes(session)).map(({ name }) => name));
@@ -59,7 +61,7 @@ export async function confirmIntentions(
     const late = nodes.map(
       (node) => `after ${formatDuration(timeoutMs)}, ${unconfirmedText(subject, node, registered)}`,
     );
-    const weak = intention ? weakGuardTexts({ ...subject, intention }, nodes) : [];
+    const weak = intention && changeOf(plan, 'intention') ? weakGuardTexts({ ...subject, intention }, nodes) : [];
     return [...at(placeIn(plan, 'intention'), 'error', late), ...at(placeIn(plan, 'intention'), 'warning', weak)];
   });
   const enforced = plans.filter(beginsToEnforce);
@@ -90,5 +92,6 @@ function awaitHosts(session: Session, plans: readonly ServicePlan[], timeoutMs: 
 }
 
 function storedIntention(plan: ServicePlan): StoredIntention | undefined {
-  return plan.after.intention && { ...plan.after.intention, revision: changeOf(plan, 'intention')!.modRevision };
+  const { modRevision } = changeOf(plan, 'intention') ?? plan.stored.rows.intention!;
+  return plan.after.intention && { ...plan.after.intention, revision: modRevision };
 }

@@ -165,8 +165,13 @@ async function checkIntentions(
     const cuts = after?.mode === 'enforce' && instances.has(service);
     const unknown = (after?.callers ?? []).filter((it) => !declared.has(it) && !before?.callers.includes(it));
     const unobserved = `nobody has observed the callers of ${service} yet, so enforce could cut some; apply the mode log first`;
+    // The guards record only the callers that the stored intention does not allow.
+    const kept = cuts && before?.mode === 'log' ? [...after.callers, ...after.networks] : undefined;
+    const dropped = kept ? [...before!.callers, ...before!.networks].filter((it) => !kept.includes(it)) : [];
+    const unwatched = `nobody has observed whether ${listed(dropped)} still calls ${service}; remove it in the mode log first`;
     return [
       ...at(place, 'refusal', cuts && before === undefined ? [unobserved] : []),
+      ...at(place, 'refusal', dropped.length > 0 ? [unwatched] : []),
       ...unknown.flatMap((caller) =>
         at(place, cuts && !instances.has(caller) ? 'refusal' : 'warning', [
           `no host declares the caller "${caller}", so this admits nobody yet; add it to --callers on its host`,

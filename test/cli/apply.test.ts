@@ -140,6 +140,7 @@ test.serial('enforce is refused while it would cut a caller, and is never left b
   t.teardown(() => site.report('db-1'));
   const before = await records();
   t.regex((await apply(intention('mode: enforce, allow: [billing]'))).stderr, /enforce would cut 127.0.3.1 \(app-2\)/);
+  t.regex((await apply(intention('mode: enforce, allow: [report]'))).stderr, /whether billing still calls db/);
   t.deepEqual(await records(), before);
 
   t.like(await apply(intention('mode: enforce, allow: [billing, report]')), { exitCode: 0 });
@@ -158,6 +159,12 @@ test.serial('a host that does not confirm an intention fails the run, although t
   const { exitCode, stderr } = await apply(example, '--timeout 10ms');
   t.is(exitCode, 1);
   t.regex(stderr, /db-1 has not confirmed.*\nError: all changes are stored/);
+
+  const enforced = example.replace('mode: log', 'mode: enforce');
+  await apply(enforced, '--force --timeout 10ms');
+  t.like(await apply(enforced, '--timeout 10ms'), { exitCode: 1, stdout: 'no differences\n' });
+  await site.report('db-1');
+  t.deepEqual(await apply(enforced), { exitCode: 0, stdout: 'no differences\n', stderr: '' });
 });
 
 test.serial('a deployer changes its own services, and an operator no policy or intention', async (t) => {
