@@ -51,8 +51,9 @@ export async function withJsonOutput(
   }
 }
 
-/** For commands whose stdout is read by a program. */
+/** For commands whose stdout may be read by a program. */
 export function promptingOnStderr(out: Output): Output {
+  if (out.terminals?.stdout && !out.terminals.stderr) return { ...out, prompt: out.prompt ?? out.write };
   return { ...out, prompt: (text) => (text === '\n' ? undefined : out.complain(text)) };
 }
 

@@ -22,6 +22,7 @@ const policyTypes: Record<keyof typeof policyOptions, Schema> = {
 function ruleType({ placeholder }: TrafficSetting): Schema {
   if (placeholder === 'DURATION') return durationOrZero;
   if (placeholder === 'N') return { type: ['integer', 'string'], minimum: 1, pattern: '^[0-9]+$' };
+  if (placeholder === 'METHOD') return { type: 'string', pattern: '^(round-robin|least|source|header:.+)$' };
   return placeholder.includes('|') ? { enum: placeholder.split('|') } : { type: 'string' };
 }
 
@@ -57,6 +58,12 @@ export function settingsSchema(): string {
     description: 'by the name of the service; "*" has the defaults for all',
     type: 'object',
     maxProperties: settingsLimits.services,
+    properties: {
+      '*': mapping(
+        'the defaults',
+        Object.entries(sections).filter(([name]) => name !== 'intention'),
+      ),
+    },
     additionalProperties: mapping('the settings of one service', Object.entries(sections)),
   };
   const schema = {

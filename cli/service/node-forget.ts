@@ -53,7 +53,7 @@ export const nodeRemove = defineVerb({
     if (!node || more.length > 0) throw usageError('node remove needs one argument, the name of the node');
     if (!values.force && (await recordedNodes(session)).some(({ name }) => name === node)) {
       const advice = `"rollcall node drain" takes it out of service, and --force removes it with its instances`;
-      throw new ExitError(exitCodes.error, `${node} is running; ${advice}`);
+      throw new ExitError(exitCodes.error, `${node} is running, or has stopped in the last seconds; ${advice}`);
     }
     await forget(session, node);
     return 0;
