@@ -36,7 +36,7 @@ export async function warnIfPublished(path: string, out: Output): Promise<void> 
   if (!isPublished(await firstLine(path).catch(() => ''))) return;
   out.complain(
     `Warning: ${path} has a published password, and its user exists. ` +
-      'Change that password: see "From 0.4.0" in docs/upgrading.md.',
+      'Change that password: see "From 0.4.0" in docs/reference/upgrading.md.',
   );
 }
 

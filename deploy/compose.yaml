@@ -2,7 +2,7 @@
 #   docker compose -f deploy/compose.yaml up --build
 # With one core node instead:
 #   docker compose -f deploy/compose.yaml -f deploy/compose.single.yaml up --build
-# The cluster has no TLS and no users, so its ports are published only on loopback. docs/install.md
+# The cluster has no TLS and no users, so its ports are published only on loopback. docs/reference/packages.md
 # has commands to try.
 x-rollcall: &rollcall # Only core-1 builds it, and no registry has it.
   image: rollcall

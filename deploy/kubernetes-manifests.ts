@@ -49,7 +49,7 @@ export function kubernetesManifests(): GeneratedFile[] {
   return manifests.map(({ file, namesNamespace, summary, templates }) => {
     const own = templates.flatMap((name) => objects.filter(([, source]) => source === name));
     const text = own.map(([, , body]) => `---\n${body!.trim()}\n`).join('');
-    const head = `# ${summary}\n# Generated from deploy/helm/rollcall by \`npm run generate\`. docs/kubernetes.md is the guide.\n`;
+    const head = `# ${summary}\n# Generated from deploy/helm/rollcall by \`npm run generate\`. docs/guides/kubernetes.md is the guide.\n`;
     const placed = namesNamespace ? text : text.replaceAll(`\n  namespace: "${namespace}"\n`, '\n');
     return { path: `deploy/kubernetes/${file}`, text: head + placed };
   });

@@ -44,16 +44,16 @@ export async function referencePages(): Promise<GeneratedFile[]> {
   const own = Object.fromEntries(Object.entries(runOptions).filter(([flag]) => !Object.hasOwn(clientOptions, flag)));
   const run = new Map([['run flags', markdownTable({ command: 'rollcall run', table: own, prefixes: [] })]]);
   return [
-    pageWith('docs/settings.md', await settingTables()),
-    pageWith('docs/registration.md', keys),
-    pageWith('docs/run.md', run),
-    pageWith('docs/registry-keys.md', kindTables()),
+    pageWith('docs/reference/settings.md', await settingTables()),
+    pageWith('docs/reference/registration.md', keys),
+    pageWith('docs/reference/run.md', run),
+    pageWith('docs/reference/registry-keys.md', kindTables()),
   ];
 }
 
 /** Apart from the other pages, because it starts a core node and a host. */
 export async function metricsPage(): Promise<GeneratedFile> {
-  return pageWith('docs/metrics.md', await metricTables());
+  return pageWith('docs/reference/metrics.md', await metricTables());
 }
 
 /**

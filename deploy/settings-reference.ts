@@ -1,4 +1,4 @@
-// Makes the tables of docs/settings.md, in which each setting has one row. Options of several roles are one
+// Makes the tables of docs/reference/settings.md, in which each setting has one row. Options of several roles are one
 // setting if they have the same flag and the same help. The roles that have a setting decide its table.
 
 import { type PartName, withHostFlags } from '../bin/host-options.ts';

@@ -1,5 +1,5 @@
 // The keys of a service definition: accepted values, defaults and meanings. The readers refuse all
-// other keys, and the tables of docs/registration.md are generated from this file, so every key is
+// other keys, and the tables of docs/reference/registration.md are generated from this file, so every key is
 // documented. read-service.ts and read-check.ts validate the values.
 
 import {

@@ -314,7 +314,7 @@ export class Containers {
     for (const problem of problems) {
       if (this.#problems.has(problem)) continue;
       if (problem.includes(': has no effect: ')) log.warn('a container has a setting without effect', { problem });
-      else if (problem.startsWith(directAccessSubject)) log.warn(`${problem}; see docs/containers.md`);
+      else if (problem.startsWith(directAccessSubject)) log.warn(`${problem}; see docs/reference/containers.md`);
       else log.error('cannot register a container as it says', { problem });
     }
     this.#problems = problems;

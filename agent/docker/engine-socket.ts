@@ -92,7 +92,9 @@ export function engineAt(socketPath: string, clock: Clock): Engine {
 /** The installed agent does not run as root, and only root and one group may use these sockets. */
 export function explainConnectFailure(error: NodeJS.ErrnoException): Error {
   if (error.code !== 'EACCES') return error;
-  return new Error(`${error.message}: the user of the agent needs the group of this socket (docs/containers.md)`);
+  return new Error(
+    `${error.message}: the user of the agent needs the group of this socket (docs/reference/containers.md)`,
+  );
 }
 
 interface EventListeners {

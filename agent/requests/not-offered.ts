@@ -10,7 +10,7 @@ const enterprise = 'only the Enterprise edition of Consul has it';
 const legacy = 'Rollcall has no legacy ACLs; use /v1/acl/token';
 const noGossip = 'agents do not join each other, they only need the cluster';
 
-/** What a path below `/v1/` begins with, and why there is nothing. docs/consul.md names each. */
+/** What a path below `/v1/` begins with, and why there is nothing. docs/reference/consul.md names each. */
 export const missingRoutes: ReadonlyMap<string, string> = new Map([
   ...['clone', 'create', 'destroy', 'info', 'list', 'rules', 'update'].map((name) => [`acl/${name}`, legacy] as const),
   ['acl/oidc', 'Rollcall has only auth methods of the type "jwt"'],

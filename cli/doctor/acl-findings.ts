@@ -41,7 +41,7 @@ export function aclFindings(facts: AclFacts): Finding[] {
   ];
   if (hasAuthentication === false) {
     const text = 'the cluster has no authentication, so every client of its etcd port can change the ACLs';
-    findings.push(warning(subject, text, 'secure the cluster, as in docs/security.md'));
+    findings.push(warning(subject, text, 'secure the cluster, as in docs/reference/security.md'));
   }
   return findings;
 }
@@ -72,7 +72,7 @@ function oldHostFindings({ leases, liveNodes, readers, table }: AclFacts): Findi
   for (const node of agents) if (names.has(`host on ${node}`)) names.delete(`agent on ${node}`);
   if (names.size === 0) return [];
   const text = `these are older than 0.3.0, and ignore ACLs: ${listed([...names])}`;
-  return [(table.mode === 'enforce' ? problem : warning)(subject, text, 'upgrade them, as in docs/upgrading.md')];
+  return [(table.mode === 'enforce' ? problem : warning)(subject, text, 'upgrade them, as in docs/guides/upgrade.md')];
 }
 
 function dataDirFindings({ readers }: AclFacts): Finding[] {

@@ -44,7 +44,7 @@ export function endpointFindings(asked: readonly AskedEndpoint[], nowMs: number,
     const groups = [...clusters].map(([id, endpoints]) => `${endpoints.join(', ')}: ${id}`).join('; ');
     const advice =
       'use the endpoints of one cluster only; if they should be one, the members were started separately: ' +
-      'see "First start of five hosts" in docs/operations.md';
+      'see docs/guides/cluster.md';
     findings.push(problem('cluster id', `the endpoints belong to ${clusters.size} clusters (${groups})`, advice));
   } else if (clusters.size === 1) {
     findings.push(ok('cluster id', `every endpoint that answers belongs to cluster ${[...clusters.keys()][0]}`));
@@ -154,8 +154,8 @@ export function memberFindings(asked: readonly AskedMember[], nowMs: number): Fi
   ];
   for (const alarm of alarms) {
     const advice = alarm.startsWith('CORRUPT')
-      ? 'replace that member: see "Replace a member" in docs/recovery.md'
-      : 'free space: see "A full store" in docs/operations.md';
+      ? 'replace that member: see docs/runbooks/replace-core-node.md'
+      : 'free space: see "A full store" in docs/reference/operations.md';
     findings.push(problem('alarms', alarm, advice));
   }
   return findings;
@@ -166,9 +166,7 @@ function memberFinding(member: MemberFacts, status: StatusResponse | Error, hasM
   const subject = `member ${name || id} (${url || 'not started yet'})`;
   if (role === 'silent') {
     const start = url === '' ? 'start it, and let the others reach its peer URL' : 'start it';
-    const guide = hasMajority
-      ? '"Replace a member" in docs/recovery.md'
-      : '"When the majority is lost" in docs/recovery.md';
+    const guide = hasMajority ? 'docs/runbooks/replace-core-node.md' : 'docs/runbooks/lost-majority.md';
     const advice = `${start}; if it is gone for good, see ${guide}`;
     return problem('quorum', `${subject} does not answer: ${why}`, advice);
   }

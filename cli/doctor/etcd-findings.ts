@@ -31,7 +31,7 @@ export function etcdVersionFindings(versions: readonly string[]): Finding[] {
     return warning(
       subject,
       `version ${version} has known bugs in permissions: with authentication on, users can reach keys outside their roles`,
-      `upgrade etcd to ${safeVersions} or newer; see docs/etcd.md`,
+      `upgrade etcd to ${safeVersions} or newer; see docs/reference/etcd.md`,
     );
   });
 }

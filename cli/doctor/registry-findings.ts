@@ -69,7 +69,7 @@ function adviceForWarning(text: string): string | undefined {
   if (text.startsWith('NAT leads')) return 'if it is a container, start that host with --docker';
   if (text.includes('install the package conntrack')) return 'install it on that host';
   if (!text.startsWith('--docker-internal:')) return undefined;
-  return 'if other machines call these services, use a routed network and publish their ports; see docs/containers.md';
+  return 'if other machines call these services, use a routed network and publish their ports; see docs/reference/containers.md';
 }
 
 function adviceFor(text: string, node: string): string {
@@ -88,7 +88,7 @@ function adviceFor(text: string, node: string): string {
   if (text.startsWith('its join token')) return 'restart that host with a token whose --services has these names';
   if (/^(?:no guard runs|its guard does not answer)/.test(text)) return `run ${guardAdvice} on that host`;
   if (/\b(?:guard|intentions)\b/.test(text))
-    return 'run "sudo rollcall guard status" on that host, and see docs/intentions.md';
+    return 'run "sudo rollcall guard status" on that host, and see docs/reference/intentions.md';
   return /clock/.test(text) ? 'synchronize it with NTP' : 'correct the file on that host';
 }
 
@@ -122,7 +122,7 @@ export function fullStoreKeeperFinding(): Finding {
   return warning(
     'keeper',
     'nobody keeps the registry, because the store is full',
-    'free space: see "A full store" in docs/operations.md; hosts elect a keeper once the alarm has ended',
+    'free space: see "A full store" in docs/reference/operations.md; hosts elect a keeper once the alarm has ended',
   );
 }
 

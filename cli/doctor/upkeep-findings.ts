@@ -72,7 +72,7 @@ export function backupFindings(
   const silent = members.filter(({ member }) => !known.some((it) => it.member === member)).map(({ member }) => member);
   const advice =
     'run "rollcall snapshot save" daily, with authentication as a user with the role root; with the package: ' +
-    '"systemctl enable --now rollcall-backup.timer", and "systemctl start rollcall-backup" for one at once; see docs/backup.md';
+    '"systemctl enable --now rollcall-backup.timer", and "systemctl start rollcall-backup" for one at once; see docs/guides/backup.md';
   const unknown = silent.length === 0 ? '' : `; not known of ${firstNames(silent, namesShownMax)}`;
   return [warning('backups', text + unknown, advice)];
 }
@@ -90,6 +90,6 @@ export function releaseFindings(running: readonly RunningRelease[]): Finding[] {
   const groups = [...names].sort(([one], [other]) => (one < other ? -1 : 1));
   if (groups.length <= 1) return groups.map(([release]) => ok('releases', `only one is in use: ${release}`));
   const text = groups.map(([release, all]) => `${release} on ${firstNames(all, namesShownMax)}`).join('; ');
-  const advice = 'finish the upgrade, as in docs/upgrading.md; "rollcall version --cluster" lists all releases';
+  const advice = 'finish the upgrade, as in docs/guides/upgrade.md; "rollcall version --cluster" lists all releases';
   return [warning('releases', `${groups.length} are in use: ${text}`, advice)];
 }

@@ -44,7 +44,7 @@ function nameFindings({ found, name, setup: { range } }: TestedWay): Finding[] {
   const result = found instanceof Error ? found.message : found.join(', ') || 'no address';
   const advice =
     `the set-up has ${range}, and the host must run with the same range ("systemctl restart rollcall-virtual" applies a new one); ` +
-    'and the resolver must ask the host on this machine: see docs/dns-forwarding.md';
+    'and the resolver must ask the host on this machine: see docs/reference/dns-forwarding.md';
   return [problem(subject, `${name} should be ${range.testAddress}, but the resolver says: ${result}`, advice)];
 }
 

@@ -59,7 +59,9 @@ export async function requireJoining(session: Session): Promise<void> {
   const authority = await ifAllowed(readRecord(session, authorityKey));
   if (authority?.modRevision !== 0) return;
   const cause = 'this cluster does not use joining, so any client could claim to be any caller';
-  throw failure(`${cause}; intentions need core nodes of Rollcall, one of them started with --init (docs/security.md)`);
+  throw failure(
+    `${cause}; intentions need core nodes of Rollcall, one of them started with --init (docs/reference/security.md)`,
+  );
 }
 
 /** Before a new intention. Older core nodes give hosts no right to publish their callers and ports. */

@@ -20,7 +20,7 @@ export async function readJoinRecords(session: Session): Promise<KnownRecords & 
   if (records.authority !== undefined) return records as KnownRecords & { readonly authority: Authority };
   throw new ExitError(
     exitCodes.error,
-    'this cluster has no CA of its own: start one core node with --init (docs/security.md); on etcd, use "rollcall cert create"',
+    'this cluster has no CA of its own: start one core node with --init (docs/reference/security.md); on etcd, use "rollcall cert create"',
   );
 }
 

@@ -126,7 +126,7 @@ function forwardingOf(machine: Machine, responder: Responder): Choice | Refusal 
     return { refusal: `${reason}; install the package ${programPackage(machine)}, and run this command again` };
   }
   const [primary, ...others] = serversIn(machine.resolvConf).filter((server) => server !== localServer);
-  const warning = `while ${primary} is down, lookups wait a timeout longer for the next server; see docs/dns-forwarding.md`;
+  const warning = `while ${primary} is down, lookups wait a timeout longer for the next server; see docs/reference/dns-forwarding.md`;
   const files = { forwarder: forwarderUnit(dnsmasq, responder) };
   return { resolver: 'the unit rollcall-dnsmasq', files, ...(others.length > 0 && { warning }) };
 }

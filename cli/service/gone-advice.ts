@@ -15,6 +15,6 @@ export function goneAdvice(end: JournalEntry): string {
   if (actor !== '') return '';
   return (
     'if that was a mistake, register it again; who did it left no name, so look at the audit log of the core ' +
-    'nodes (docs/audit.md)'
+    'nodes (docs/reference/audit.md)'
   );
 }

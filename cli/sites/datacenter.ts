@@ -168,7 +168,9 @@ async function link(
   const store = new JoinStore(session.client, () => session.call());
   const cluster = (await orExit(store.read([authorityKey]))).authority?.cluster;
   if (cluster === undefined)
-    throw failure('--join: only a cluster that was started with --init can renew a link; see docs/datacenters.md');
+    throw failure(
+      '--join: only a cluster that was started with --init can renew a link; see docs/reference/datacenters.md',
+    );
   if (cluster === token.cluster) throw failure('--join: the token is of this cluster, not of another one');
   const environment = { clock: session.clock, random: session.random, log: silentLogger, exchange: session.exchange };
   const check = async (record: DatacenterRecord): Promise<void> => void (await identify(session, record));

@@ -360,7 +360,7 @@ async function lossFindings(session: Session, listed: readonly ListedInstance[])
     return [...nodeFindings(await readNodes(session, { instances, entries }), nowMs, session.words), ...services];
   } catch (error) {
     // A user who may read only services still gets the other findings.
-    const advice = 'run doctor as a user who may read the whole registry; see docs/security.md';
+    const advice = 'run doctor as a user who may read the whole registry; see docs/reference/security.md';
     return [warning('nodes', `cannot be read: ${messageOf(error)}`, advice), ...services];
   }
 }

@@ -1,6 +1,6 @@
 // Adapter: the format of a data directory, of every role. The file `format` has its number, which
 // covers all other files there; a directory without it has format 1. A build opens every format up
-// to its own, and refuses a newer one before it touches anything. docs/upgrading.md lists them.
+// to its own, and refuses a newer one before it touches anything. docs/reference/upgrading.md lists them.
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -37,7 +37,7 @@ export async function readDataFormat(directory: string): Promise<number> {
   if (format <= dataFormat) return format;
   throw new StartError(
     `${directory} has data format ${format}, but rollcall ${productVersion} knows only formats up to ${dataFormat}. ` +
-      'Nothing was changed: start the newer rollcall that wrote it, or see "Going back" in docs/upgrading.md',
+      'Nothing was changed: start the newer rollcall that wrote it, or see "Going back" in docs/reference/upgrading.md',
   );
 }
 

@@ -43,7 +43,7 @@ export interface RunningRole {
   readonly readiness?: Readiness;
   /** Addresses for the ready line, for instance `clients http://127.0.0.1:2379`. */
   readonly addresses: readonly string[];
-  /** Its HTTP routes and their rights, by the option that opens their port (docs/access.md). */
+  /** Its HTTP routes and their rights, by the option that opens their port (docs/reference/access.md). */
   readonly routes?: Readonly<Record<string, readonly Declaration[]>>;
   /** Present if the role answers DNS. */
   readonly dns?: DnsNeighbor | undefined;

@@ -1,4 +1,4 @@
-# Installs or upgrades a fleet, and stops at the first machine that fails. See docs/ansible.md.
+# Installs or upgrades a fleet, and stops at the first machine that fails. See docs/guides/ansible.md.
 #   ansible-playbook -i INVENTORY rollcall.yml -e rollcall_package=/PATH/rollcall_VERSION_amd64.deb
 
 - name: Core nodes

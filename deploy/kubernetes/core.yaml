@@ -1,5 +1,5 @@
 # Three core nodes with TLS and users, and the Job that creates their secrets.
-# Generated from deploy/helm/rollcall by `npm run generate`. docs/kubernetes.md is the guide.
+# Generated from deploy/helm/rollcall by `npm run generate`. docs/guides/kubernetes.md is the guide.
 ---
 # Creates the CA and the join tokens as Secrets, and never replaces one. The other pods wait for them.
 apiVersion: v1

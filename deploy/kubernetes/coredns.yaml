@@ -1,5 +1,5 @@
 # Makes CoreDNS forward rollcall.internal to the hosts in the namespace rollcall. Apply it without -n.
-# Generated from deploy/helm/rollcall by `npm run generate`. docs/kubernetes.md is the guide.
+# Generated from deploy/helm/rollcall by `npm run generate`. docs/guides/kubernetes.md is the guide.
 ---
 # Reads the address of the responders' Service, and writes it into the configuration of CoreDNS.
 apiVersion: v1

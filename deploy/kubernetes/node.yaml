@@ -1,5 +1,5 @@
 # Agent and DNS responder on every Kubernetes node.
-# Generated from deploy/helm/rollcall by `npm run generate`. docs/kubernetes.md is the guide.
+# Generated from deploy/helm/rollcall by `npm run generate`. docs/guides/kubernetes.md is the guide.
 ---
 apiVersion: v1
 kind: Service

@@ -1,5 +1,5 @@
 # Registers annotated Services. For the namespace rollcall.
-# Generated from deploy/helm/rollcall by `npm run generate`. docs/kubernetes.md is the guide.
+# Generated from deploy/helm/rollcall by `npm run generate`. docs/guides/kubernetes.md is the guide.
 ---
 apiVersion: v1
 kind: ServiceAccount

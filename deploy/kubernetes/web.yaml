@@ -1,5 +1,5 @@
 # An example: three pods of a web server. The sync registers them as the service web, because their
-# Service has the annotation. docs/kubernetes.md is the guide.
+# Service has the annotation. docs/guides/kubernetes.md is the guide.
 apiVersion: v1
 kind: Service
 metadata:

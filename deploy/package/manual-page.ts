@@ -41,7 +41,7 @@ export function manualPage(): string {
     '.SH EXIT STATUS',
     '0 after success, another number after a failure; the reason is on standard error.',
     '.SH SEE ALSO',
-    'The guides in /usr/share/doc/rollcall. Start with README.md and docs/operations.md.',
+    'The guides in /usr/share/doc/rollcall. Start with docs/README.md.',
     '',
   ].join('\n');
 }

@@ -24,7 +24,7 @@ import {
 import { localUnits, readUnit, statusOf } from './unit-settings.ts';
 
 const serverUnits = ['rollcall-server', 'rollcall-backup'] as const;
-const guide = 'See "From 0.3.0" in /usr/share/doc/rollcall/docs/upgrading.md.';
+const guide = 'See "From 0.3.0" in /usr/share/doc/rollcall/docs/reference/upgrading.md.';
 const hasSystemd = existsSync('/run/systemd/system');
 const say = (line: string): void => console.error(`rollcall: ${line}`);
 

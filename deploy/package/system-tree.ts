@@ -92,8 +92,9 @@ export async function systemTree(
   for (const [shell, path] of completions) {
     tree.file(path, execFileSync(process.execPath, [join(root, 'bin/rollcall'), 'completion', shell]));
   }
-  for (const page of await readdir(join(root, 'docs'))) {
-    if (/\.(?:md|svg)$/.test(page)) tree.file(`${documentation}/docs/${page}`, await read(`docs/${page}`));
+  for (const page of (await readdir(join(root, 'docs'), { recursive: true })).sort()) {
+    if (/^(?!examples\/).*\.(?:md|svg)$/.test(page))
+      tree.file(`${documentation}/docs/${page}`, await read(`docs/${page}`));
   }
   for (const folder of ['prometheus', 'grafana', 'kubernetes']) {
     for (const name of await readdir(join(root, 'deploy', folder))) {

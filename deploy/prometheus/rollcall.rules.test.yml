@@ -15,6 +15,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, service: web }
             exp_annotations:
+              runbook: docs/runbooks/alerts.md#rollcallservicedown
               summary: web has no instance that passes its checks
               description: "Clients get no address for it. Run: rollcall explain web"
       - eval_time: 10m
@@ -22,6 +23,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, service: db, instance: b, status: critical }
             exp_annotations:
+              runbook: docs/runbooks/alerts.md#rollcallinstancefailing
               summary: 1 instances of db fail on b
               description: "Run: rollcall explain db"
   - name: services have callers and no instance, as a host and as a core node report it
@@ -35,6 +37,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, service: db }
             exp_annotations:
+              runbook: docs/runbooks/alerts.md#rollcallservicewithoutinstance
               summary: db has callers, but no instance
               description: "Run: rollcall doctor. If it is gone on purpose, run: rollcall service retire NAME"
       - eval_time: 9m
@@ -42,6 +45,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
+              runbook: docs/runbooks/alerts.md#rollcallservicewithoutinstance
               description: "Run: rollcall doctor. If it is gone on purpose, run: rollcall service retire NAME"
               summary: "A service has callers, but no instance"
   - name: Prometheus has no token
@@ -55,6 +59,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
+              runbook: docs/runbooks/alerts.md#rollcallservicenameshidden
               summary: The ACLs hide names of services from Prometheus
               description: RollcallServiceDown can miss a service. Give Prometheus a token that may read all services.
   - name: agent, DNS and proxy without the cluster

@@ -9,6 +9,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcallservicedown
           summary: "{{ $labels.service }} has no instance that passes its checks"
           description: "Clients get no address for it. Run: rollcall explain {{ $labels.service }}"
       # Only the keeper has this metric. On a core node, it has no name of a service.
@@ -17,6 +18,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcallservicewithoutinstance
           summary: '{{ or $labels.service "A service" }} has callers, but no instance'
           description: "Run: rollcall doctor. If it is gone on purpose, run: rollcall service retire NAME"
       - alert: RollcallServiceNamesHidden
@@ -24,6 +26,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcallservicenameshidden
           summary: "The ACLs hide names of services from Prometheus"
           description: "RollcallServiceDown can miss a service. Give Prometheus a token that may read all services."
       - alert: RollcallInstanceFailing
@@ -31,6 +34,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcallinstancefailing
           summary: "{{ $value }} instances of {{ $labels.service }} fail on {{ $labels.instance }}"
           description: "Run: rollcall explain {{ $labels.service }}"
       - alert: RollcallAgentNotRegistering
@@ -38,6 +42,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcallagentnotregistering
           summary: "The agent {{ $labels.instance }} has no lease"
           description: "Its services leave the registry. See its log, and: rollcall doctor"
       - alert: RollcallChecksLate
@@ -45,6 +50,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcallcheckslate
           summary: "Checks of the agent {{ $labels.instance }} start late"
           description: "The host is overloaded, or many checks wait for hosts that do not answer."
       - alert: RollcallDnsWithoutRegistry
@@ -52,6 +58,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcalldnswithoutregistry
           summary: "The DNS responder {{ $labels.instance }} cannot answer"
           description: "It has not read the registry, or its copy is older than --stale-for."
       - alert: RollcallRegistryOld
@@ -59,6 +66,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcallregistryold
           summary: "{{ $labels.instance }} answers from a registry that is {{ $value | humanizeDuration }} old"
           description: "It does not reach the cluster. The answers end with --stale-for."
       - alert: RollcallDatacenterLost
@@ -66,6 +74,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcalldatacenterlost
           summary: "a host has not read {{ $labels.datacenter }} for {{ $value | humanizeDuration }}"
           description: "Its services are served from their last known state. Run: rollcall doctor"
       - alert: RollcallServiceFailedOver
@@ -73,6 +82,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcallservicefailedover
           summary: "{{ $labels.service }} is served from {{ $labels.datacenter }}"
           description: "Run: rollcall explain {{ $labels.service }}"
       - alert: RollcallDnsFailures
@@ -82,18 +92,21 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcalldnsfailures
           summary: "{{ $value | humanizePercentage }} of the responses of {{ $labels.instance }} are SERVFAIL"
       - alert: RollcallProxyWithoutCluster
         expr: rollcall_proxy_endpoints_ready == 0
         for: 1m
         labels: { severity: critical }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcallproxywithoutcluster
           summary: "The proxy {{ $labels.instance }} reaches no core node"
       - alert: RollcallRouteFailing
         expr: rate(rollcall_proxy_service_failures_total[5m]) > 0.1
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcallroutefailing
           summary: "The proxy {{ $labels.instance }} fails to reach instances of {{ $labels.service }}"
           description: "GET /proxy/status lists the recent failures and their causes."
       # Only a process that runs has metrics, so this compares with the last six hours.
@@ -104,20 +117,23 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "No copy of the sync {{ $labels.sync }} is working"
+          runbook: docs/runbooks/alerts.md#rollcallsyncgone
+          summary: "No replica of the sync {{ $labels.sync }} is working"
           description: "Its instances are not updated, and leave after --keep-for. Run: rollcall doctor"
       - alert: RollcallSyncWithoutSource
         expr: rollcall_sync_source_failing == 1
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "The copy {{ $labels.instance }} of the sync {{ $labels.sync }} cannot use its source"
-          description: "Unless another copy can, its instances are not updated. See its log, and: rollcall doctor"
+          runbook: docs/runbooks/alerts.md#rollcallsyncwithoutsource
+          summary: "The replica {{ $labels.instance }} of the sync {{ $labels.sync }} cannot use its source"
+          description: "Unless another replica can, its instances are not updated. See its log, and: rollcall doctor"
       - alert: RollcallSyncProblems
         expr: rollcall_sync_problems > 0 or rate(rollcall_sync_write_failures_total[5m]) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcallsyncproblems
           summary: "The sync {{ $labels.sync }} cannot register everything as it was asked to"
           description: "Run: rollcall doctor"
       # The label `error` changes with the error, so the value measures the time, and not `for`.
@@ -126,6 +142,7 @@ groups:
         expr: max without (error) (rollcall_task_failing_seconds{error!="ADDRESS_MISSING"}) > 300
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcalltaskfailing
           summary: "{{ $labels.instance }} has been unable to {{ $labels.task }} for {{ $value | humanizeDuration }}"
           description: "It recovers by itself once the cause is gone. See its log, and: rollcall doctor"
       - alert: RollcallLimitAlmostReached
@@ -133,6 +150,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcalllimitalmostreached
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit of {{ $labels.limit }}"
           description: "The client that holds the most is refused first. To see which one that is, run: rollcall doctor"
       # Less than 14 days and less than a fifth of its life are left. A certificate that renews
@@ -145,6 +163,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcallcertificateexpiring
           summary: "{{ $labels.file }} on {{ $labels.instance }} expires soon, or has expired"
           description: "Renew it, or see in the log why it does not renew itself. Run: rollcall doctor"
       - alert: RollcallBackupOld
@@ -152,12 +171,14 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "No member has sent a backup for two days"
+          runbook: docs/runbooks/alerts.md#rollcallbackupold
+          summary: "Nobody has taken a backup for two days"
           description: "With authentication, a backup needs a user. See: journalctl -u rollcall-backup"
       - alert: RollcallReleasesMixed
         expr: count(count by (version) (rollcall_build_info)) > 1
         for: 1d
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/alerts.md#rollcallreleasesmixed
           summary: "{{ $value }} releases of Rollcall have been in use for a day"
           description: "Finish the upgrade. Run: rollcall version --cluster"

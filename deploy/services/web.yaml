@@ -1,4 +1,4 @@
-# A service definition as the agent reads it; docs/registration.md has all keys. The service runs in
+# A service definition as the agent reads it; docs/reference/registration.md has all keys. The service runs in
 # the container `web` of compose.yaml.
 service: web
 address: web

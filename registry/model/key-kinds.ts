@@ -1,5 +1,5 @@
 // Every kind of key that Rollcall keeps in a cluster, declared once. The rights of users, the rules of
-// a restore, the end of each key and the tables in docs/registry-keys.md follow from these
+// a restore, the end of each key and the tables in docs/reference/registry-keys.md follow from these
 // declarations. Each returns the function for its prefix; other files of this directory have the values.
 
 import type { KeyRange } from '../../common/client/prefix-range.ts';

@@ -25,7 +25,7 @@ import { coreRequest, hostRequest, readerRequest, rightsRequest } from './join-r
 const requestsMax = 128;
 /** Only the caller with a wrong secret waits, and meanwhile it takes nobody's turn. */
 const wrongSecretDelayMs = 1_000;
-const withoutLeader = 'it has no leader; if that lasts, see "When the majority is lost" in docs/recovery.md';
+const withoutLeader = 'it has no leader; if that lasts, see docs/runbooks/lost-majority.md';
 
 export interface EntranceParts extends HostParts, Omit<CoreParts, 'node'> {
   readonly node: HostParts['node'] & CoreParts['node'];

@@ -113,7 +113,7 @@ export function explainLoadFailure(error: unknown): Error {
       : 'use the container image';
     return new StartError(
       `a core node needs glibc 2.34 and the libstdc++ of GCC 12 or newer, but this system lacks ${version}; ` +
-        `${advice}: see docs/install.md`,
+        `${advice}: see docs/reference/packages.md`,
     );
   }
   const advice = reason.includes('libatomic') ? '; install libatomic1 (apt-get install libatomic1)' : '';

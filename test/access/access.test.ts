@@ -1,5 +1,5 @@
 // Every call of every listener, made by clients with all kinds of credentials. The results are the
-// tables of docs/access.md. A call that is added to the API changes them. routes.test.ts has the
+// tables of docs/reference/access.md. A call that is added to the API changes them. routes.test.ts has the
 // routes whose ports check a right themselves.
 
 import { readFileSync } from 'node:fs';
@@ -22,7 +22,7 @@ const v2Requests = [
   ...['GET /v2/machines', 'GET /v2/keys/a', 'GET /v2/keys/a?wait=true', 'PUT /v2/keys/a?value=1', 'DELETE /v2/keys/a'],
 ];
 
-withOpenssl('docs/access.md says who may make which call', async (t) => {
+withOpenssl('docs/reference/access.md says who may make which call', async (t) => {
   t.timeout(240_000);
   const cluster = await startSecuredCluster(t);
   checkPage(t, {

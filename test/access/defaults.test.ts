@@ -6,7 +6,7 @@ import test from 'ava';
 import { loadRole, roleNames } from '../../bin/roles.ts';
 import { page } from './table.ts';
 
-/** By role and option: the table of docs/access.md with the requests to this port. */
+/** By role and option: the table of docs/reference/access.md with the requests to this port. */
 const listeners: Readonly<Record<string, string>> = {
   'server --listen-client-urls': 'calls',
   'server --listen-client-http-urls': 'calls',

@@ -1,5 +1,5 @@
 // What a client without a valid certificate can reach on a core node that has joined, and what the
-// join routes give to which key. The declarations are also a table of docs/access.md.
+// join routes give to which key. The declarations are also a table of docs/reference/access.md.
 
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
 // Plants a marker in every secret and every hidden name, visits every route with every kind of credential, and
-// finds none. The routes are those of docs/access.md, which routes.test.ts compares with the declared ones, so a
+// finds none. The routes are those of docs/reference/access.md, which routes.test.ts compares with the declared ones, so a
 // new route is visited too.
 
 import { statSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
 // Walks every route that server, proxy and agent declare, in many spellings, with no token, a read
-// token and a revoked one. The declarations are also the tables of docs/access.md.
+// token and a revoked one. The declarations are also the tables of docs/reference/access.md.
 
 import { writeFileSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
@@ -36,48 +36,51 @@ test('a route without a right that its port can check is not registered', (t) =>
   t.deepEqual(routes.declarations, []);
 });
 
-test.serial('no spelling of a route gives more than its right, and docs/access.md lists the rights', async (t) => {
-  t.timeout(240_000);
-  const { core, forwarder, sidecar, run, revoke } = await startRoles(t);
-  const tokenOf = async (name: string): Promise<string> => {
-    const url = `http://127.0.0.1:${portOf(core, 'clients')}/v3/auth/authenticate`;
-    const response = await fetch(url, { method: 'POST', body: JSON.stringify({ name, password: name }) });
-    return ((await response.json()) as { token: string }).token;
-  };
-  const ofCluster = {
-    read: { authorization: await tokenOf('reader') },
-    gone: { authorization: await tokenOf('gone') },
-  };
-  await run('user', 'delete', 'gone');
-  await revoke();
-  const ofAgent = { read: { 'x-consul-token': reader }, gone: { 'x-consul-token': revoked } };
-  const before = await run('get', '--prefix', '/rollcall/services/');
-  const calls = Object.values<Method>(methods)
-    .filter(({ name }) => ['range', 'put', 'deleteRange', 'txn', 'snapshot', 'userList'].includes(name))
-    .map(({ httpPaths }): Declaration => ({ method: 'POST', path: httpPaths[0]!, right: 'cluster' }));
-  const ports = [
-    [portOf(core, 'clients'), [...core.routes!['--listen-client-urls']!, ...calls], ofCluster],
-    [portOf(core, 'metrics'), core.routes!['--listen-metrics-urls']!, ofCluster],
-    [portOf(core, 'dashboard'), core.routes!['--listen-dashboard-urls']!, ofCluster],
-    [portOf(forwarder, 'clients'), [...forwarder.routes!['--listen-addr']!, ...calls], ofCluster],
-    [portOf(sidecar, 'http'), sidecar.routes!['--http-addr']!, ofAgent],
-  ] as const;
-  for (const [port, declarations, tokens] of ports) {
-    for (const declaration of declarations) await walk(t, port, declaration, tokens);
-  }
-  t.is(await run('get', '--prefix', '/rollcall/services/'), before);
-  t.is(await run('get', '--prefix', '/rollcall/registry/drained/'), '');
-  checkPage(t, {
-    routes: declarationTable({
-      server: core.routes!['--listen-client-urls']!,
-      metrics: core.routes!['--listen-metrics-urls']!,
-      dashboard: core.routes!['--listen-dashboard-urls']!,
-      peer: core.routes!['--listen-peer-urls']!,
-      proxy: forwarder.routes!['--listen-addr']!,
-      agent: sidecar.routes!['--http-addr']!,
-    }),
-  });
-});
+test.serial(
+  'no spelling of a route gives more than its right, and docs/reference/access.md lists the rights',
+  async (t) => {
+    t.timeout(240_000);
+    const { core, forwarder, sidecar, run, revoke } = await startRoles(t);
+    const tokenOf = async (name: string): Promise<string> => {
+      const url = `http://127.0.0.1:${portOf(core, 'clients')}/v3/auth/authenticate`;
+      const response = await fetch(url, { method: 'POST', body: JSON.stringify({ name, password: name }) });
+      return ((await response.json()) as { token: string }).token;
+    };
+    const ofCluster = {
+      read: { authorization: await tokenOf('reader') },
+      gone: { authorization: await tokenOf('gone') },
+    };
+    await run('user', 'delete', 'gone');
+    await revoke();
+    const ofAgent = { read: { 'x-consul-token': reader }, gone: { 'x-consul-token': revoked } };
+    const before = await run('get', '--prefix', '/rollcall/services/');
+    const calls = Object.values<Method>(methods)
+      .filter(({ name }) => ['range', 'put', 'deleteRange', 'txn', 'snapshot', 'userList'].includes(name))
+      .map(({ httpPaths }): Declaration => ({ method: 'POST', path: httpPaths[0]!, right: 'cluster' }));
+    const ports = [
+      [portOf(core, 'clients'), [...core.routes!['--listen-client-urls']!, ...calls], ofCluster],
+      [portOf(core, 'metrics'), core.routes!['--listen-metrics-urls']!, ofCluster],
+      [portOf(core, 'dashboard'), core.routes!['--listen-dashboard-urls']!, ofCluster],
+      [portOf(forwarder, 'clients'), [...forwarder.routes!['--listen-addr']!, ...calls], ofCluster],
+      [portOf(sidecar, 'http'), sidecar.routes!['--http-addr']!, ofAgent],
+    ] as const;
+    for (const [port, declarations, tokens] of ports) {
+      for (const declaration of declarations) await walk(t, port, declaration, tokens);
+    }
+    t.is(await run('get', '--prefix', '/rollcall/services/'), before);
+    t.is(await run('get', '--prefix', '/rollcall/registry/drained/'), '');
+    checkPage(t, {
+      routes: declarationTable({
+        server: core.routes!['--listen-client-urls']!,
+        metrics: core.routes!['--listen-metrics-urls']!,
+        dashboard: core.routes!['--listen-dashboard-urls']!,
+        peer: core.routes!['--listen-peer-urls']!,
+        proxy: forwarder.routes!['--listen-addr']!,
+        agent: sidecar.routes!['--http-addr']!,
+      }),
+    });
+  },
+);
 
 test.serial('streams and blocking queries end when their token is revoked, and others go on', async (t) => {
   t.timeout(240_000);

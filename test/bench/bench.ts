@@ -71,14 +71,14 @@ const reports = new Map<string, Report>();
 let busiestPercent = 0;
 
 function publish({ rounds, quick }: Plan): void {
-  const file = join(root, 'docs', 'performance.md');
+  const file = join(root, 'docs', 'reference', 'performance.md');
   const measured = headlines.map((headline) => ({ headline, report: reports.get(headline.suite)! }));
   const method =
     `${rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`}${quick ? ' of `--quick`, too short for figures' : ''}. ` +
     `Other processes took at most ${busiestPercent.toFixed(0)} % of a core.`;
   const { page, plot } = publication(readFileSync(file, 'utf8'), [...conditions(), method], measured);
   writeFileSync(file, page);
-  writeFileSync(join(root, 'docs', plotFile), plot);
+  writeFileSync(join(root, 'docs', 'reference', plotFile), plot);
   console.log(`\nwrote ${file} and ${plotFile}`);
 }
 
@@ -180,7 +180,7 @@ async function main(): Promise<void> {
   }
   const lacking = plan.publish ? missingOf(...tools) : missingOf('h2load');
   if (lacking !== undefined) {
-    console.error(`${lacking} (docs/performance.md says where to get each tool)`);
+    console.error(`${lacking} (docs/reference/performance.md says where to get each tool)`);
     process.exitCode = 1;
     return;
   }

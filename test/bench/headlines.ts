@@ -1,4 +1,4 @@
-// The rows of docs/performance.md, in the order of their importance, and their goals.
+// The rows of docs/reference/performance.md, in the order of their importance, and their goals.
 
 import type { Goal } from './goals.ts';
 

@@ -45,7 +45,7 @@ export function usage(suites: readonly Suite[]): string {
   --profile       Rollcall alone, one round: where its processor time goes
   --profile-dir DIR
                   the same, and keeps the profiles in DIR
-  --publish       the suites of docs/performance.md; writes its figures and its plot`;
+  --publish       the suites of docs/reference/performance.md; writes its figures and its plot`;
 }
 
 /** Returns `help`, or what is wrong with the command line. */

@@ -23,12 +23,12 @@ const measured: Measured[] = [
   { report, headline: { work: 'GETs', suite: '', line: 'rate', goal: { kind: 'at least', times: 0.5 } } },
   { report, headline: { work: 'p99', suite: '', line: 'delay', goal: { kind: 'at most', times: 0.25 } } },
 ];
-const before = readFileSync(join(root, 'docs', 'performance.md'), 'utf8');
+const before = readFileSync(join(root, 'docs', 'reference', 'performance.md'), 'utf8');
 
 test('a published ratio is the median of the rounds, and bold if the peer is better', (t) => {
   const lines = publication(before, [], measured).page.split('\n');
-  t.true(lines.includes('| GETs | 20,000 /s | nginx 40,000 /s | **0.60 ×** | ≥ 0.5: met |  |'));
-  t.true(lines.includes('| p99 | 1 ms | nginx 2 ms | 0.50 × | ≤ 0.25: missed |  |'));
+  t.true(lines.includes('| GETs | 20,000 /s | nginx 40,000 /s | **0.60 ×** |  |'));
+  t.true(lines.includes('| p99 | 1 ms | nginx 2 ms | 0.50 × |  |'));
   t.true(lines.includes('| GETs | 31.3 µs | 12 µs |  |'));
 });
 

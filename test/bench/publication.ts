@@ -1,7 +1,6 @@
-// Turns the samples of one run into the figures of docs/performance.md: the text between two marks
+// Turns the samples of one run into the figures of docs/reference/performance.md: the text between two marks
 // of the page, and its plot. The rest of the page is prose, which stays. Pure.
 
-import { isMet } from './goals.ts';
 import type { Headline } from './headlines.ts';
 import { type Bar, ratioPlot } from './ratio-plot.ts';
 import type { Line, Report } from './report.ts';
@@ -27,7 +26,7 @@ export function publication(
   const figures = [
     marks[0],
     `![Rollcall's ratio to its peer in each row of the table below](${plotFile})`,
-    table(['work', 'Rollcall', 'peer', 'ratio', 'goal', 'limit'], measured.map(resultRow)),
+    table(['work', 'Rollcall', 'peer', 'ratio', 'limit'], measured.map(resultRow)),
     'Processor time of the server for each request, all threads and members together:',
     table(['work', 'Rollcall', 'peer', 'limit'], measured.flatMap(costRow)),
     conditions.map((condition) => `- ${condition}`).join('\n'),
@@ -56,7 +55,6 @@ function resultRow(measured: Measured): string[] {
     figure(line, 'rollcall'),
     `${report.peer} ${figure(line, report.peer)}`,
     isWorse ? `**${times}**` : times,
-    `${goal.kind === 'at least' ? '≥' : '≤'} ${goal.times}: ${isMet(goal, ratio, 1) ? 'met' : 'missed'}`,
     figure(line, 'limit'),
   ];
 }
@@ -74,7 +72,6 @@ function barOf(measured: Measured): Bar {
     label: `${work} (${measured.report.peer})`,
     advantage: advantageOf(median(ratios)),
     rounds: ratios.map(advantageOf),
-    goal: advantageOf(goal.times),
   };
 }
 

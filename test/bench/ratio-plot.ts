@@ -1,5 +1,5 @@
 // Draws how many times better or worse than its peer Rollcall is in each row, as SVG: bars from 1
-// on a logarithmic axis, the range of the rounds, and the goal. Pure.
+// on a logarithmic axis, and the range of the rounds. Pure.
 
 export interface Bar {
   readonly label: string;
@@ -7,7 +7,6 @@ export interface Bar {
   readonly advantage: number;
   /** The same for each round. */
   readonly rounds: readonly number[];
-  readonly goal: number;
 }
 
 const width = 860;
@@ -41,22 +40,16 @@ export function ratioPlot(bars: readonly Bar[]): string {
     text(xOf(1) + 12, 24, 'start', 'Rollcall is better →'),
     ...grid,
     ...bars.map((bar, index) => row(bar, top + (index + 0.5) * rowHeight)),
-    text(
-      xOf(1),
-      bottom + 38,
-      'middle',
-      `bar: median, cut at ${2 ** axis.doublings} × · line: range of the rounds · ◇ goal`,
-    ),
+    text(xOf(1), bottom + 38, 'middle', `bar: median, cut at ${2 ** axis.doublings} × · line: range of the rounds`),
     '</svg>\n',
   ].join('\n');
 }
 
-function row({ label, advantage, rounds, goal }: Bar, y: number): string {
+function row({ label, advantage, rounds }: Bar, y: number): string {
   const color = advantage >= 1 ? colors.better : colors.worse;
   return [
     text(axis.left - 12, y + 4, 'end', label),
     `<path d="M${xOf(1)} ${y}H${xOf(advantage)}" stroke="${color}" stroke-width="14"/>`,
     `<path d="M${xOf(Math.min(...rounds))} ${y}H${xOf(Math.max(...rounds))}" stroke="${colors.ink}"/>`,
-    `<path d="M${xOf(goal)} ${y - 5}l5 5l-5 5l-5 -5z" fill="#fff" stroke="${colors.ink}"/>`,
   ].join('');
 }

@@ -117,7 +117,7 @@ withShell('the upgrade notes find the users with a published password, and chang
   t.true(await accepts('rollcall-dns', published[0]!), 'a running responder keeps its access');
 
   symlinkSync(rollcallBin, join(home, 'rollcall'));
-  const notes = read('docs/upgrading.md').split('## From 0.4.0')[1]!;
+  const notes = read('docs/reference/upgrading.md').split('## From 0.4.0')[1]!;
   const [check, change] = [...notes.matchAll(/```sh\n(.*?)```/gs)].map(([, script]) => `cd "$0" || exit\n${script}`);
   const asRoot = { ROLLCALL_ENDPOINTS: endpoint, ROLLCALL_USER: 'root', ROLLCALL_PASSWORD_FILE: path('root') };
   const env = { ...repository, ...asRoot, PATH: `${home}:${process.env.PATH}` };

@@ -1,5 +1,5 @@
 // deploy/compose.yaml without a container engine: its commands and settings run as processes on a LAN,
-// and another machine asks at the published ports what docs/install.md says.
+// and another machine asks at the published ports what docs/reference/packages.md says.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -44,7 +44,10 @@ withContainers(
     }
 
     const user = lan.machine('172.18.0.1');
-    const commands = read('docs/install.md').split('and at the etcd port:\n\n')[1]!.split('\n\n')[0]!.split('\n');
+    const commands = read('docs/reference/packages.md')
+      .split('and at the etcd port:\n\n')[1]!
+      .split('\n\n')[0]!
+      .split('\n');
     const answers = [`${hosts.web}\n`, 'Hello from web\n', '"Status":"passing"', 'web'];
     t.is(commands.length, answers.length);
     for (const [i, command] of commands.entries()) {

@@ -1,5 +1,5 @@
 // The same generated policies, tokens and requests go to a real Consul and to a host: statuses and filtered
-// results must agree. docs/consul.md lists the differences. The `consul acl` commands run against the host too.
+// results must agree. docs/reference/consul.md lists the differences. The `consul acl` commands run against the host too.
 
 import { randomUUID } from 'node:crypto';
 import { seededRandom } from '../../common/runtime/random.ts';

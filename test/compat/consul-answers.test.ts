@@ -1,6 +1,6 @@
 // The answers of a real Consul 1.14.5, recorded call by call (consul-answers.jsonl): the agent must
 // give the same. The file has typical parameters and odd ones; differences that are intended are in
-// docs/consul.md and not in the file. Each call may depend on those before it.
+// docs/reference/consul.md and not in the file. Each call may depend on those before it.
 //
 // The file begins with the requests of fabio 1.6.3, because building fabio takes too long for CI.
 //

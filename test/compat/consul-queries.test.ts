@@ -1,5 +1,5 @@
 // The same generated prepared queries go to a real Consul and to a host, and a bridge copies Consul's.
-// docs/queries.md lists the differences.
+// docs/reference/queries.md lists the differences.
 
 import { randomUUID } from 'node:crypto';
 import { seededRandom } from '../../common/runtime/random.ts';

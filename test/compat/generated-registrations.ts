@@ -11,7 +11,7 @@ interface Trait {
   /** `probe`: a check that an agent runs; `entry`: a check in the catalog; `check`: both. */
   readonly part: Part;
   readonly fields: Fields;
-  /** Words of the row in docs/consul.md that says why Rollcall refuses it, or changes it. */
+  /** Words of the row in docs/reference/consul.md that says why Rollcall refuses it, or changes it. */
   readonly refused?: string;
   readonly changed?: string;
 }

@@ -1,7 +1,7 @@
 // The setup of the three-member guides of etcd 3.3: each machine has its own address and an
 // environment file with every setting; the fourth runs in proxy mode, and its programs use
 // localhost. The client is the real etcdctl. Then the five hosts of our own guides
-// (docs/operations.md, docs/security.md).
+// (docs/reference/etcd.md, docs/reference/security.md).
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,7 +1,7 @@
-// A real Prometheus scrapes a secured cluster with the configuration of docs/metrics.md. Only the ports
+// A real Prometheus scrapes a secured cluster with the configuration of docs/guides/monitoring.md. Only the ports
 // and the interval differ.
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { peopleOf } from '../access/people.ts';
@@ -11,7 +11,7 @@ import { foundCluster, hostNode } from '../harness/joined-cluster.ts';
 import { withConsulPrometheus } from '../harness/prometheus.ts';
 import { spawnProgram, temporaryDirectory } from '../harness/rollcall.ts';
 
-const manual = readFileSync(join(import.meta.dirname, '../../../docs/metrics.md'), 'utf8');
+const manual = readFileSync(join(import.meta.dirname, '../../../docs/guides/monitoring.md'), 'utf8');
 
 withConsulPrometheus('Prometheus finds and scrapes core nodes and hosts as the manual says', async (t) => {
   t.timeout(120_000);
@@ -25,6 +25,8 @@ withConsulPrometheus('Prometheus finds and scrapes core nodes and hosts as the m
   await core.run('user', 'add', 'prometheus:secret');
   writeFileSync(join(directory, 'rollcall.password'), 'secret\n');
   writeFileSync(join(directory, 'rollcall-ca.pem'), core.file('tls/ca.pem'));
+  const rules = 'rollcall.rules.yml';
+  copyFileSync(join(import.meta.dirname, '../../../deploy/prometheus', rules), join(directory, rules));
   const file = join(directory, 'prometheus.yml');
   writeFileSync(file, config!.replaceAll('127.0.0.1:8500', host.endpoint).replace('15s', '2s'));
   const flags = [`--config.file=${file}`, `--storage.tsdb.path=${directory}/data`];

@@ -22,7 +22,8 @@ test('docs, Debian package and error message name the libraries that the store n
   const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
   t.true(glibc <= 34, 'RHEL 9 has glibc 2.34');
   t.is(admittedGlibc(), glibc);
-  t.true(textOf('docs/install.md').includes(`GCC ${gcc} (\`GLIBCXX_3.4.${glibcxx}\`)`));
+  for (const page of ['docs/install.md', 'docs/reference/packages.md'])
+    t.true(textOf(page).includes(`GCC ${gcc} (\`GLIBCXX_3.4.${glibcxx}\`)`));
   t.true(textOf('deploy/package/debian-package.ts').includes(`libc6 (>= 2.${glibc}), libstdc++6 (>= ${gcc})`));
   const { message } = explainLoadFailure(new Error("version `GLIBC_2.29' not found"));
   t.true(message.includes(`glibc 2.${glibc} and the libstdc++ of GCC ${gcc}`));

@@ -1,5 +1,6 @@
 // Runs the `console` blocks of a page in one bash, and compares what the commands print with what
 // the page shows. `$ ` begins a command and `> ` continues it; `…` in the output stands for any text.
+// A block whose first line is a comment with a path is saved as that file.
 // A command whose output is shown runs on a terminal, because Rollcall has other words for a pipe.
 
 import { spawn } from 'node:child_process';
@@ -20,9 +21,17 @@ interface Step {
 }
 
 export function stepsOf(page: string): Step[] {
-  const blocks = [...page.matchAll(/^```console\n([\s\S]*?)^```/gm)].map(([, block]) => block!);
-  return blocks
-    .flatMap((block) => block.split(/^\$ /m).slice(1))
+  return [...page.matchAll(/^```(console|yaml|nft)\n([\s\S]*?)^```/gm)].flatMap(([, kind, block]) => {
+    if (kind === 'console') return commandsOf(block!);
+    const path = /^# (\S+)\n/.exec(block!)?.[1];
+    return path === undefined ? [] : { command: `printf %s ${shellWord(block!)} > ${path}`, output: '' };
+  });
+}
+
+function commandsOf(block: string): Step[] {
+  return block
+    .split(/^\$ /m)
+    .slice(1)
     .map((step) => {
       const [first, ...lines] = step.trimEnd().split('\n');
       const continued = lines.filter((line) => line.startsWith('> ')).map((line) => line.slice(2));

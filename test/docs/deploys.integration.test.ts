@@ -1,7 +1,7 @@
-// Runs the commands of docs/deploys.md while clients send slow POSTs through the proxy. The server
+// Runs the commands of docs/guides/deploys.md, and the blue-green switch of the reference, while clients send slow POSTs through the proxy. The server
 // ends at SIGTERM without finishing anything, so only the commands protect its requests.
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -16,8 +16,11 @@ import {
   startRollcall,
   temporaryDirectory,
 } from '../harness/rollcall.ts';
+import { stepsOf } from './console-session.ts';
+import { read } from './project-files.ts';
 
-const page = readFileSync(join(import.meta.dirname, '..', '..', '..', 'docs', 'deploys.md'), 'utf8');
+const blueGreen = read('docs/reference/drains.md').split('## A blue-green switch')[1]!.split('\n## ')[0]!;
+const page = read('docs/guides/deploys.md').replace('## 3. ', () => blueGreen);
 const clients = 24;
 const requestsMax = 2_000;
 
@@ -56,7 +59,7 @@ test('the canary, the blue-green switch and the rolling deploy of the docs lose 
     .map(([, block]) => block!.replace(/\b808(\d)\b/g, (_, digit) => String(ports[Number(digit) - 1])))
     .join('')
     .replace('rollcall run ', 'rollcall run --address 127.0.0.1 ');
-  const script = `cd '${directory}'; trap 'kill $(jobs -p); wait' EXIT\n${commands}echo deployed; wait`;
+  const script = `cd '${directory}'; trap 'kill $(jobs -p); wait' EXIT\n${commands}${stepsOf(page)[0]!.command}\necho deployed; wait`;
   const shell = spawnProgram(t, ['bash', '-c', script], {
     PATH: `${directory}:${process.env.PATH}`,
     ROLLCALL_ENDPOINTS: endpoint,

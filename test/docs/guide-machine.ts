@@ -143,7 +143,7 @@ export class GuideMachine {
     return { ROLLCALL_LISTEN_PEER_URLS: this.local('http://127.0.0.1:2380') };
   }
 
-  /** What a command finds at the paths of the package; see "Which cluster" in docs/client.md. */
+  /** What a command finds at the paths of the package; see "Which cluster" in docs/reference/client.md. */
   #clusterVariables(): Variables {
     const file = (path: string): Variables => variablesIn(this.local(path));
     const ownMember = file('/etc/rollcall/rollcall.env').ROLLCALL_ADVERTISE_CLIENT_URLS;

@@ -9,13 +9,21 @@ export const notRun = new Map([
   ['rollcall resolver setup', "it changes the machine's resolver; test/machines runs it"],
 ]);
 
-/** The page on etcd is a guide only from this heading on. */
+/** These pages of the reference have commands too. That on etcd has them only from this heading on. */
+const references = ['security', 'backup', 'outages', 'etcd'].map((page) => `reference/${page}`);
 const etcdGuide = "## A cluster with etcd's flags";
-const guideOf = (page: string): string => read(`docs/${page}.md`).replace(new RegExp(`^.*(?=${etcdGuide})`, 's'), '');
-
-/** By `PAGE: HEADING`. */
-export const sections = new Map<string, Block[]>(
-  ['operations', 'security', 'backup', 'recovery', 'etcd'].flatMap((page) =>
-    [...blocksByHeading(guideOf(page))].map(([heading, blocks]) => [`${page}: ${heading}`, blocks] as const),
-  ),
+const guides = ['guides/cluster', 'guides/backup'].concat(
+  ['restore-keys', 'restore-cluster', 'replace-core-node', 'lost-majority'].map((page) => `runbooks/${page}`),
 );
+
+function blocksOf(page: string): Map<string, Block[]> {
+  return blocksByHeading(read(`docs/${page}.md`).replace(new RegExp(`^.*(?=${etcdGuide})`, 's'), ''));
+}
+
+/** A guide by its page, and a section of the reference by `PAGE: HEADING`. */
+export const sections = new Map<string, Block[]>([
+  ...guides.map((page) => [page, [...blocksOf(page).values()].flat()] as const),
+  ...references.flatMap((page) =>
+    [...blocksOf(page)].map(([heading, blocks]) => [`${page}: ${heading}`, blocks] as const),
+  ),
+]);

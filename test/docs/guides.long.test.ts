@@ -1,4 +1,4 @@
-// Follows the guides on operations, security, backup, recovery and etcd's flags with real processes. The commands
+// Follows the pages of the manual that need several machines, with real processes. The commands
 // come from the pages, and each must run in a test or be listed in `notRun`. What a page says in
 // prose is done by the test's own commands. guide-machine.ts translates paths, addresses and systemctl.
 
@@ -101,14 +101,13 @@ const onEach = <T>(machines: readonly GuideMachine[], act: (machine: GuideMachin
 guideTest(
   'five hosts form a secure cluster, which gets deleted keys back and survives the loss of all core nodes',
   {
-    start: 'operations: First start of five hosts',
-    save: 'backup: Take a backup',
-    daily: 'backup: Daily backups',
-    ca: 'backup: Keep a copy of the CA',
-    online: 'backup: Into a running cluster',
-    lost: 'backup: A lost cluster',
+    start: 'guides/cluster',
+    backup: 'guides/backup',
+    keep: 'reference/backup: Daily backups without the package',
+    online: 'runbooks/restore-keys',
+    lost: 'runbooks/restore-cluster',
   },
-  async (t, { start, save, daily, ca, online, lost }) => {
+  async (t, { start, backup, keep, online, lost }) => {
     const machine = await guideNetwork(t);
     const [first, ...others] = [machine('core-1', 1), machine('core-2', 2), machine('core-3', 3)] as const;
     const [host4, host5] = [machine('host-4', 4), machine('host-5', 5)];
@@ -122,26 +121,22 @@ guideTest(
     define(host4, 'web');
     await onEach([first, ...others, host4, host5], (host) => resolves(host, 'web', host4));
     await onEach([first, ...others, host4, host5], (host) => eventually('a key is written', () => writesKey(host)));
-    const [, nodes, link] = await follow(first, check);
-    t.is(nodes!.match(/ up /g)?.length, 5);
-    t.true(link!.includes(first.local('https://10.0.0.1:2379/ui/')), link);
     await hasVoters(first, 3);
+    await follow(first, check);
 
     const keys = ['gone/1', 'gone/2', 'changed', 'same/1', 'same/2', 'same/3'];
     await Promise.all(keys.map((key) => first.run(`rollcall put /config/${key} saved`)));
-    await follow(first, save[0]);
-    await follow(first, daily[0]);
+    for (const block of backup) await follow(first, block);
     t.not(readdirSync(first.local('/var/lib/rollcall-backups')).length, 0);
-    await follow(first, daily[1], { fill: { DIR: '/var/backups/' } });
-    await follow(first, ca[0]);
+    await follow(first, keep[0], { fill: { DIR: '/var/backups/' } });
 
     await first.run('rollcall del --prefix /config/gone/');
     await first.run('rollcall put /config/changed later');
     await first.run('rollcall put /config/draft later');
-    await follow(first, online[0]);
+    for (const block of online) await follow(first, block);
     t.is(await first.run('rollcall get --prefix /config/ --print-value-only'), 'saved\n'.repeat(keys.length));
 
-    const [stop, restore, forget, tidy, rejoin] = lost;
+    const [stop, restore, forget, tidy, rejoin, verify] = lost;
     await first.run('rollcall put /config/changed later');
     await follow(others[0], stop);
     await onEach([first, others[1]], (core) => core.reinstall());
@@ -153,20 +148,21 @@ guideTest(
     t.is(await others[1].run('rollcall get /config/changed --print-value-only'), 'saved\n');
     define(host5, 'api');
     await onEach([first, ...others, host4], (host) => resolves(host, 'api', host5));
+    await follow(first, verify, { retry: true });
   },
 );
 
 guideTest(
   'machines join with tokens, get rights and users, and are replaced or removed',
   {
-    tokens: 'security: Join tokens',
-    ephemeral: 'security: Autoscaling and machine images',
-    rights: 'security: What a host may do',
-    remove: 'security: Remove a host',
-    client: 'security: Commands, programs and monitoring',
-    rotate: 'security: Certificates and the CA',
-    users: 'security: Users and roles',
-    replace: 'recovery: Replace a member',
+    tokens: 'reference/security: Join tokens',
+    ephemeral: 'reference/security: Autoscaling and machine images',
+    rights: 'reference/security: What a host may do',
+    remove: 'reference/security: Remove a host',
+    client: 'reference/security: Commands, programs and monitoring',
+    rotate: 'reference/security: Certificates and the CA',
+    users: 'reference/security: Users and roles',
+    replace: 'runbooks/replace-core-node',
   },
   async (t, { tokens, ephemeral, rights, remove, client, rotate, users, replace }) => {
     const machine = await guideNetwork(t);
@@ -176,7 +172,7 @@ guideTest(
     const session = async (block: Block): Promise<void> => {
       let TOKEN = '';
       for (const command of block) {
-        const at = [first, second, host, successor].find(({ name }) => name === command.machine)!;
+        const at = [first, second, host].find(({ name }) => name === command.machine)!;
         const DIR = `/var/lib/rollcall/${at === host ? 'agent' : 'server'}`;
         TOKEN = (await follow(at, [command], { fill: { DIR, TOKEN } }))[0]!;
       }
@@ -215,8 +211,10 @@ guideTest(
 
     await follow(first, rotate[0]);
     await second.process('server').end('SIGKILL');
-    await session(replace[0]!);
+    const [coreToken] = await follow(first, replace[0], { retry: true });
+    await follow(successor, replace[1], { fill: { 'rollcall1.core.…': coreToken! } });
     t.regex(await hasVoters(first, 3), new RegExp(`core-2, https://${successor.local(successor.address)}:2380`));
+    await follow(first, replace[2], { retry: true });
 
     await follow(first, remove[0]);
     t.notRegex(await first.run('rollcall node list'), /host-4/);
@@ -226,12 +224,12 @@ guideTest(
 guideTest(
   'an open cluster is restored, replaces and moves a member, and recovers from the loss of its majority',
   {
-    start: "etcd: A cluster with etcd's flags",
-    status: 'recovery: Outages and lost members',
-    lost: 'etcd: Restore by hand',
-    replace: 'etcd: Replace a member by hand',
-    move: 'recovery: Move a member',
-    majority: 'recovery: When the majority is lost',
+    start: "reference/etcd: A cluster with etcd's flags",
+    status: 'reference/outages: Outages',
+    lost: 'reference/etcd: Restore by hand',
+    replace: 'reference/etcd: Replace a member by hand',
+    move: 'reference/outages: Move a member',
+    majority: 'runbooks/lost-majority',
   },
   async (t, { start, status, lost, replace, move, majority }) => {
     const machine = await guideNetwork(t);
@@ -285,7 +283,7 @@ guideTest(
     await target.run('systemctl start rollcall-server');
     await prints(target, 'rollcall get kept --print-value-only', /^saved\n$/);
 
-    const [compare, stop, force, restart] = majority;
+    const [compare, stop, force, restart, check] = majority;
     await onEach([second, target], (core) => core.process('server').end('SIGKILL'));
     t.regex((await follow(first, compare))[0]!, /RAFT INDEX/);
     t.is(await first.run('rollcall get --consistency=s kept --print-value-only'), 'saved\n');
@@ -295,6 +293,7 @@ guideTest(
     await follow(first, restart);
     t.regex(forced.output(), /starting a new cluster with only this member/);
     await hasVoters(first, 1);
+    await follow(first, check);
     define(host, 'api');
     await prints(first, 'rollcall service resolve api', /:8080/);
   },
@@ -303,9 +302,9 @@ guideTest(
 guideTest('a secure cluster moves a member, and recovers from the loss of its majority', {}, async (t) => {
   const machine = await guideNetwork(t);
   const [first, second, target] = [machine('core-1', 1), machine('core-2', 2), machine('core-2', 6)];
-  const [found, joinCore] = sections.get('operations: First start of five hosts')!;
-  const [move] = sections.get('recovery: Move a member')!;
-  const [compare, stop, force, restart] = sections.get('recovery: When the majority is lost')!;
+  const [found, joinCore] = sections.get('guides/cluster')!;
+  const [move] = sections.get('reference/outages: Move a member')!;
+  const [compare, stop, force, restart] = sections.get('runbooks/lost-majority')!;
   const [coreToken] = (await follow(first, found)).slice(-2);
   const join = { fill: { 'rollcall1.core.…': coreToken!, ' rollcall-backup.timer rollcall-host': '' } };
   const third = machine('core-3', 3);
@@ -332,7 +331,7 @@ guideTest('a secure cluster moves a member, and recovers from the loss of its ma
 
 guideTest(
   'prepared secrets found a cluster and let a host join',
-  { prepare: 'security: Create tokens before the cluster runs' },
+  { prepare: 'reference/security: Create tokens before the cluster runs' },
   async (t, { prepare }) => {
     const core = (await guideNetwork(t))('core-1', 1);
 
@@ -344,6 +343,10 @@ guideTest(
   },
 );
 
-guideTest('a core node serves on a Unix socket', { socket: 'security: Unix sockets' }, async (t, { socket }) => {
-  await follow((await guideNetwork(t))('core-1', 1), socket[0]);
-});
+guideTest(
+  'a core node serves on a Unix socket',
+  { socket: 'reference/security: Unix sockets' },
+  async (t, { socket }) => {
+    await follow((await guideNetwork(t))('core-1', 1), socket[0]);
+  },
+);

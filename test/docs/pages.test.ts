@@ -2,7 +2,7 @@
 // the first page of the manual lists all others.
 
 import { existsSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import test from 'ava';
 import { projectFiles, read, root } from './project-files.ts';
 
@@ -39,14 +39,14 @@ test('the README leads to the first page of the manual, which lists every other 
   const first = 'docs/README.md';
   t.true(read('README.md').includes(`](${first})`));
   t.deepEqual(
-    pages.filter((path) => path.startsWith('docs/') && !read(first).includes(`](${basename(path)})`)),
+    pages.filter((path) => path.startsWith('docs/') && !read(first).includes(`](${relative('docs', path)})`)),
     [first],
   );
 });
 
 test('every page and heading that a message, a comment or a page names exists', (t) => {
   const dead = projectFiles.flatMap((path) =>
-    [...read(path).matchAll(/(?:"([^"\n]+)" in )?\b(docs\/[\w-]+\.md|[\w/-]+\/DESIGN\.md)(?:#([\w-]+))?/g)]
+    [...read(path).matchAll(/(?:"([^"\n]+)" in )?\b(docs\/[\w/-]+\.md|[\w/-]+\/DESIGN\.md)(?:#([\w-]+))?/g)]
       .filter(([, heading, name, anchor]) => {
         // The path of a design page may be relative.
         const page = pages.find((each) => `/${each}`.endsWith(`/${name!.replace(/^\//, '')}`));
@@ -66,4 +66,20 @@ test('every source file that a page names exists', (t) => {
       .map(([reference]) => `${path}: ${reference}`),
   );
   t.deepEqual(dead, []);
+});
+
+test('every guide says what it needs, and how to check its result', (t) => {
+  const guides = pages.filter((path) => /^docs\/(guides\/|runbooks\/re(place|store)|runbooks\/lost)/.test(path));
+  for (const path of [...guides, 'docs/getting-started.md', 'docs/install.md', 'docs/dashboard.md'])
+    t.regex(read(path), /\n## Before you begin\n.*\n## Check the result\n/s, path);
+});
+
+test('every alert has a section in the runbook, and names it', (t) => {
+  const rules = read('deploy/prometheus/rollcall.rules.yml');
+  const alerts = Array.from(rules.matchAll(/- alert: (\w+)/g), ([, name]) => name!.toLowerCase());
+  t.deepEqual([...anchors(read('docs/runbooks/alerts.md'))].slice(1), alerts);
+  t.deepEqual(
+    Array.from(rules.matchAll(/runbook: docs\/runbooks\/alerts\.md#(\w+)/g), ([, name]) => name),
+    alerts,
+  );
 });

@@ -39,7 +39,7 @@ interface SettingRow {
 }
 
 function settingRows(): SettingRow[] {
-  const tables = read('docs/settings.md').matchAll(/<!-- generated: (.*?) -->(.*?)<!-- end -->/gs);
+  const tables = read('docs/reference/settings.md').matchAll(/<!-- generated: (.*?) -->(.*?)<!-- end -->/gs);
   return [...tables].flatMap(([, name, table]) =>
     [...table!.matchAll(/^\| (`--.*) \|$/gm)].map(([, row]) => {
       const cells = row!.split(' | ');
@@ -98,7 +98,7 @@ test('the table of the stored value has the fields that are stored', (t) => {
   const parsed = parseInstance('/rollcall/services/db/db-1', value);
   if ('problem' in parsed) return t.fail(parsed.problem);
   const stored = Object.keys(JSON.parse(formatInstance(parsed.instance)) as object);
-  const documented = firstCells(read('docs/registry-keys.md'), '## The stored value');
+  const documented = firstCells(read('docs/reference/registry-keys.md'), '## The stored value');
   return t.deepEqual(
     documented.toSorted(),
     [
@@ -118,7 +118,7 @@ test('the table of the stored value has the fields that are stored', (t) => {
 });
 
 test("the page lists the agent's routes, all of them and no others", (t) => {
-  const documented = firstCells(read('docs/agent-api.md'), '## Routes').map((cell) => {
+  const documented = firstCells(read('docs/reference/agent-api.md'), '## Routes').map((cell) => {
     // The second path of a cell has the method of the first; names in capitals stand for any.
     const route = cell.startsWith('/') ? `GET ${cell}` : cell;
     return { route, pattern: new RegExp(`^${route.replace(/(?<=\/)[A-Z]+/g, '[^/]+').replace('…', '.+')}$`) };
@@ -150,7 +150,7 @@ test("the page lists the agent's routes, all of them and no others", (t) => {
 });
 
 test('every metric that the source, a page or an alert names is in the tables', (t) => {
-  const page = read('docs/metrics.md');
+  const page = read('docs/reference/metrics.md');
   const named = projectFiles
     // The variables of the Ansible role have the same prefix.
     .filter((path) => !path.startsWith('test/') && !path.includes('ansible'))

@@ -14,7 +14,7 @@ step('a host of 0.5.0 is upgraded, and its saved firewall has the old table', as
   const { guest } = site;
   await guest.shell('apt install -y ./older.deb');
   await site.join();
-  await site.follow('virtual-addresses: Turn it on');
+  await site.follow('guides/virtual-addresses');
   await guest.shell(`${webUnit}; (echo flush ruleset; nft list ruleset) > /etc/nftables.conf`);
   await guest.shell('apt install -y ./rollcall.deb');
   t.regex(await guest.shell('systemctl status rollcall-virtual'), /virtual maintain/);
@@ -29,7 +29,7 @@ step('without dnsmasq, the set-up changes nothing and names the package', async 
 });
 
 step("with the package, dnsmasq comes before the network's name server", async (t, site) => {
-  await site.follow('dns-forwarding: If a package is missing');
+  await site.follow('reference/dns-forwarding: If a package is missing');
   t.is(await site.guest.shell(servers), `127.0.0.1 ${outsideAddress}`);
 });
 

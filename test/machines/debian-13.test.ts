@@ -21,10 +21,10 @@ step('the host joins, and systemd-resolved forwards to it', async (t, site) => {
 });
 
 step('a container of Compose registers', async (t, site) => {
-  await site.follow('virtual-addresses: Turn it on');
-  await site.follow('virtual-addresses: Containers');
-  await site.follow('virtual-addresses: Firewalls');
-  await site.follow('containers: With the package');
+  await site.follow('guides/virtual-addresses');
+  await site.follow('reference/virtual-addresses: Containers');
+  await site.follow('reference/virtual-addresses: Firewalls');
+  await site.follow('guides/containers');
   await site.guest.shell(
     `${boxImage('docker')}; echo '${compose}' > compose.yaml; docker compose up -d; ufw allow 8080`,
   );
@@ -59,7 +59,7 @@ step('doctor reports the unit of 0.5.0, and the upgrade notes repair it', async 
     systemctl daemon-reload; systemctl restart rollcall-resolved`);
   t.regex((await guest.run('rollcall doctor')).stdout, /is the unit of 0\.5\.0/);
   t.not((await guest.run('getent hosts web.service.rollcall.internal')).code, 0);
-  await site.follow('upgrading: From 0.5.0');
+  await site.follow('reference/upgrading: From 0.5.0');
   await reachesWeb(t, guest);
 });
 

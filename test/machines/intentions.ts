@@ -116,7 +116,7 @@ export function keepsIntentions(step: Step, { engine, firewall, furtherWays = []
       systemctl enable --now rollcall-guard
       ${firewall}`);
     await site.join();
-    await site.follow('containers: With the package', engine === 'docker' ? 0 : 1);
+    await site.follow(engine === 'docker' ? 'guides/containers' : 'reference/containers: Podman');
     const run = `${engine} run -d --restart always --stop-signal KILL`;
     await guest.shell(`${boxImage(engine)}
       ${unit('db', 'User=db\\nExecStart=busybox httpd -f -p 5432 -h /srv/www')}

@@ -11,13 +11,13 @@ const step = stepsOn(likeRhel);
 step('the host joins, and NetworkManager lists dnsmasq', async (t, site) => {
   await site.guest.shell('apt install -y ./rollcall.deb');
   await site.join();
-  t.regex(await site.follow('dns-forwarding: If a package is missing'), /rollcall-dns\.nmconnection/);
+  t.regex(await site.follow('reference/dns-forwarding: If a package is missing'), /rollcall-dns\.nmconnection/);
 });
 
 step('the host says that it waits for the bridge', async (t, site) => {
-  await site.follow('virtual-addresses: Turn it on');
-  await site.follow('virtual-addresses: Containers', 1);
-  await site.follow('containers: With the package', 1);
+  await site.follow('guides/virtual-addresses');
+  await site.follow('reference/virtual-addresses: Containers', 1);
+  await site.follow('reference/containers: Podman');
   await site.guest.shell(`${webUnit}; ${boxImage('podman')}; podman network create apps`);
   t.regex(await site.guest.shell('journalctl --unit=rollcall-host'), /no interface has .* 10\.88\.0\.1:53/);
 });

@@ -15,7 +15,7 @@ const page = 'mkdir -p www; echo hello > www/index.html; touch www/healthz';
 export const webUnit = `${page}
   printf '[Service]\\nExecStart=busybox httpd -f -p 8080 -h /srv/www\\n[Install]\\nWantedBy=multi-user.target\\n' > /etc/systemd/system/web.service
   systemctl enable --now web
-  echo '${/```yaml\n([^`]*)/.exec(read('docs/registration.md'))![1]}' > /etc/rollcall/services/web.yaml`;
+  echo '${/```yaml\n([^`]*)/.exec(read('docs/reference/registration.md'))![1]}' > /etc/rollcall/services/web.yaml`;
 
 /** Makes the image `box`, which has the machine's curl, busybox and the page. */
 export function boxImage(engine: string): string {

@@ -12,7 +12,7 @@ import { Guest, missingGuest, outsideAddress } from './guest.ts';
 import { debIn, imageOf, olderPackage, type Recipe } from './image.ts';
 
 const stepMs = 40 * 60_000;
-export const firstStart = 'operations: First start of five hosts';
+export const firstStart = 'guides/cluster';
 
 export class Site {
   readonly guest: Guest;
@@ -52,12 +52,12 @@ export class Site {
   }
 }
 
-/** A block of the manual, as a script. `section` is `PAGE: HEADING`. */
+/** A block of the manual, as a script. `section` is a page, or `PAGE: HEADING`. */
 export function commandsOf(section: string, block = 0): string {
-  const [page, heading] = section.split(': ') as [string, string];
-  const sections = read(`docs/${page}.md`).split(/^(?=#+ )/m);
-  const text = sections.find((each) => each.replace(/^#+ /, '').startsWith(`${heading}\n`));
-  const commands = blocksByHeading(text ?? '').get(heading)?.[block];
+  const [page, heading] = section.split(': ') as [string, string?];
+  const parts = read(`docs/${page}.md`).split(/^(?=#+ )/m);
+  const chosen = parts.filter((each) => heading === undefined || each.replace(/^#+ /, '').startsWith(`${heading}\n`));
+  const commands = [...blocksByHeading(chosen.join('')).values()].flat()[block];
   if (commands === undefined) throw new Error(`${section} has no block ${block}`);
   return commands.map((command) => command.text).join('\n');
 }

@@ -23,7 +23,7 @@ test('imports of types do not count, and late ones do', (t) => {
 test('the file comes before its directory, that before its importers, and other areas are left out', (t) => {
   const rows = [row('a', 'dns'), row('b', 'server/watch'), row('c', 'common'), row('d', 'common/codec.ts')];
   t.deepEqual(order(rows, 'common/codec.ts'), ['d', 'c', 'b']);
-  t.deepEqual(order(rows, 'docs/dns.md'), []);
+  t.deepEqual(order(rows, 'docs/reference/dns.md'), []);
 });
 
 test('a short file, a first area and a name like that of the changed file come earlier', (t) => {

@@ -1,4 +1,4 @@
-// The rolling upgrade of docs/upgrading.md, from the last release to this build, in a cluster that was made with
+// The rolling upgrade of docs/guides/upgrade.md, from the last release to this build, in a cluster that was made with
 // --init and --join and enforces ACLs. One further host was removed before it, and one is switched off during it.
 
 import { writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
 // Three core nodes and two hosts of the last release, and their replacement by this build in the order of
-// docs/upgrading.md. Each host has one instance of `web`, and clients that write, resolve and call it.
+// docs/guides/upgrade.md. Each host has one instance of `web`, and clients that write, resolve and call it.
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -1,4 +1,4 @@
-// The rolling upgrade of docs/upgrading.md, from the last release to this build, in a cluster without TLS or users.
+// The rolling upgrade of docs/guides/upgrade.md, from the last release to this build, in a cluster without TLS or users.
 
 import { networkClient } from '../../common/client/network-client.ts';
 import { silentLogger } from '../../common/log.ts';

@@ -1,5 +1,5 @@
 // Clients that keep asking while processes are replaced, and the rule for which of their requests may fail
-// (docs/upgrading.md, "What clients notice of a restart"). rolling-site.ts says what they ask.
+// (docs/reference/upgrading.md, "What clients notice of a restart"). rolling-site.ts says what they ask.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../common/runtime/error-text.ts';

@@ -25,7 +25,7 @@ export function warnOfExposure(ports: readonly ExposedPort[], log: Logger): void
   );
   log.warn(
     `UNPROTECTED: anyone who reaches ${[...new Set(dangers)].join(', and ')}. ` +
-      'Require certificates or passwords, or listen on 127.0.0.1: see docs/security.md',
+      'Require certificates or passwords, or listen on 127.0.0.1: see docs/reference/security.md',
   );
 }
 

@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains these values, and values.schema.json checks them.
+# docs/reference/kubernetes.md explains these values, and values.schema.json checks them.
 
 image:
   repository: rollcall
@@ -39,7 +39,7 @@ core:
     # 0 lets Kubernetes choose.
     nodePort: 0
     annotations: {}
-  # Further variables, by name. docs/settings.md lists them.
+  # Further variables, by name. docs/reference/settings.md lists them.
   env: {}
   resources:
     requests: { cpu: 100m, memory: 256Mi }

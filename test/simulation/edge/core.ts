@@ -26,7 +26,7 @@ import { StoreView } from './store-view.ts';
 import { Trouble } from './trouble.ts';
 
 const clusterId = 0x5151n;
-/** As docs/backup.md recommends. */
+/** As docs/reference/backup.md recommends. */
 const bumpRevision = 1_000_000_000;
 
 export interface CoreParts {

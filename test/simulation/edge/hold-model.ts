@@ -1,5 +1,5 @@
 // Which instances may leave the answers after their leases have expired, by the rules of
-// docs/holds.md. It excuses those; every other one that works must stay, in every reader.
+// docs/reference/holds.md. It excuses those; every other one that works must stay, in every reader.
 
 import type { KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import { isServing } from '../../../registry/model/instance.ts';

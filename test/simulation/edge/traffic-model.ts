@@ -1,4 +1,4 @@
-// What the operator's traffic rules mean, by docs/traffic-rules.md, and which of them the store has had
+// What the operator's traffic rules mean, by docs/reference/traffic-rules.md, and which of them the store has had
 // at which time. It uses none of the product's functions for rules.
 
 import type { Timeline } from '../timeline.ts';

@@ -1,4 +1,4 @@
-// The whole of docs/moving-from-consul.md, between a real Consul with default deny and a secured cluster,
+// The whole of docs/guides/moving-from-consul.md, between a real Consul with default deny and a secured cluster,
 // while clients keep asking both.
 
 import { writeFileSync } from 'node:fs';

@@ -18,7 +18,7 @@ test('a port that everybody on the network can use is reported in one line, with
   t.is(
     warning({}),
     'UNPROTECTED: anyone who reaches http://10.0.0.1:1 can read. ' +
-      'Require certificates or passwords, or listen on 127.0.0.1: see docs/security.md',
+      'Require certificates or passwords, or listen on 127.0.0.1: see docs/reference/security.md',
   );
   for (const host of ['', '0.0.0.0', '::', 'fd00::1']) t.truthy(warning({ host }), host);
   t.regex(warning(tls(false)) ?? '', /https:\/\/10\.0\.0\.1:1 can read/);

@@ -1,6 +1,6 @@
 // The same exchanges directly, through nginx, through HAProxy and through the HTTP port. In each
 // aspect, the port must be as transparent as a direct connection, or do what one of the others
-// does. The exceptions have their reasons in docs/proxy.md.
+// does. The exceptions have their reasons in docs/reference/proxy.md.
 
 import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';

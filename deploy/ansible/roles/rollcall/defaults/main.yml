@@ -1,4 +1,4 @@
-# docs/ansible.md describes these variables. rollcall_package has no default.
+# docs/reference/ansible.md describes these variables. rollcall_package has no default.
 rollcall_host_rights: []
 rollcall_settings: {}
 rollcall_virtual_range: 198.18.0.0/16

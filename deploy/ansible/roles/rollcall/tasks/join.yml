@@ -21,7 +21,7 @@
     {% if rollcall_unit == 'server' %}
     find /etc/rollcall/joined {{ rollcall_data.values() | join(' ') }} -type f 2>/dev/null | grep -q . || exit 0
     {% endif %}
-    echo "No core node works, and a new cluster needs machines without data. See docs/recovery.md." >&2
+    echo "No core node works, and a new cluster needs machines without data. See docs/runbooks/restore-cluster.md." >&2
     exit 1
   delegate_to: "{{ item }}"
   loop: "{{ groups.rollcall_core | union(groups.rollcall | default([])) }}"

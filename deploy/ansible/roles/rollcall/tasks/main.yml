@@ -14,7 +14,7 @@
 
 - name: Check that the role would not take over an installation of another kind
   ansible.builtin.shell: |
-    refuse() { echo "$1. See docs/ansible.md." >&2; exit 1; }
+    refuse() { echo "$1. See docs/reference/ansible.md." >&2; exit 1; }
     ours='/^# BEGIN ANSIBLE/,/^# END ANSIBLE/d'
     settings=$(sed -s "$ours" /etc/rollcall/rollcall.env /etc/rollcall/rollcall-server.env /etc/rollcall/rollcall-host.env 2>/dev/null)
     ! echo "$settings" | grep -qE '^ROLLCALL_(HOST_)?DATA_DIR=' || refuse "A data directory has been moved"

@@ -1,0 +1,139 @@
+// Runs the `console` blocks of the guides that fit on one machine, and compares their output. The machine has a core
+// node and the host `host-4`, with the directories of the package. It has no systemd, so each test does in its own
+// commands what the guide asks of systemd, or lists under "Before you begin".
+
+import { eventually } from '../harness/eventually.ts';
+import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
+import { testUnless } from '../harness/tools.ts';
+import { runSteps, stepsOf } from './console-session.ts';
+import { read } from './project-files.ts';
+
+const ready = (log: string) => `timeout 60 sh -c 'until grep -qs ready: ${log}; do sleep 0.2; done'`;
+const core = (name: string, address: string, directory: string) =>
+  `rollcall server --init --name ${name} --address ${address} --data-dir ${directory} &> ${name}.log &\n${ready(`${name}.log`)}`;
+
+const installed = `mkdir changes work && mount -t overlay overlay -o lowerdir=/etc,upperdir=changes,workdir=work /etc &&
+  mount -t tmpfs tmpfs /var/lib && mount -t tmpfs tmpfs /run && mkdir -p /etc/rollcall/services &&
+  echo nameserver 127.0.0.1 > /etc/resolv.conf && echo hosts: dns > /etc/nsswitch.conf &&
+  for address in 10.0.0.4 10.0.0.7 10.0.0.8 10.1.0.1; do ip address add $address/32 dev eth0; done &&
+  export XDG_CONFIG_HOME=$PWD/.config ROLLCALL_DIAL_TIMEOUT=20s ROLLCALL_COMMAND_TIMEOUT=30s`;
+const host = (
+  flags = '',
+) => `rollcall host --join $(rollcall join-token create --kv) --node host-4 --advertise 10.0.0.4 \\
+  --data-dir /var/lib/rollcall/agent --config-dir /etc/rollcall/services ${flags} &> host.log &\n${ready('host.log')}`;
+const server = (port: number) => `node -e 'http.createServer((_, res) => res.end("hello\\n")).listen(${port})' &`;
+const service = (name: string, port: number, tag = 'v2') =>
+  `echo '{service: ${name}, id: ${name}-1, port: ${port}, tags: [${tag}]}' > /etc/rollcall/services/${name}.yaml
+  rollcall service wait ${name}`;
+const copyOfCa = 'cp /var/lib/rollcall/server/tls/ca.pem .';
+
+/** What the reader types at the prompts for a new password. */
+const typingPassword = (page: string) => page.replace(/^\$ (rollcall access grant .*)/m, "$ printf 'pw\\npw\\n' | $1");
+
+interface Guide {
+  readonly before: readonly string[];
+  readonly adapt?: (page: string) => string;
+  readonly programs?: readonly string[];
+}
+
+function guide(page: string, { adapt = (text) => text, before, programs = [] }: Guide, after?: After): void {
+  testUnless(missingIsolation('curl', 'dig', 'script', ...programs)).serial(
+    `${page} prints what it shows`,
+    async (t) => {
+      t.timeout(240_000);
+      const machine = await IsolatedMachine.create(t);
+      const neighbor = await machine.attach('eth0', '10.0.0');
+      const commands = [installed, core('core-1', '10.0.0.1', '/var/lib/rollcall/server'), ...before];
+      const steps = stepsOf(adapt(read(`docs/${page}.md`)));
+      t.not(steps.length, 0);
+      await runSteps(t, [...commands.map((command) => ({ command, output: '' })), ...steps], {
+        machine,
+        env: { http_proxy: '', SUDO_USER: '' },
+      });
+      await after?.(t, { machine, neighbor });
+    },
+  );
+}
+
+type After = (t, machines: Record<'machine' | 'neighbor', IsolatedMachine>) => Promise<void>;
+
+guide('install', { before: [] });
+guide('dashboard', { before: [] });
+guide('guides/register', { before: [host(), server(8080)] });
+guide('guides/hosts', { before: [host(), service('web', 8080)] });
+guide('guides/upgrade', { before: [host()] });
+guide('runbooks/report-a-bug', { before: [host()] });
+guide('reference/consul-commands', { before: [] });
+guide('guides/keys', { before: [host()] });
+guide('guides/acls', { before: [host()] });
+
+guide('guides/virtual-addresses', {
+  before: [
+    'rollcall virtual setup --range 198.18.0.0/16',
+    host('--virtual-range 198.18.0.0/16 --dns-listen 127.0.0.1:53'),
+    server(8080),
+    service('web', 8080),
+  ],
+});
+
+guide('guides/people', {
+  before: [copyOfCa],
+  // The colleague types a password, and root has no profile.
+  adapt: (page) =>
+    typingPassword(page)
+      .replace('$ rollcall status', '$ ROLLCALL_PASSWORD=pw rollcall status')
+      .replace('$ rollcall access revoke', '$ XDG_CONFIG_HOME=/none rollcall access revoke'),
+});
+
+guide('guides/settings-in-git', {
+  before: [host('--callers billing'), service('db', 5432), service('web', 8080, 'canary'), copyOfCa, 'SECRET=pw'],
+  adapt: typingPassword,
+});
+
+guide('guides/failover', {
+  before: [
+    host(),
+    service('web', 8080),
+    core('dc2-1', '10.1.0.1', 'dc2'),
+    'in_dc2() { (set -a; . dc2/admin.env; "$@"); }',
+    'in_dc2 rollcall put /rollcall/services/web/web-9 10.1.0.9:8080',
+  ],
+  adapt: (page) => page.replace('$ rollcall join-token', '$ in_dc2 rollcall join-token'),
+});
+
+guide('guides/intentions', {
+  before: [
+    `rollcall guard --host-user root &> guard.log &\n${ready('guard.log')}`,
+    host('--callers billing=daemon'),
+    server(5432),
+    service('db', 5432),
+    // A program of this user is a stranger, although it runs on the machine of the database.
+    'chmod 755 . && as_stranger="setpriv --reuid=65534 --regid=65534 --clear-groups" && export as_stranger',
+  ],
+  adapt: (page) => page.replace('$ rollcall intention verify', '$ $as_stranger rollcall intention verify'),
+  programs: ['ss', 'setpriv'],
+});
+
+guide('guides/moving-from-etcd', {
+  before: [
+    'export ETCDCTL_API=3',
+    'etcd --data-dir etcd --listen-client-urls http://10.0.0.7:2379 --advertise-client-urls http://10.0.0.7:2379 --listen-peer-urls http://10.0.0.7:2380 &> etcd.log &',
+    'etcdctl --endpoints 10.0.0.7:2379 --command-timeout 60s put key value',
+  ],
+  adapt: (page) => `${page}
+\`\`\`console
+$ for n in 7 8; do rollcall --endpoints 10.0.0.$n:2379 endpoint hashkv | cut -d, -f2; done | uniq -c
+2 …
+\`\`\``,
+  programs: ['etcd', 'etcdctl'],
+});
+
+guide('guides/production', { before: [] }, async (t, { machine, neighbor }) => {
+  const stranger = await machine.attach('eth1', '10.9.0');
+  const reaches = async (from: IsolatedMachine) =>
+    (await from.run(['curl', '-sk', '-m', '3', 'https://10.0.0.1:2379/livez'])).code === 0;
+  await eventually('a machine of the fleet gets in', () => reaches(neighbor));
+  t.false(await reaches(stranger));
+  await machine.shell('nft delete table inet filter');
+  await eventually('only the firewall keeps the stranger out', () => reaches(stranger));
+});
