@@ -41,7 +41,7 @@ function commandsOf(block: string): Step[] {
 
 /** The width of columns depends on what is in them, so runs of spaces count as one. */
 export function isShownAs(printed: string, shown: string): boolean {
-  const squeezed = (text: string): string => text.trim().replace(/ +/g, ' ');
+  const squeezed = (text: string): string => text.trim().replace(/ +/g, ' ').replaceAll(' \n', '\n');
   const parts = squeezed(shown).split('…');
   const pattern = parts.map((part) => part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join('.*');
   return new RegExp(`^${pattern}$`, 's').test(squeezed(printed));
