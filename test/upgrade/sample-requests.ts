@@ -90,8 +90,10 @@ export const commandsWithJson: readonly string[] = [
   'service resolve web',
   'service history web',
   'node list',
+  'node show host-a',
   'explain web',
   'doctor',
+  'status',
 ];
 
 export const commandsWithTables: readonly string[] = [
@@ -121,12 +123,20 @@ export const ruleSetup: readonly string[] = [
   'service rules set web --response-timeout=1m --balance=least',
   'service split web v1=100',
   'earlier-values keep app/',
+  'kv put app/color blue',
   'access grant ann operator:web --link',
   'put /rollcall/routing/intentions/web {"mode":"log","callers":["billing"],"networks":["127.0.0.1"]}',
 ];
 /** After `ruleSetup`. */
 export const ruleCommandsWithTables: readonly string[] = ['service rules show', 'intention list', 'access list'];
-export const ruleCommands: readonly string[] = [...ruleCommandsWithTables, 'intention show web', 'earlier-values keep'];
+export const ruleCommands: readonly string[] = [
+  ...ruleCommandsWithTables,
+  'intention show web',
+  'earlier-values keep',
+  'export',
+  'service split list',
+  'kv get app/color',
+];
 
 /** After a link was created. */
 export const dashboardCommands: readonly string[] = ['dashboard sessions'];

@@ -27,7 +27,7 @@ async function writeFixture(t: Scope, file: string): Promise<void> {
   ]) {
     await world.run(command);
   }
-  const grant = `echo ann | "${process.execPath}" "${rollcallBin}" access grant ann operator:db editor:app/ --password-stdin`;
+  const grant = `echo ann | "${process.execPath}" "${rollcallBin}" access grant ann operator:db deployer:db editor:app/ --password-stdin`;
   await world.machine.run(['sh', '-c', grant], world.admin);
   await eventually('an earlier value', async () => {
     for (const color of ['blue', 'green']) await data.api('kv/app/color', `-X PUT -d ${color}`);
