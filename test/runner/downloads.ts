@@ -4,6 +4,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Architecture, Parts } from '../../deploy/package/parts.ts';
+import { examples, offlinePackages } from '../docs/example-packages.ts';
 import { debianRoot, offlineNpm, windowsNode } from '../harness/download-cache.ts';
 import { pathOf } from '../harness/installed.ts';
 import { buildRelease, lastRelease, releaseWithoutAuth } from '../harness/releases.ts';
@@ -60,6 +61,11 @@ const downloads: readonly Download[] = [
   row('the disk of Debian 12', /^machines\/debian-12$/, hasGuests, () => imageOf(debian12)),
   row('the disk of Debian 13', /^machines\/debian-13$/, hasGuests, () => imageOf(debian13)),
   row('the disk like RHEL', /^machines\/like-rhel$/, hasGuests, () => imageOf(likeRhel)),
+  ...examples.map((example) =>
+    row(`the packages of the example for ${example.heading}`, /^docs\/examples$/, example.programs.every(pathOf), () =>
+      offlinePackages(example),
+    ),
+  ),
 ];
 
 /** Resolves with the problems. The files run in any case, so that one failed download hides no other result. */
