@@ -93,7 +93,7 @@ export async function systemTree(
     tree.file(path, execFileSync(process.execPath, [join(root, 'bin/rollcall'), 'completion', shell]));
   }
   for (const page of (await readdir(join(root, 'docs'), { recursive: true })).sort()) {
-    if (/^(?!examples\/).*\.(?:md|svg)$/.test(page))
+    if (/\.(?:md|svg|json|js|txt|py|go|mod|sum|xml|java|yaml)$/.test(page))
       tree.file(`${documentation}/docs/${page}`, await read(`docs/${page}`));
   }
   for (const folder of ['prometheus', 'grafana', 'kubernetes']) {

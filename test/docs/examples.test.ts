@@ -193,7 +193,7 @@ withTools('npm', 'curl', 'script').serial('the guide to applications prints what
   const free = await freePorts(documented.length);
   const port = (number: number): string => String(free[documented.indexOf(number)] ?? number);
   const [node] = examples;
-  const headings = ['Start Rollcall and a service to call', node!.heading, 'Check the result'];
+  const headings = ['1. Start Rollcall and a service to call', node!.heading, 'Check the result'];
   const sections = headings.map(sectionOf).join('');
   const steps = stepsOf(sections.replace(/\b\d{4,5}\b/g, (number) => port(Number(number))));
   const env = {

@@ -86,7 +86,14 @@ guide('guides/people', {
 });
 
 guide('guides/settings-in-git', {
-  before: [host('--callers billing'), service('db', 5432), service('web', 8080, 'canary'), copyOfCa, 'SECRET=pw'],
+  before: [
+    host('--callers billing'),
+    service('db', 5432),
+    service('web', 8080, 'canary'),
+    'rollcall put /rollcall/services/web/web-2 10.0.0.5:8080',
+    copyOfCa,
+    'SECRET=pw',
+  ],
   adapt: typingPassword,
 });
 
