@@ -65,6 +65,7 @@ guide('guides/upgrade', { before: [host()] });
 guide('runbooks/report-a-bug', { before: [host()] });
 guide('reference/consul-commands', { before: [] });
 guide('guides/keys', { before: [host()] });
+guide('guides/locks', { before: [copyOfCa, '(umask 077; echo pw > cron.password)'], adapt: typingPassword });
 guide('guides/acls', { before: [host()] });
 
 guide('guides/virtual-addresses', {
