@@ -44,7 +44,7 @@ async function endAll(session: Session, name: string): Promise<number> {
   let isComplete = true;
   const endEach = async (credentials: readonly Credential[]): Promise<void> => {
     for (const { end, holder, id, kind } of credentials.filter((each) => !seen.has(each.id))) {
-      const what = printableLine(`${kind} ${id}${holder === name ? '' : ` (${holder})`}`);
+      const what = printableLine(`${kind} ${id}${holder === name || holder === '' ? '' : ` (${holder})`}`);
       seen.add(id);
       isComplete &&= typeof end !== 'string';
       if (typeof end === 'string')

@@ -66,7 +66,16 @@ guide('runbooks/report-a-bug', { before: [host()] });
 guide('reference/consul-commands', { before: [] });
 guide('guides/keys', { before: [host()] });
 guide('guides/locks', { before: [copyOfCa, '(umask 077; echo pw > cron.password)'], adapt: typingPassword });
-guide('guides/acls', { before: [host()] });
+
+guide('guides/acls', {
+  before: [host()],
+  // The token has no description, so the output has no brackets for one.
+  adapt: (page) =>
+    page.replace(
+      /(?<=access revoke )[\w-]+/,
+      () => `$(rollcall acl tokens | grep policy:web | cut -c-36) | grep -vF '('`,
+    ),
+});
 
 guide('guides/virtual-addresses', {
   before: [
