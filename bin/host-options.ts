@@ -34,7 +34,7 @@ const shared = defineOptions({
   'join-file': { ...joinOptions['join-file'], env: ['ROLLCALL_JOIN_FILE'], section: 'Cluster' },
   init: {
     ...rowsIn('Cluster').flag(
-      'the core node of this machine founds the cluster: without other settings for it, join with --own-host-token',
+      'the core node of this machine bootstraps the cluster; unless other settings name a cluster, join with --own-host-token',
     ),
     env: ['ROLLCALL_INIT'],
   },
@@ -61,7 +61,7 @@ const shared = defineOptions({
   },
   callers: rowsIn('Intentions').list(
     'NAME[=USER]',
-    'the callers on this machine: billing=alice is a user, batch=172.17.0.2 an address behind a bridge, and report the whole machine',
+    'the callers on this machine: "billing=alice" names a Unix user, "batch=172.17.0.2" an address behind a bridge, and "report" the whole machine',
   ),
   'guard-socket': {
     kind: 'string',

@@ -17,13 +17,21 @@ export function registerSyncMetrics(metrics: MetricsRegistry, name: string, copy
         return [[[name], Number((running && read(running)) ?? 0)]];
       },
     });
-  add('rollcall_sync_is_leader', 'Whether this copy is the one that writes.', (it) => it.publisher !== undefined);
+  add(
+    'rollcall_sync_is_leader',
+    'Whether this replica of the sync is the active one, which writes.',
+    (it) => it.publisher !== undefined,
+  );
   add(
     'rollcall_sync_source_failing',
-    'Whether this copy cannot use its source.',
+    'Whether this replica of the sync cannot read from Kubernetes or Consul.',
     (it) => it.sourceTrouble !== undefined,
   );
-  add('rollcall_sync_instances', 'Registered instances; 0 except on the leader.', (it) => it.publisher?.instanceCount);
+  add(
+    'rollcall_sync_instances',
+    'Instances that the sync has registered; 0 except on the active replica.',
+    (it) => it.publisher?.instanceCount,
+  );
   add('rollcall_sync_problems', 'Open problems, such as wrong annotations.', (it) => it.publisher?.problemCount);
   add('rollcall_sync_writes_total', 'Instances put or deleted, and writes to Consul.', (it) => it.counters.writes);
   add('rollcall_sync_write_failures_total', 'Writes that failed and were retried.', (it) => it.counters.failures);

@@ -10,7 +10,7 @@ const section = 'Sync';
 export const syncOptions = defineOptions({
   'cluster-name': rowsIn(section).text(
     'NAME',
-    'unique name of this source in the registry; all copies of one sync use the same name (required)',
+    'unique name of this source in the registry; all replicas of one sync use the same name (required)',
   ),
   'keep-for': {
     kind: 'duration',
@@ -18,7 +18,7 @@ export const syncOptions = defineOptions({
     minMs: 10_000,
     maxMs: 7 * 86_400_000,
     section,
-    help: 'how long the instances stay registered after the last copy of this sync has stopped',
+    help: 'how long the instances stay registered after the last replica of this sync has stopped',
   },
   'listen-metrics-urls': {
     kind: 'url-list',

@@ -29,7 +29,7 @@ export const clientOptions = defineOptions({
     env: ['ROLLCALL_DISCOVERY_SRV'],
   },
   'discovery-srv-name': {
-    ...text('NAME', 'suffix of the service name in the SRV records'),
+    ...text('NAME', 'with --discovery-srv: look up SRV names with this suffix, such as _etcd-client-NAME._tcp'),
     env: ['ROLLCALL_DISCOVERY_SRV_NAME'],
   },
   'insecure-discovery': {

@@ -9,7 +9,7 @@ const inFile = (key: string): readonly [string] => [`client-transport-security.$
 
 export const listenerTlsOptions = defineOptions({
   'cert-file': { ...file, fileKeys: inFile('cert-file'), help: 'server certificate with its chain (PEM)' },
-  'key-file': { ...file, fileKeys: inFile('key-file'), help: 'key of that certificate (PEM)' },
+  'key-file': { ...file, fileKeys: inFile('key-file'), help: 'private key of the server certificate (PEM)' },
   'trusted-ca-file': {
     ...file,
     fileKeys: inFile('trusted-ca-file'),

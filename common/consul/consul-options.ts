@@ -17,7 +17,7 @@ const file = { kind: 'string', default: '', placeholder: 'FILE', section } as co
 export const consulTlsOptions = defineOptions({
   'consul-cacert': { ...file, help: "CA for the certificate of Consul's https address (PEM); default: public CAs" },
   'consul-cert': { ...file, help: 'client certificate for Consul (PEM)' },
-  'consul-key': { ...file, help: 'key of that certificate (PEM)' },
+  'consul-key': { ...file, help: 'private key of --consul-cert (PEM)' },
   'consul-tls-server-name': {
     ...file,
     placeholder: 'NAME',

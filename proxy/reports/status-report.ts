@@ -64,7 +64,12 @@ function instancesReport(loads: readonly InstanceLoad[], nowMs: number): object 
 const serviceMetrics: readonly (readonly [string, 'gauge' | 'counter', string, (load: ServiceLoad) => number])[] = [
   ['connections', 'gauge', 'Open connections and requests to a service.', ({ open }) => open],
   ['connections_total', 'counter', 'Connections and requests to a service.', ({ total }) => total],
-  ['failures_total', 'counter', 'Attempts that failed without an error status.', ({ failed }) => failed],
+  [
+    'failures_total',
+    'counter',
+    'Attempts to reach a service that failed without an HTTP status, such as refused connections.',
+    ({ failed }) => failed,
+  ],
   ['sent_bytes_total', 'counter', 'Bytes sent to a service.', ({ bytesSent }) => bytesSent],
   ['received_bytes_total', 'counter', 'Bytes received from a service.', ({ bytesReceived }) => bytesReceived],
 ];

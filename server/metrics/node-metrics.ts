@@ -184,7 +184,7 @@ function observeLeases({ counter, gauge }: Readers, { leaseClock, lessor }: Core
   const { counts } = lessor;
   counter(
     'rollcall_lease_clock_stopped_seconds_total',
-    'Time that did not count towards lease expiry, because this member could not have renewed leases.',
+    'Seconds for which this member paused the expiry of leases, because it was unable to accept renewals.',
     () => leaseClock.stoppedMs / 1000,
   );
   gauge('rollcall_leases', 'Leases.', () => lessor.size);

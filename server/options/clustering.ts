@@ -120,7 +120,11 @@ export const clusteringOptions = defineOptions({
     help: 'URL at a discovery service (v2 keys API) through which the members find each other',
   },
   'discovery-srv': { ...discovery, placeholder: 'DOMAIN', help: 'DNS domain whose SRV records name the members' },
-  'discovery-srv-name': { ...discovery, placeholder: 'WORD', help: 'suffix of the service name in the SRV records' },
+  'discovery-srv-name': {
+    ...discovery,
+    placeholder: 'WORD',
+    help: 'with --discovery-srv: look up SRV names with this suffix, such as _etcd-server-WORD._tcp',
+  },
   'discovery-srv-resolver': text('HOST:PORT', "name server for --discovery-srv (default: the system's)"),
   'discovery-fallback': {
     kind: 'enum',
@@ -145,7 +149,7 @@ export const clusteringOptions = defineOptions({
   'discovery-insecure-skip-tls-verify': flag('accept any certificate of --discovery-endpoints (for tests)'),
   'discovery-cacert': { ...discoveryFile, help: 'CA for the certificates of --discovery-endpoints' },
   'discovery-cert': { ...discoveryFile, help: 'client certificate for --discovery-endpoints' },
-  'discovery-key': { ...discoveryFile, help: 'key of that certificate' },
+  'discovery-key': { ...discoveryFile, help: 'private key of --discovery-cert' },
   'discovery-user': {
     ...discovery,
     placeholder: 'NAME[:PASSWORD]',

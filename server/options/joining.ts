@@ -32,15 +32,15 @@ export const joiningOptions = defineOptions({
   ),
   'own-host-token': text(
     'FILE',
-    'with --init: after founding the cluster, write a token to FILE that admits the host of this machine for an hour',
+    'with --init: after bootstrapping the cluster, write a token to FILE that admits the host of this machine for an hour',
   ),
   'joined-file': text(
     'FILE',
-    'with --init: found no empty cluster if FILE exists, which says that this machine has belonged to one',
+    'with --init: refuse to bootstrap an empty cluster if FILE exists, because this machine has then belonged to a cluster',
   ),
   'from-backup': text(
     'FILE',
-    'with --init and the CA in --init-dir: found the cluster with the data of this snapshot; has no effect on later starts',
+    'with --init and the CA in --init-dir: bootstrap the cluster with the data of this snapshot; has no effect on later starts',
   ),
   'core-nodes': {
     kind: 'list',

@@ -37,7 +37,7 @@ export const tlsOptions = defineOptions({
     fileKeys: client('client-cert-file'),
     help: 'client certificate of a node that runs as a proxy (--proxy); default: --cert-file',
   },
-  'client-key-file': { ...file, fileKeys: client('client-key-file'), help: 'key of that certificate' },
+  'client-key-file': { ...file, fileKeys: client('client-key-file'), help: 'private key of --client-cert-file' },
   'auto-tls': {
     ...flag,
     fileKeys: client('auto-tls'),
@@ -45,7 +45,7 @@ export const tlsOptions = defineOptions({
   },
   'ca-file': { ...formerFile, fileKeys: client('ca-file'), help: 'CA of clients' },
   'peer-cert-file': { ...file, fileKeys: peer('cert-file'), help: 'certificate for https peer URLs' },
-  'peer-key-file': { ...file, fileKeys: peer('key-file'), help: 'key of that certificate' },
+  'peer-key-file': { ...file, fileKeys: peer('key-file'), help: 'private key of --peer-cert-file' },
   'peer-trusted-ca-file': {
     ...file,
     fileKeys: peer('trusted-ca-file'),
@@ -61,7 +61,11 @@ export const tlsOptions = defineOptions({
     fileKeys: peer('client-cert-file'),
     help: 'certificate for connecting to other members; default: --peer-cert-file',
   },
-  'peer-client-key-file': { ...file, fileKeys: peer('client-key-file'), help: 'key of that certificate' },
+  'peer-client-key-file': {
+    ...file,
+    fileKeys: peer('client-key-file'),
+    help: 'private key of --peer-client-cert-file',
+  },
   'peer-crl-file': { ...file, help: 'revoked certificates of members (CRL)' },
   'peer-cert-allowed-cn': {
     ...names,

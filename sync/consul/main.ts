@@ -20,12 +20,12 @@ export const options = defineOptions({
   export: flag("also write Rollcall's instances into Consul"),
   'adopt-exports': text(
     'ID',
-    'treat the exports with the meta rollcall-cluster=ID as those of this cluster; "unmarked" means those without it',
+    'take over the instances that the cluster ID has exported to Consul (meta rollcall-cluster); "unmarked" means exports without that meta',
   ),
   'cluster-name': {
     ...clusterName,
     default: defaultBridgeName,
-    help: 'unique name of this sync in the registry; all its copies use the same name',
+    help: 'unique name of this sync in the registry; all its replicas use the same name',
   },
   ...shared,
 });

@@ -27,7 +27,10 @@ export const options = defineOptions({
     aliases: ['namespace'],
     help: 'sync every Service in these namespaces that does not opt out',
   },
-  'only-namespaces': { ...namespaceList, help: 'read only these namespaces, so that a Role in each is enough' },
+  'only-namespaces': {
+    ...namespaceList,
+    help: 'read only these namespaces; the sync then needs a Role in each of them, and no ClusterRole',
+  },
   'exclude-namespaces': { ...namespaceList, help: 'sync nothing in these namespaces, whatever annotations say' },
   'pod-addresses': flag(
     'register the pods of every Service, even if it has node ports, a load balancer or external IPs',
