@@ -90,7 +90,10 @@ function targetKind(value: Readonly<Record<string, unknown>>, path: FieldPath, r
   if (given.length === 1) return given[0];
   if (given.length > 1)
     return reader.fail(path, `has ${given.join(' and ')}, but a check must have exactly one target`);
-  return reader.fail(path, `has no target: expected one of ${kinds.join(', ')}`);
+  reader.fail(path, `has no target: expected one of ${kinds.join(', ')}`);
+  // The target may be mistyped, so name the fields that no kind of check has.
+  reader.mapping(value, path, [...new Set([...kinds, ...Object.values(fieldsByKind).flat()])]);
+  return undefined;
 }
 
 function readId(

@@ -207,6 +207,15 @@ const broken: readonly [title: string, file: string, text: string, expected: rea
     ],
   ],
   [
+    'a mistyped target',
+    'a.yaml',
+    'service: web\nport: 80\nchecks:\n  - { htp: /, method: GET }\n',
+    [
+      'a.yaml:4: checks[0]: has no target: expected one of http, tcp, udp, grpc, h2ping, ttl, script, os_service, alias',
+      'a.yaml:4: checks[0].htp: unknown field; did you mean http?',
+    ],
+  ],
+  [
     'targets, methods, headers, thresholds and states that make no sense',
     'a.yaml',
     [
