@@ -92,7 +92,7 @@ function targetKind(value: Readonly<Record<string, unknown>>, path: FieldPath, r
     return reader.fail(path, `has ${given.join(' and ')}, but a check must have exactly one target`);
   reader.fail(path, `has no target: expected one of ${kinds.join(', ')}`);
   // The target may be mistyped, so name the fields that no kind of check has.
-  reader.mapping(value, path, [...new Set([...kinds, ...Object.values(fieldsByKind).flat()])]);
+  reader.mapping(value, path, [...new Set([...kinds, ...Object.values(fieldsByKind).flat(), separateField])]);
   return undefined;
 }
 

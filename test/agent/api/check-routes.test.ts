@@ -79,6 +79,7 @@ test('checks that are wrong or belong elsewhere are refused', async (t) => {
   const empty = await register({ Name: 'x' });
   t.is(empty.status, 400);
   t.regex(empty.text, /^request body: has no target: expected one of http, tcp, /);
+  t.is((await register({ Name: 'x', ServiceID: 'web' })).text, empty.text);
   for (const [{ status, text }, expectedStatus, message] of cases)
     t.deepEqual([status, text], [expectedStatus, message]);
   t.deepEqual(Object.keys(await checksOf(agent)).sort(), ['own', 'service:db:ttl']);
