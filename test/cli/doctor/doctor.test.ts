@@ -122,8 +122,8 @@ test('a learner, and a member that may not be asked, are not down', (t) => {
     ]);
   }
   const down = new Error('timeout');
-  t.regex(found(fine, fine, down, fine)[0], /core-3 .* see "Replace a member"/);
-  t.regex(found(fine, down, down, fine)[0], /core-2 .* see "When the majority is lost"/);
+  t.regex(found(fine, fine, down, fine)[0], /core-3 .* see docs\/runbooks\/replace-core-node\.md/);
+  t.regex(found(fine, down, down, fine)[0], /core-2 .* see docs\/runbooks\/lost-majority\.md/);
   const flags = { cacert: '--cacert', cert: '--cert', key: '--key' };
   const tlsErrors = [
     { code: 'CERT_HAS_EXPIRED', message: '' },
