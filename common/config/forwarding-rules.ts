@@ -17,6 +17,8 @@ const [link, peer] = resolvedLinks;
 
 /** systemd-resolved sends every lookup to its global servers. Only the servers of a link can be limited to domains. */
 export function resolvedUnit({ addresses, domains }: Responder): string[] {
+  const hasCarrier = `ip link show ${link} 2> /dev/null | grep -q LOWER_UP`;
+  const create = `ip link add ${link} up arp off type veth peer name ${peer} && ip link set ${peer} up arp off`;
   return [
     '[Unit]',
     'Description=Forwards the domains of Rollcall, and no others, from systemd-resolved',
@@ -28,8 +30,7 @@ export function resolvedUnit({ addresses, domains }: Responder): string[] {
     'Type=oneshot',
     'RemainAfterExit=yes',
     '# The link carries nothing. systemd-resolved ignores one that has no address or no carrier.',
-    `ExecStart=sh -c 'ip link show ${link} 2> /dev/null | grep -q LOWER_UP || { ip link delete ${link} 2> /dev/null; \\`,
-    `  ip link add ${link} up arp off type veth peer name ${peer} && ip link set ${peer} up arp off; }'`,
+    `ExecStart=sh -c '${hasCarrier} || { ip link delete ${link} 2> /dev/null; ${create}; }'`,
     `ExecStart=ip address replace ${linkAddress} dev ${link}`,
     `ExecStart=resolvectl default-route ${link} no`,
     `ExecStart=resolvectl llmnr ${link} no`,
