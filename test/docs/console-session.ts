@@ -21,7 +21,7 @@ interface Step {
 }
 
 export function stepsOf(page: string): Step[] {
-  return [...page.matchAll(/^```(console|yaml|nft)\n([\s\S]*?)^```/gm)].flatMap(([, kind, block]) => {
+  return [...page.matchAll(/^```(console|yaml|nft|hcl|ini)\n([\s\S]*?)^```/gm)].flatMap(([, kind, block]) => {
     if (kind === 'console') return commandsOf(block!);
     const path = /^# (\S+)\n/.exec(block!)?.[1];
     return path === undefined ? [] : { command: `printf %s ${shellWord(block!)} > ${path}`, output: '' };

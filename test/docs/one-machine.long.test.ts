@@ -145,6 +145,46 @@ $ for n in 7 8; do rollcall --endpoints 10.0.0.$n:2379 endpoint hashkv | cut -d,
   programs: ['etcd', 'etcdctl'],
 });
 
+const consul = (name: string, flags: string) => `consul agent -node ${name} -data-dir ${name} ${flags} \\
+  -hcl 'acl { enabled = true, default_policy = "deny", tokens { initial_management = "root", default = "root" } }' &> ${name}.log &`;
+const consulToken = (name: string, rules: string) =>
+  `consul acl policy create -name ${name} -rules ${rules} && ` +
+  `consul acl token create -policy-name ${name} | sed -n 's/^SecretID: *//p' > ${name}.token`;
+const hostSettings = '/etc/rollcall/rollcall-host.env';
+/** Knows the commands of one guide. A subshell starts the host, so that `$!` stays the reader's last job. */
+const systemctl = `systemctl() {
+  [ $1 != disable ] || { consul leave; return; }
+  [ $1 != restart ] || { kill $(< host.pid) && tail --pid $(< host.pid) -s 0.1 -f /dev/null; }
+  rm -f host.log
+  (set -a; . ${hostSettings}
+    rollcall host --data-dir /var/lib/rollcall/agent --config-dir /etc/rollcall/services &> host.log & echo $! > host.pid)
+  ${ready('host.log')}
+}`;
+
+guide('guides/moving-from-consul', {
+  before: [
+    systemctl,
+    'echo rollcall:x:990:990::/:/bin/false >> /etc/passwd; echo root > management.token; export CONSUL_HTTP_TOKEN=root',
+    `mkdir /etc/consul.d && echo 'service { name = "web", port = 8080 }' > /etc/consul.d/web.hcl`,
+    server(8080),
+    consul('consul-1', '-server -bootstrap -bind 10.0.0.1 -client 10.0.0.1'),
+    consul('host-a', '-bind 10.0.0.4 -retry-join 10.0.0.1 -retry-interval 1s -config-dir /etc/consul.d'),
+    `timeout 90 sh -c 'until consul catalog services | grep -q web; do sleep 0.5; done'`,
+    'consul kv put config/color green',
+    consulToken('default', `'service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }'`),
+  ],
+  // The reader makes two tokens where the page only says so.
+  adapt: (page) =>
+    page
+      .replace('$ rollcall join-token', (next) => `$ ${consulToken('bridge', '@bridge.hcl')}\n${next}`)
+      .replace(
+        '$ chmod',
+        (next) => `$ sed -i "s/rollcall1.*/$(rollcall join-token create --kv)/" ${hostSettings}\n${next}`,
+      )
+      .concat('```console\n$ consul kv get config/color\ngreen\n```'),
+  programs: ['consul'],
+});
+
 guide('guides/production', { before: [] }, async (t, { machine, neighbor }) => {
   const stranger = await machine.attach('eth1', '10.9.0');
   const reaches = async (from: IsolatedMachine) =>

@@ -1,18 +1,22 @@
 // The Ansible role on five booted Debians, over SSH: it installs, upgrades and repairs a fleet.
-// It begins with the package of the last release.
+// It begins with the package of the last release, and uses the commands of docs/guides/ansible.md.
 
-import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { parse, stringify } from 'yaml';
+import { isShownAs } from '../docs/console-session.ts';
+import { blocksByHeading } from '../docs/guide-blocks.ts';
+import { read, root } from '../docs/project-files.ts';
 import { type BootedMachine, bootDebian, installDebian, missingMachine } from '../harness/booted-machine.ts';
 import { eventually } from '../harness/eventually.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
 import { execute, temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
-import { olderPackage } from '../machines/image.ts';
+import { debIn, olderPackage } from '../machines/image.ts';
 import { buildPackages, missingBuilder } from './build-packages.ts';
 
 const test = testUnless(missingBuilder ?? (await missingMachine()) ?? missingIsolation('ansible-playbook', 'ssh'));
-const playbook = join(import.meta.dirname, '../../../deploy/ansible/rollcall.yml');
+const [copyInventory, playbook, ...checks] = [...blocksByHeading(read('docs/guides/ansible.md')).values()].flat(2);
 const names = ['core-1', 'core-2', 'core-3', 'web-4', 'web-5'];
 const addressOf = (name: string): string => `10.0.9.1${name.at(-1)}`;
 const listOf = (some: readonly string[]) => ({
@@ -21,12 +25,17 @@ const listOf = (some: readonly string[]) => ({
 const node = '/usr/lib/rollcall/bin/node';
 const servers = `http.createServer((_, it) => it.end()).listen(7001); net.createServer((it) => it.on("error", () => {}).pipe(it)).listen(7002)`;
 
+/** The package, and the variables beyond those of the guide. */
+type Run = { deb: string } & Record<string, unknown>;
+
 test('one command installs a fleet, upgrades it under load, and replaces a core node', async (t) => {
   t.timeout(3_000_000);
   const [out, operator] = [temporaryDirectory(t), await IsolatedMachine.create(t)];
-  await buildPackages(out, '--only=deb');
-  const newer = join(out, readdirSync(out).find((name) => name.endsWith('.deb'))!);
-  const older = await olderPackage();
+  const packages = join(out, 'dist/packages');
+  await buildPackages(packages, '--only=deb');
+  const [newer, older] = [debIn(packages), await olderPackage()];
+  copyFileSync(older, join(packages, basename(older)));
+  symlinkSync(join(root, 'deploy'), join(out, 'deploy'));
   const image = await installDebian(t, 'fleet');
   const prepare = `cd ${out}; ssh-keygen -qN '' -t ed25519 -f key; install -D key.pub ${image}/root/.ssh/authorized_keys
     ln -sf /run/systemd/resolve/stub-resolv.conf ${image}/etc/resolv.conf
@@ -50,22 +59,26 @@ test('one command installs a fleet, upgrades it under load, and replaces a core 
     ansible_user: 'root',
     ansible_ssh_private_key_file: join(out, 'key'),
     ansible_ssh_common_args: `-o StrictHostKeyChecking=accept-new -o UserKnownHostsFile=${out}/known`,
-    rollcall_host_rights: ['--kv'],
   };
-  const children = { rollcall_core: listOf(names.slice(0, 3)), rollcall_hosts: listOf(names.slice(3)) };
-  writeFileSync(join(out, 'inventory.json'), JSON.stringify({ rollcall: { vars, children } }));
-  const play = async (variables: object, ...flags: string[]) => {
-    const args = ['-vvv', '--diff', '-i', join(out, 'inventory.json'), '-e', JSON.stringify(variables), ...flags];
+  t.like(await execute('sh', ['-c', `cd ${out}; ${copyInventory!.text}`]), { code: 0 });
+  const inventory = parse(readFileSync(join(out, 'inventory.yml'), 'utf8'));
+  Object.assign(inventory.rollcall.vars, vars);
+  Object.assign(inventory.rollcall.children.rollcall_core, listOf(names.slice(0, 3)));
+  Object.assign(inventory.rollcall.children.rollcall_hosts, listOf(names.slice(3)));
+  writeFileSync(join(out, 'inventory.yml'), stringify(inventory));
+  const play = async ({ deb, ...variables }: Run, ...flags: string[]) => {
+    const command = playbook!.text.replace('VERSION', basename(deb).split('_')[1]!);
+    const args = ['-vvv', '--diff', '-e', JSON.stringify(variables), ...flags];
     const log = join(out, 'ansible.log');
-    const argv = ['-c', '"$@" > "$0" 2>&1', log, ...operator.prefix, 'ansible-playbook', ...args, playbook];
+    const argv = [...operator.prefix, 'sh', '-c', `cd ${out}; ${command} "$@" > "$0" 2>&1`, log, ...args];
     const env = { HOME: out, ANSIBLE_PIPELINING: 'true', LC_ALL: 'C.UTF-8' };
-    const { code } = await execute('sh', argv, { env, timeoutMs: 900_000 });
+    const { code } = await execute(argv[0]!, argv.slice(1), { env, timeoutMs: 900_000 });
     const output = readFileSync(log, 'utf8');
     t.false(output.includes('rollcall1.'), 'no token appears in the output');
     const changed = [...output.matchAll(/^(\S+) +: ok=\d+ +changed=[1-9]/gm)].map(([, name]) => name);
     return { code, changed, end: output.slice(-5000) };
   };
-  const succeed = async (variables: object, changed: readonly string[], ...flags: string[]): Promise<void> => {
+  const succeed = async (variables: Run, changed: readonly string[], ...flags: string[]): Promise<void> => {
     const result = await play(variables, ...flags);
     t.like(result, { code: 0, changed }, result.end);
     t.log(`${JSON.stringify(variables)} ${flags.join(' ')} changed: ${changed}`);
@@ -73,8 +86,8 @@ test('one command installs a fleet, upgrades it under load, and replaces a core 
   const voters = async (): Promise<number> =>
     (await on('core-2', 'rollcall member list')).match(/started.*false$/gm)?.length ?? 0;
 
-  await succeed({ rollcall_package: older }, names);
-  await succeed({ rollcall_package: older }, []);
+  await succeed({ deb: older }, names);
+  await succeed({ deb: older }, []);
   t.is(await voters(), 3);
   await on('core-1', '! test -e /run/rollcall/server/host.token');
   for (const name of names) await on(name, '! grep -r "^ROLLCALL_.*\\(JOIN\\|INIT\\)=" /etc/rollcall');
@@ -94,9 +107,9 @@ test('one command installs a fleet, upgrades it under load, and replaces a core 
     loads.push(() => on(name, 'systemctl stop load && cat /srv/load.json'));
   }
 
-  await succeed({ rollcall_package: newer }, names);
+  await succeed({ deb: newer }, names);
   const settings = { ROLLCALL_HOST_CALLERS: 'report', ROLLCALL_HOST_NODE_META: 'rack=a "b" $c' };
-  const wanted = { rollcall_package: newer, rollcall_guard: true, rollcall_settings: settings };
+  const wanted = { deb: newer, rollcall_guard: true, rollcall_settings: settings };
   await succeed(wanted, names);
   await succeed(wanted, []);
   await succeed(wanted, [], '--check');
@@ -106,7 +119,10 @@ test('one command installs a fleet, upgrades it under load, and replaces a core 
     t.deepEqual(failed, []);
   }
   t.true((await on('core-1', 'rollcall get --prefix /rollcall/nodes/web-5')).includes(JSON.stringify('a "b" $c')));
-  await on('core-1', 'rollcall doctor');
+  for (const { output, text } of checks) {
+    const printed = await on('core-1', text);
+    t.true(output === '' || isShownAs(printed, output), printed);
+  }
 
   const hostSettings = '/etc/rollcall/rollcall-host.env';
   for (const line of ['ROLLCALL_HOST_DATA_DIR=/srv/host', 'ROLLCALL_VIRTUAL_RANGE=198.19.0.0/16']) {

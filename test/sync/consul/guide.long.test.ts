@@ -1,5 +1,5 @@
-// The whole of docs/guides/moving-from-consul.md, between a real Consul with default deny and a secured cluster,
-// while clients keep asking both.
+// The steps of docs/guides/moving-from-consul.md with mistakes and a dying bridge, between a real Consul with default
+// deny and a secured cluster, while clients keep asking both. test/docs runs the commands of the page itself.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
