@@ -37,15 +37,18 @@ export const options = defineOptions({
   },
   'http-token-file': text(
     'FILE',
-    'tokens that the HTTP API accepts, reloaded on change; rollcall token create adds one',
+    'file with the tokens that the HTTP API accepts, reloaded on change; "rollcall token create" adds a token',
   ),
-  'http-token': text('TOKEN', 'one token with which programs may use the HTTP API; a file or a variable is safer'),
+  'http-token': text(
+    'TOKEN',
+    'one token that the HTTP API accepts; --http-token-file or an environment variable is safer',
+  ),
   'data-dir': text(
     'DIR',
-    'directory that keeps registrations made over the HTTP API and check states across restarts; without it, they are lost',
+    'directory in which the agent saves check states and the registrations made over the HTTP API; if unset, a restart loses both',
   ),
   'leave-on-terminate': flag(
-    'deregister on SIGTERM as well as SIGINT; by default, an agent with --data-dir leaves its services registered for --lease-ttl, so that it can restart',
+    'deregister the services on SIGTERM as well as on SIGINT; by default, an agent with --data-dir leaves them registered for --lease-ttl, so that a restart causes no gap',
   ),
   'leave-exit-code': {
     kind: 'integer',
@@ -53,36 +56,43 @@ export const options = defineOptions({
     min: 0,
     max: 125,
     section,
-    help: 'exit code after "consul leave", by which a service manager knows not to start the process again',
+    help: 'exit code after "consul leave"; choose a code that tells your service manager not to restart the process',
   },
-  'lease-ttl': { ...leaseTtl, section, help: 'how long registrations remain after the agent has crashed' },
+  'lease-ttl': {
+    ...leaseTtl,
+    section,
+    help: "TTL of the agent's lease: how long its registrations remain after the agent has crashed or lost the network",
+  },
   'max-registered-bytes': {
     kind: 'size',
     default: '20MiB',
     min: 256 * 1024,
     section,
-    help: 'size limit of all services of this host, and separately of its registrations in the catalog; records above 2KiB may take a quarter',
+    help: "limit of the total size of this host's services, and a separate limit for records written through its catalog API; records above 2KiB may use a quarter of each limit",
   },
   'sessions-end-with-node': flag(
-    "as in Consul, the sessions of this host's programs end when the host fails, also those with a TTL; their locks then pass on after about 20 s",
+    "as in Consul, end this host's sessions when the host fails, even sessions with a TTL; their locks then become free about 20 s after the failure",
   ),
   'drop-expired': dropExpired(
-    'drop the instances of this agent as soon as its lease expires; by default, if a service loses most or all of its instances at once, they stay available while they accept connections',
+    "drop this agent's instances as soon as the agent's lease expires; by default, if most or all instances of a service expire at once, they are held: they stay available while they accept connections",
   ),
   node: text('NAME', 'name of this node; may have dots (default: the host name up to its first dot)'),
   'node-id': text(
     'UUID',
-    "id of this node in Consul's API (default: the one that it had in a Consul with a bridge, or a hash of its name)",
+    'id of this node in Consul\'s API (default: the node\'s former id in Consul if it moved with "rollcall sync consul", or else a hash of the node name)',
   ),
-  region: text('NAME', "region of this host and its instances, for the Locality in Consul's API"),
-  'node-meta': list('NAME=VALUE', "free-form information about this node, for Consul's ?node-meta=; may be repeated"),
+  region: text('NAME', "region of this host and its instances, shown in the field Locality of Consul's API"),
+  'node-meta': list(
+    'NAME=VALUE',
+    "metadata of this node, by which clients of Consul's API can filter with ?node-meta=; may be repeated",
+  ),
   advertise: text(
     'ADDR',
-    'address for services that have none of their own (default: the local address of the route to the cluster)',
+    'address to register for services that specify no address (default: the local IP address from which this host reaches the cluster)',
   ),
   'advertise-wan': text(
     'ADDR',
-    'address that clients in other datacenters get for services without their own (default: --advertise)',
+    'address that clients in other datacenters get for services that specify no address (default: --advertise)',
   ),
   ...siteOptions,
   ...foreignOptions,

@@ -34,7 +34,7 @@ const shared = defineOptions({
   'join-file': { ...joinOptions['join-file'], env: ['ROLLCALL_JOIN_FILE'], section: 'Cluster' },
   init: {
     ...rowsIn('Cluster').flag(
-      'the core node of this machine bootstraps the cluster; unless other settings name a cluster, join with --own-host-token',
+      'join the cluster that the core node on this machine bootstraps, with the token in --own-host-token; ignored if other settings name a cluster',
     ),
     env: ['ROLLCALL_INIT'],
   },
@@ -42,26 +42,29 @@ const shared = defineOptions({
     ...joinOptions['join-file'],
     env: ['ROLLCALL_OWN_HOST_TOKEN'],
     section: 'Cluster',
-    help: 'with --init: the file to which the core node writes the token for this host',
+    help: 'with --init: file to which the core node on this machine writes the join token for this host',
   },
   'data-dir': {
     ...agentOptions['data-dir'],
-    help: 'directory for registrations and a copy of the registry; may be one that rollcall agent used before',
+    help: 'directory for registrations and a copy of the registry; you can reuse the data directory of "rollcall agent"',
   },
   'drop-expired': agentOptions['drop-expired'],
-  prefix: { ...registryOptions.prefix, help: 'key prefix of the registry; any but the default needs --agent=false' },
+  prefix: {
+    ...registryOptions.prefix,
+    help: 'key prefix of the registry; a prefix other than the default needs --agent=false',
+  },
   follow: { ...registryOptions.follow, default: 'auto' },
   domain: dnsOptions.domain,
   'virtual-range': {
     ...rowsIn('Parts').text(
       'RANGE',
-      'addresses for names such as db.virtual.rollcall.internal, as given to "rollcall virtual setup": 198.18.0.0/16',
+      'range of virtual IP addresses for names like db.virtual.rollcall.internal, such as 198.18.0.0/16; use the range that you gave to "rollcall virtual setup"',
     ),
     env: ['ROLLCALL_VIRTUAL_RANGE'],
   },
   callers: rowsIn('Intentions').list(
     'NAME[=USER]',
-    'the callers on this machine: "billing=alice" names a Unix user, "batch=172.17.0.2" an address behind a bridge, and "report" the whole machine',
+    'names by which intentions know the callers on this machine: "billing=alice" is a Unix user, "batch=172.17.0.2" is an address on a network bridge, and "report" is the whole machine',
   ),
   'guard-socket': {
     kind: 'string',
@@ -69,7 +72,7 @@ const shared = defineOptions({
     env: ['ROLLCALL_GUARD_SOCKET'],
     placeholder: 'PATH',
     section: 'Intentions',
-    help: 'where "rollcall guard" listens, if it runs',
+    help: 'Unix socket of "rollcall guard", the optional process that enforces intentions with nftables',
   },
   agent: part('run the agent; --agent=false turns it off'),
   dns: part('run the DNS responder'),

@@ -31,27 +31,27 @@ export const options = defineOptions({
     default: '1s',
     env: clientOptions['dial-timeout'].env,
     section: clientOptions['dial-timeout'].section,
-    help: 'how long a call waits for a connection to an endpoint',
+    help: 'how long a proxied call waits for a connection to a cluster endpoint',
   },
   'write-timeout': {
     kind: 'duration',
     default: '5s',
     minMs: 100,
     section,
-    help: 'how long an endpoint may leave sent data unacknowledged before its connection is closed',
+    help: 'how long the proxy waits for a cluster endpoint to acknowledge sent data before it closes the connection',
   },
   'read-timeout': {
     kind: 'duration',
     default: '0s',
     section,
-    help: 'time limit for one response of the cluster, except for streams, locks and election campaigns; 0 means no limit',
+    help: 'timeout for each etcd call that the proxy forwards, except for streams, locks and election campaigns; 0 means no timeout',
   },
   'failure-wait': {
     kind: 'duration',
     default: '5s',
     minMs: 100,
     section,
-    help: 'longest pause before a failed endpoint is tried again while others work',
+    help: 'longest pause before the proxy retries a failed cluster endpoint while other endpoints work',
   },
   'max-request-bytes': {
     kind: 'size',
@@ -62,27 +62,27 @@ export const options = defineOptions({
   },
   namespace: rowsIn(section).text(
     'PREFIX',
-    'prefix that the proxy adds to the keys of its clients and removes from their answers',
+    'key prefix that the proxy adds to the requests of etcd clients, and removes from the responses',
   ),
   'member-urls': {
     kind: 'enum',
     values: ['auto', 'members', 'proxy'],
     default: 'auto',
     section,
-    help: "client URLs in the member list of the etcd API: the members' own, that of the proxy, or what its clients can use",
+    help: "which client URLs etcd clients see in the member list: the members' URLs or the proxy's URL; auto lists the proxy's URL if the proxy has a namespace, or if only the members use TLS",
   },
   ...listenerTlsOptions,
   ...browserOptions,
   route: list(
     '[ADDR:]PORT=SERVICE[?tag=TAG],…',
-    'TCP ports that lead to instances of a service; the default address is 127.0.0.1',
+    'TCP routes: listen on PORT, and forward each connection to an instance of SERVICE; ADDR defaults to 127.0.0.1',
   ),
-  'routes-file': text('FILE', 'file with more routes, one per line; it is read again when it changes'),
+  'routes-file': text('FILE', 'file with additional TCP routes, one per line, reloaded on change'),
   'http-listen': {
     kind: 'address',
     default: undefined,
     section: services,
-    help: 'HTTP port for all services by host name: web.service.rollcall.internal; also usable as http_proxy',
+    help: 'listen address of the HTTP port, which routes requests to services by host name, such as web.service.rollcall.internal; also usable as http_proxy',
   },
   domain: {
     kind: 'list',
@@ -94,9 +94,11 @@ export const options = defineOptions({
   },
   'http-allow-host': list(
     'HOST,…',
-    'other hosts that clients of the HTTP port may reach: example.com, *.example.com, or * for all',
+    'host names, besides services, that clients may reach through the HTTP port: example.com, *.example.com, or * for all',
   ),
-  'http-forwarded': flag("tell instances the client's address and host in X-Forwarded-For, -Proto and -Host"),
+  'http-forwarded': flag(
+    'add the headers X-Forwarded-For, X-Forwarded-Proto and X-Forwarded-Host to the requests that go to instances',
+  ),
   'http-proxy-protocol': { kind: 'enum', values: ['off', 'v2'], default: 'off', ...forHttp('proxyProtocol') },
   'http-tls': flag('accept only TLS on the HTTP port, with the certificate and the client CA of --listen-addr'),
   'http-connect-timeout': { kind: 'duration', default: undefined, minMs: 100, ...forHttp('connectTimeoutMs') },
@@ -105,7 +107,7 @@ export const options = defineOptions({
   'http-idle-timeout': { kind: 'duration', default: '0s', ...forHttp('idleTimeoutMs') },
   'access-log': text(
     'FILE',
-    'file for one JSON line per connection or request to a service; "-" means standard output',
+    'file for the access log: one JSON line for each connection or request to a service; "-" means standard output',
   ),
   ...registryOptions,
 });

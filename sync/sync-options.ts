@@ -10,7 +10,7 @@ const section = 'Sync';
 export const syncOptions = defineOptions({
   'cluster-name': rowsIn(section).text(
     'NAME',
-    'unique name of this source in the registry; all replicas of one sync use the same name (required)',
+    'unique name of the synced cluster in the registry; all replicas of one sync use the same name (required)',
   ),
   'keep-for': {
     kind: 'duration',

@@ -15,7 +15,7 @@ export const joinOptions = defineOptions({
     'TOKEN',
     'join a secure cluster with this token from "rollcall join-token create"; later starts do not need it',
   ),
-  'join-file': text('FILE', 'file that begins with the token of --join'),
+  'join-file': text('FILE', 'file that begins with the join token; an alternative to --join'),
 });
 
 const tokenLinesMax = 100;

@@ -8,7 +8,7 @@ import { UsageError } from '../../common/runtime/role.ts';
 export const forwardOptions = defineOptions({
   'consul-forward': rowsIn('Consul').text(
     'URL',
-    "pass requests for keys, transactions, sessions and events to this Consul, with the caller's token",
+    "URL of a Consul to which the agent forwards KV, transaction, session and event requests, with the caller's token",
   ),
   ...consulTlsOptions,
 });

@@ -20,10 +20,13 @@ const urlsMax = 10;
 export const webhookOptions = defineOptions({
   webhook: items(
     'URL,…',
-    'send what happens to services, nodes and members of the whole cluster to these URLs, as JSON',
+    'URLs to which the events of all services, nodes and members of the cluster are posted as JSON',
   ),
-  'webhook-on': items('WORD,…', `only these events or statuses: ${entryWords.join(', ')}`),
-  'webhook-secret-file': text('FILE', 'file whose first line is the key of the HMAC-SHA256 in X-Rollcall-Signature'),
+  'webhook-on': items('WORD,…', `send only these events or statuses to the webhooks: ${entryWords.join(', ')}`),
+  'webhook-secret-file': text(
+    'FILE',
+    'file whose first line is the secret that signs webhook requests (HMAC-SHA256, in the header X-Rollcall-Signature)',
+  ),
 });
 
 export interface WebhookSettings {

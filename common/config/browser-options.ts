@@ -8,9 +8,12 @@ const section = 'Security';
 const { items } = rowsIn(section);
 
 export const browserOptions = defineOptions({
-  cors: items('ORIGIN,…', 'origins whose web pages may use this port (https://ui.example); * for all'),
+  cors: items(
+    'ORIGIN,…',
+    'origins that may send cross-origin (CORS) requests to this port, such as https://ui.example; * for all',
+  ),
   'host-whitelist': items(
     'NAME,…',
-    'host names to accept in plaintext HTTP requests, besides IP addresses and localhost; * for all; default: any name, except on loopback',
+    'names to accept in the Host header of plaintext HTTP requests, besides IP addresses and localhost; * for all; default: none on loopback, and all on other addresses',
   ),
 });

@@ -34,7 +34,7 @@ export const commonOptions = defineOptions({
     placeholder: 'WHERE,…',
     env: ['ROLLCALL_LOG_OUTPUTS'],
     section,
-    help: 'stderr, stdout, or files to append to',
+    help: 'where to write the log: stderr, stdout, or files to append to',
   },
   debug: { kind: 'boolean', default: false, section, hidden: true, help: 'the same as --log-level=debug' },
 });

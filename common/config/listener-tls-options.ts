@@ -13,7 +13,7 @@ export const listenerTlsOptions = defineOptions({
   'trusted-ca-file': {
     ...file,
     fileKeys: inFile('trusted-ca-file'),
-    help: 'CA for client certificates (PEM); clients must then present one',
+    help: 'CA for client certificates (PEM); if set, clients must present a certificate',
   },
   'client-cert-auth': {
     ...rowsIn('Security').flag('require clients to present a certificate'),

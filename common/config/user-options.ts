@@ -9,6 +9,10 @@ export const userOptions = {
     placeholder: 'NAME[:PASSWORD]',
     help: 'user to authenticate as, if the cluster has authentication',
   },
-  password: { ...secret, placeholder: 'PASSWORD', help: 'password of --user; a file or a variable is safer' },
+  password: {
+    ...secret,
+    placeholder: 'PASSWORD',
+    help: 'password of --user; --password-file or an environment variable is safer',
+  },
   'password-file': { ...secret, placeholder: 'FILE', help: 'file whose first line is the password of --user' },
 } as const;

@@ -31,7 +31,7 @@ export const consulOptions = defineOptions({
     'URL',
     "address of a Consul server's or agent's HTTP API, such as http://10.0.0.1:8500 (required)",
   ),
-  'consul-token-file': { ...file, help: "file whose first line is the secret of a token of Consul's ACLs" },
+  'consul-token-file': { ...file, help: 'file whose first line is the secret (SecretID) of a Consul ACL token' },
   ...consulTlsOptions,
 });
 

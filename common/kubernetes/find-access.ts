@@ -21,7 +21,7 @@ export const kubernetesOptions = defineOptions({
     'FILE',
     'file with the address of the API server and the credentials; default: $KUBECONFIG, or else the service account of the pod',
   ),
-  context: text('NAME', 'context in the kubeconfig; default: the one that is current at the start'),
+  context: text('NAME', 'context in the kubeconfig; default: the current context at the time when the sync starts'),
 });
 
 const accountDirectory = '/var/run/secrets/kubernetes.io/serviceaccount';

@@ -31,17 +31,17 @@ export const followOptions = defineOptions({
     values: ['all', 'used', 'auto'],
     default: 'all',
     section,
-    help: 'which services to keep in memory: all, or those that clients use; auto means all up to about 20,000 instances and 32MiB, and used above that',
+    help: 'which services to keep in memory: "all", or only the services "used" by clients; "auto" switches from all to used above about 20,000 instances or 32MiB',
   },
   'follow-services': list(
     'NAME,…',
-    'services to keep in memory even before their first use, so that they are known during an outage',
+    'services to keep in memory even before a client uses them, so that lookups of these services work during an outage',
   ),
   'report-usage': {
     kind: 'boolean',
     default: true,
     section,
-    help: 'tell the cluster which services clients use here, and which instances fail for the proxy',
+    help: 'report to the cluster which services the clients of this process use, and at which instances the proxy sees errors',
   },
 });
 
@@ -55,17 +55,20 @@ export const registryOptions = defineOptions({
   },
   ...foreignOptions,
   'drop-expired': dropExpired(
-    'never hold instances: drop each one as soon as its lease expires, even if many expire at once and it still accepts connections',
+    'drop an instance as soon as its lease expires; by default, if most or all instances of a service expire at once, they are held: they stay available while they accept connections',
   ),
   ...followOptions,
   'stale-for': {
-    ...duration('24h', 'how long to answer from the last known state while the cluster is unavailable'),
+    ...duration(
+      '24h',
+      'how long to keep answering lookups from the local copy of the registry while the cluster is unavailable',
+    ),
     minMs: 0,
     maxMs: staleForMsMax,
   },
   'data-dir': text(
     'DIR',
-    'directory for a copy of the registry, to answer from after a restart while the cluster is unavailable',
+    'directory for a copy of the registry, so that lookups work after a restart even if the cluster is unavailable',
   ),
   ...siteOptions,
 });

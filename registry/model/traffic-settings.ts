@@ -94,7 +94,7 @@ export function balanceHeader(balance: string | undefined): string | undefined {
 export const trafficSettings: Readonly<Record<SettingField, TrafficSetting>> = {
   connectTimeoutMs: {
     name: 'connect-timeout',
-    help: 'how long to wait for a connection to an instance; without it, the next one is tried after 1s (2s for TCP), and the last one gets as long as TCP gives it',
+    help: 'timeout for connecting to an instance; if unset, the proxy tries the next instance after 1s (2s for TCP), and waits for the last instance until TCP gives up',
     ...durationFrom(1),
   },
   responseTimeoutMs: {
@@ -104,7 +104,7 @@ export const trafficSettings: Readonly<Record<SettingField, TrafficSetting>> = {
   },
   idleTimeoutMs: {
     name: 'idle-timeout',
-    help: 'how long a connection, a request or a response may be idle or unread; gRPC calls may be idle for longer; 0 means no limit',
+    help: 'timeout for a connection, request or response that is idle, or whose data is not read; an idle gRPC call does not time out; 0 means no timeout',
     ...durationFrom(0),
   },
   frozenTimeoutMs: {
@@ -156,7 +156,7 @@ export const trafficSettings: Readonly<Record<SettingField, TrafficSetting>> = {
   },
   proxyProtocol: {
     name: 'proxy-protocol',
-    help: "tell instances the client's address in a PROXY protocol header, which they must expect",
+    help: "send the client's address to instances in a PROXY protocol header; the instances must expect this header",
     ...oneOf('v2', 'off'),
   },
 };

@@ -17,7 +17,7 @@ export const siteOptions = defineOptions({
     placeholder: 'NAME',
     env: ['ROLLCALL_DATACENTER'],
     section,
-    help: 'name of the datacenter of this cluster: web.service.NAME.DOMAIN, ?dc=NAME',
+    help: "name of this cluster's datacenter, as used in web.service.NAME.DOMAIN and ?dc=NAME",
   },
   zone: {
     kind: 'string',
@@ -25,7 +25,7 @@ export const siteOptions = defineOptions({
     placeholder: 'NAME',
     env: ['ROLLCALL_ZONE'],
     section,
-    help: 'zone of this host: its instances are in it, and its clients prefer it where a policy says so',
+    help: "zone (such as a rack) of this host and its instances; clients here prefer instances in this zone if the service's policy says so",
   },
   'datacenter-dir': {
     kind: 'string',
@@ -33,7 +33,7 @@ export const siteOptions = defineOptions({
     placeholder: 'DIR',
     env: ['ROLLCALL_DATACENTER_DIR'],
     section,
-    help: 'directory with a file NAME.env for each other datacenter that needs a CA, a certificate or a user',
+    help: 'directory with the credentials (CA, certificate, user) for connecting to other datacenters, in one file NAME.env for each datacenter',
   },
 });
 

@@ -34,7 +34,10 @@ export const clusteringOptions = defineOptions({
     help: 'peer URLs that this member advertises to the other members',
   },
   'initial-cluster': {
-    ...text('NAME=URL,…', 'members of a new cluster; a member that has data ignores this'),
+    ...text(
+      'NAME=URL,…',
+      'names and peer URLs of the members of a new cluster; ignored by a member that already has data',
+    ),
     defaultText: '<name>=<initial-advertise-peer-urls>',
   },
   'initial-cluster-token': {
@@ -42,21 +45,21 @@ export const clusteringOptions = defineOptions({
     default: 'etcd-cluster',
     placeholder: 'WORD',
     section,
-    help: 'distinguishes clusters that have the same URLs; the ids of cluster and members depend on it',
+    help: 'token that distinguishes clusters with the same URLs; the cluster id and the member ids are derived from the token',
   },
   'initial-cluster-state': {
     kind: 'enum',
     values: ['new', 'existing'],
     default: 'new',
     section,
-    help: 'new: create the cluster of --initial-cluster; existing: join it',
+    help: 'new: bootstrap the cluster that --initial-cluster lists; existing: join that cluster, which is already running',
   },
   single: {
     kind: 'enum',
     values: ['yes', 'no'],
     default: 'yes',
     section,
-    help: 'whether a node may create a single-member cluster if it has no data and its settings name no cluster',
+    help: 'whether a node without data may bootstrap a single-member cluster when its settings name no cluster',
   },
   'strict-reconfig-check': {
     kind: 'boolean',
@@ -64,14 +67,16 @@ export const clusteringOptions = defineOptions({
     section,
     help: 'refuse membership changes that would lose the quorum',
   },
-  'force-new-cluster': flag('remove all other members; only if the majority of the cluster is lost for good'),
+  'force-new-cluster': flag(
+    'remove all other members from the cluster; use this only if the majority of the members is permanently lost',
+  ),
   'corrupt-check-time': {
     kind: 'duration',
     fileBare: 'ns',
     default: '1h',
     section,
     aliases: ['experimental-corrupt-check-time'],
-    help: 'how often the members compare the hashes of their data; 0s: never',
+    help: 'how often the members compare the hashes of their data to detect corruption; 0s means never',
   },
   'auto-compaction-mode': {
     kind: 'enum',
@@ -86,7 +91,7 @@ export const clusteringOptions = defineOptions({
     defaultText: 'auto',
     placeholder: 'SPAN',
     section,
-    help: 'how much history to keep: a duration (a bare number is hours) or a number of revisions; 0 keeps all; auto keeps an hour, or less when the store needs the room, and all in revision mode',
+    help: 'how much history to keep: a duration (a bare number is hours) or a number of revisions; 0 keeps everything; auto keeps an hour (less if the store is filling up), or everything in revision mode',
   },
   'pre-vote': {
     kind: 'boolean',
@@ -131,7 +136,7 @@ export const clusteringOptions = defineOptions({
     values: ['proxy', 'exit'],
     default: 'proxy',
     section,
-    help: 'what a node does if --discovery finds a cluster that has all its members',
+    help: 'whether this node runs as a proxy or exits if the cluster that --discovery finds is already full',
   },
   'discovery-proxy': { ...discovery, placeholder: 'URL', help: 'HTTP proxy for requests to --discovery' },
   'discovery-endpoints': items('URL,…', 'client URLs of the cluster that serves discovery (v3 protocol)'),
@@ -158,6 +163,6 @@ export const clusteringOptions = defineOptions({
   'discovery-password': {
     ...discovery,
     placeholder: 'PASSWORD',
-    help: 'password of --discovery-user; a variable or --config-file is safer',
+    help: 'password of --discovery-user; an environment variable or --config-file is safer',
   },
 });

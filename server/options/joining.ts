@@ -16,7 +16,9 @@ const section = 'Joining';
 const { flag, text } = rowsIn(section);
 
 export const joiningOptions = defineOptions({
-  init: flag('create a secure cluster, with its own CA, that others can join; has no effect on later starts'),
+  init: flag(
+    'bootstrap a secure cluster with its own CA, which other machines can then join; has no effect on later starts',
+  ),
   ...joinOptions,
   address: {
     kind: 'string',
@@ -24,7 +26,7 @@ export const joiningOptions = defineOptions({
     defaultText: 'the local address of the route to the others',
     placeholder: 'ADDR',
     section,
-    help: 'with --init or --join: address or name of this node, for its certificate and as the default of its listen and advertise URLs',
+    help: 'with --init or --join: IP address or host name of this node, used in its certificate and in its default listen and advertise URLs',
   },
   'init-dir': text(
     'DIR',
@@ -32,11 +34,11 @@ export const joiningOptions = defineOptions({
   ),
   'own-host-token': text(
     'FILE',
-    'with --init: after bootstrapping the cluster, write a token to FILE that admits the host of this machine for an hour',
+    'with --init: after the bootstrap, write a join token for "rollcall host" on this machine to FILE; the token is valid for an hour',
   ),
   'joined-file': text(
     'FILE',
-    'with --init: refuse to bootstrap an empty cluster if FILE exists, because this machine has then belonged to a cluster',
+    'with --init: refuse to bootstrap an empty cluster if FILE exists; FILE marks a machine that has already belonged to a cluster',
   ),
   'from-backup': text(
     'FILE',
@@ -47,17 +49,17 @@ export const joiningOptions = defineOptions({
     default: undefined,
     placeholder: 'ADDR[:PORT],…',
     section,
-    help: 'addresses of all core nodes, each of which needs --init-dir; the first creates the cluster if no other has data, and the others join',
+    help: 'addresses of all core nodes; the first node bootstraps the cluster unless another node has data, and the others join; needs --init-dir on each node',
   },
   'cert-names': {
     kind: 'list',
     default: undefined,
     placeholder: 'NAME,…',
     section,
-    help: 'with --init or --join: further names and addresses for the certificate of this node, such as that of a load balancer',
+    help: "with --init or --join: additional host names and IP addresses (SANs) for this node's certificate, such as the name of a load balancer",
   },
   'replace-ca': flag(
-    'with --init, on the only member of a restored cluster: if the key of its CA is missing, use the CA of --init-dir or a new one',
+    "with --init, on the only member of a restored cluster: if the private key of the cluster's CA is missing, switch to the CA in --init-dir or to a new CA",
   ),
   'cert-lifetime': {
     kind: 'duration',

@@ -13,7 +13,7 @@ export const memberOptions = defineOptions({
   name: { kind: 'string', default: 'default', section, help: 'human-readable name of this member' },
   'data-dir': { ...text('DIR', 'directory for all data of this member'), defaultText: '<name>.rollcall' },
   'wal-dir': {
-    ...text('DIR', 'directory of the write-ahead log, if it has a disk of its own'),
+    ...text('DIR', 'directory of the write-ahead log; set it to put the log on a separate disk'),
     defaultText: '<data-dir>/member/wal',
   },
   'listen-client-urls': {
@@ -21,20 +21,20 @@ export const memberOptions = defineOptions({
     default: undefined,
     defaultText: 'http://localhost:2379',
     section,
-    help: 'addresses for clients (gRPC, JSON, WebSocket): IP addresses, localhost, or unix:///path',
+    help: 'URLs on which to listen for clients (gRPC, JSON, WebSocket); each names an IP address, localhost, or unix:///path',
   },
   'listen-client-http-urls': {
     kind: 'url-list',
     default: '',
     section,
-    help: 'additional addresses for clients; unlike in etcd, they serve gRPC as well as HTTP',
+    help: 'additional URLs on which to listen for clients; unlike in etcd, these URLs serve gRPC as well as HTTP',
   },
   'listen-peer-urls': {
     kind: 'url-list',
     default: undefined,
     defaultText: 'http://localhost:2380',
     section,
-    help: 'addresses for the other members: IP addresses, localhost, or unix:///path',
+    help: 'URLs on which to listen for the other members; each names an IP address, localhost, or unix:///path',
   },
   'heartbeat-interval': {
     ...millis,
@@ -53,7 +53,7 @@ export const memberOptions = defineOptions({
     default: '0',
     min: Number.MIN_SAFE_INTEGER,
     section,
-    help: 'size of the store above which only service discovery can write; 0 means 2GiB, a negative number no limit',
+    help: 'storage quota; above it, the cluster accepts only the writes of service discovery; 0 means 2GiB, and a negative number means no quota',
   },
   'max-txn-ops': { kind: 'integer', default: 128, min: 1, section, help: 'limit of operations in one transaction' },
   'max-request-bytes': {
@@ -77,7 +77,7 @@ export const memberOptions = defineOptions({
     default: 30_000,
     min: 2,
     section,
-    help: 'limit of connections to each client port, capped at three quarters of the open-file limit; one address may use half of them',
+    help: 'limit of connections to each client port, capped at three quarters of the file descriptor limit; one client address may use half of the connections',
   },
   'listen-metrics-urls': {
     kind: 'url-list',
@@ -90,13 +90,13 @@ export const memberOptions = defineOptions({
     values: ['basic', 'extensive'],
     default: 'extensive',
     section,
-    help: 'extensive: /metrics includes how long calls take',
+    help: 'level of detail of /metrics; extensive adds a histogram of the duration of gRPC calls',
   },
   'watch-progress-notify-interval': {
     ...goDuration,
     default: '10m',
     minMs: 100,
     aliases: ['experimental-watch-progress-notify-interval'],
-    help: 'how often a watch without events gets the current revision, if its client asked for that',
+    help: 'how often an idle watch gets a progress notification with the current revision, if the watch requested notifications',
   },
 });

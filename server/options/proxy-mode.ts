@@ -13,12 +13,12 @@ export const proxyModeOptions = defineOptions({
     values: ['off', 'readonly', 'on'],
     default: 'off',
     section,
-    help: 'forward clients to the cluster instead of joining it; readonly: refuse writes',
+    help: 'on: run as a proxy that forwards client requests to the cluster, and not as a member; readonly: the same, but refuse writes',
   },
   'proxy-failure-wait': {
     ...millis,
     default: '5000ms',
-    help: 'longest pause before a failed endpoint is tried again (a bare number is milliseconds)',
+    help: 'longest pause before the proxy retries a failed endpoint (a bare number is milliseconds)',
   },
   'proxy-refresh-interval': {
     ...millis,
@@ -29,16 +29,16 @@ export const proxyModeOptions = defineOptions({
   'proxy-dial-timeout': {
     ...millis,
     default: '1000ms',
-    help: 'how long a call waits for a connection to a member; 0 means two minutes',
+    help: 'how long a proxied call waits for a connection to a member; 0 means two minutes',
   },
   'proxy-write-timeout': {
     ...millis,
     default: '5000ms',
-    help: 'how long a member may leave sent data unacknowledged; 0 means one hour',
+    help: 'how long the proxy waits for a member to acknowledge sent data before it closes the connection; 0 means one hour',
   },
   'proxy-read-timeout': {
     ...millis,
     default: '0s',
-    help: 'time limit for one response of the cluster, except for streams, locks and election campaigns; 0 means no limit',
+    help: 'timeout for each etcd call that the proxy forwards, except for streams, locks and election campaigns; 0 means no timeout',
   },
 });

@@ -20,17 +20,20 @@ export const securityOptions = defineOptions({
     default: 'simple',
     placeholder: 'simple|jwt,…',
     section,
-    help: 'tokens of authenticated clients: simple, or jwt,sign-method=METHOD,priv-key=FILE,pub-key=FILE,ttl=5m',
+    help: 'type of token that clients get when they authenticate: simple, or jwt,sign-method=METHOD,priv-key=FILE,pub-key=FILE,ttl=5m',
   },
   'auth-token-ttl': { ...duration('300s', 'how long a simple token is valid after its last use'), bare: 's' },
   'bcrypt-cost': {
     kind: 'integer',
     default: 10,
     section,
-    help: 'cost of checking a password, from 4 to 31; each step doubles it',
+    help: 'bcrypt cost of password hashes, from 4 to 31; each step doubles the time to check a password',
   },
-  'audit-log': text('FILE', 'file for one JSON line per change and per refused call, with its user'),
-  'audit-log-reads': flag('record reads, watches and keepalives too'),
+  'audit-log': text(
+    'FILE',
+    'file for the audit log: one JSON line for each change and each refused call, with the user who made the call',
+  ),
+  'audit-log-reads': flag('also record reads, watches and keepalives in the audit log'),
   'audit-log-file-size': {
     kind: 'size',
     default: '100MiB',
@@ -49,7 +52,7 @@ export const securityOptions = defineOptions({
   'max-requests-per-client': {
     ...perClient,
     default: clientLimitDefaults.requests,
-    help: 'limit of requests in progress for each user, or for each address without a user; 0 means no limit',
+    help: 'limit of requests in progress for each client (a user, or the IP address of an unauthenticated caller); 0 means no limit',
   },
   'max-streams-per-client': {
     ...perClient,
@@ -64,7 +67,7 @@ export const securityOptions = defineOptions({
   'max-leases-per-client': {
     ...perClient,
     default: clientLimitDefaults.leases,
-    help: 'limit of live leases that each client may have from this member; 0 means no limit',
+    help: 'limit of live leases that this member has granted to one client; 0 means no limit',
   },
   'unsafe-no-fsync': {
     ...base,

@@ -49,7 +49,7 @@ export const tlsOptions = defineOptions({
   'peer-trusted-ca-file': {
     ...file,
     fileKeys: peer('trusted-ca-file'),
-    help: 'CA for the certificates of other members, which must then present one',
+    help: 'CA for the certificates of other members; if set, members must present a certificate',
   },
   'peer-client-cert-auth': {
     ...flag,

@@ -20,7 +20,7 @@ export const options = defineOptions({
   export: flag("also write Rollcall's instances into Consul"),
   'adopt-exports': text(
     'ID',
-    'take over the instances that the cluster ID has exported to Consul (meta rollcall-cluster); "unmarked" means exports without that meta',
+    'take over the instances that the Rollcall cluster with this ID has exported to Consul; ID is the value of their meta key rollcall-cluster, or "unmarked" if they lack the key',
   ),
   'cluster-name': {
     ...clusterName,
