@@ -10,13 +10,25 @@ import type { LocalService } from './state/local-service.ts';
 import type { DataFiles } from './store/data-files.ts';
 
 const counters: Readonly<Record<keyof RegistrarCounters, { readonly name: string; readonly help: string }>> = {
-  puts: { name: 'puts', help: 'Records written to the cluster.' },
-  deletes: { name: 'deletes', help: 'Records deleted from the cluster.' },
-  failures: { name: 'failures', help: 'Registration attempts that failed and were retried.' },
+  puts: { name: 'puts', help: 'Registry keys, such as instances, that the agent has written to the cluster.' },
+  deletes: { name: 'deletes', help: 'Registry keys that the agent has deleted from the cluster.' },
+  failures: {
+    name: 'failures',
+    help: 'Failed attempts of the agent to write its registrations to the cluster; each is retried.',
+  },
   leasesGranted: { name: 'leases_granted', help: 'Leases granted to this agent.' },
-  leasesLost: { name: 'leases_lost', help: 'Leases lost before the agent revoked them.' },
-  audits: { name: 'audits', help: 'Times that the agent compared its records with those in the cluster.' },
-  repairs: { name: 'repairs', help: 'Records that were missing or changed and were written again.' },
+  leasesLost: {
+    name: 'leases_lost',
+    help: 'Leases that the agent lost unintentionally, for example because they expired.',
+  },
+  audits: {
+    name: 'audits',
+    help: 'Times that the agent compared its registrations with the keys in the cluster (anti-entropy runs).',
+  },
+  repairs: {
+    name: 'repairs',
+    help: 'Registry keys that the agent found missing or changed in the cluster, and wrote again.',
+  },
 };
 
 const seriesMax = 1_000;
@@ -37,12 +49,12 @@ export function registerAgentMetrics(registry: MetricsRegistry, sources: AgentMe
   }
   registry.reads({
     name: 'rollcall_agent_has_lease',
-    help: 'Whether the agent has a lease; without one, nothing is registered.',
+    help: '1 if the agent has a lease; without a lease, the agent cannot register its services.',
     read: () => (sources.registrar()?.leaseId === undefined ? 0 : 1),
   });
   registry.readsSeries({
     name: 'rollcall_agent_services',
-    help: 'Services of this agent by the status of their worst check.',
+    help: "Service instances of this agent, by the status of each instance's worst check.",
     labels: ['status'],
     read: () => {
       const list = sources.services();
@@ -81,17 +93,17 @@ export function registerProbeMetrics(
 ): void {
   registry.reads({
     name: 'rollcall_agent_probes_running',
-    help: 'Probes that are waiting for a response.',
+    help: 'Health check probes that have started and are waiting for a response.',
     read: () => gate.running,
   });
   registry.reads({
     name: 'rollcall_agent_probes_queued',
-    help: 'Probes that are due and waiting for others to finish.',
+    help: 'Health check probes that are due, but queued because too many other probes are running.',
     read: () => gate.queued,
   });
   registry.reads({
     name: 'rollcall_agent_late_probes_total',
-    help: 'Probes that started more than a second late.',
+    help: 'Health check probes that started more than a second late.',
     type: 'counter',
     read: () => late.count,
   });
@@ -100,7 +112,7 @@ export function registerProbeMetrics(
 export function registerDiskMetrics(registry: MetricsRegistry, files: DataFiles): void {
   registry.reads({
     name: 'rollcall_agent_data_dir_failing_files',
-    help: 'Files of --data-dir that cannot be read or written: a restart of the agent would lose their changes.',
+    help: 'Files in --data-dir that the agent cannot read or write; a restart would lose the unsaved changes.',
     read: () => files.failing,
   });
 }

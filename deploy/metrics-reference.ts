@@ -99,6 +99,7 @@ function table(rows: readonly (readonly [name: string, row: string])[]): string 
   const sorted = rows.toSorted(([one], [other]) => (one < other ? -1 : 1));
   const own = sorted.filter(([name]) => !standardName.test(name)).map(([, row]) => row);
   const standard = sorted.filter(([name]) => standardName.test(name)).map(([name]) => `\`${name}\``);
-  const list = standard.length === 0 ? [] : ['', 'These metrics have the names that etcd uses:', standard.join(',\n')];
+  const list =
+    standard.length === 0 ? [] : ['', 'The following metrics have the same names as in etcd:', standard.join(',\n')];
   return `${['| metric | type | labels | meaning |', '|---|---|---|---|', ...own, ...list].join('\n')}\n`;
 }

@@ -28,13 +28,13 @@ export async function openAuditLog(
   const { counts } = audit;
   registry.reads({
     name: 'rollcall_audit_entries_total',
-    help: 'Entries of the audit log.',
+    help: 'Entries added to the audit log.',
     type: 'counter',
     read: () => counts.entries,
   });
   registry.reads({
     name: 'rollcall_audit_lost_entries_total',
-    help: 'Entries that were lost because the audit log could not be written.',
+    help: 'Audit log entries that were dropped because too many entries were waiting to be written to disk.',
     type: 'counter',
     read: () => counts.lost,
   });

@@ -19,20 +19,32 @@ export function registerSyncMetrics(metrics: MetricsRegistry, name: string, copy
     });
   add(
     'rollcall_sync_is_leader',
-    'Whether this replica of the sync is the active one, which writes.',
+    '1 if this replica of the sync is the elected leader, the only replica that writes.',
     (it) => it.publisher !== undefined,
   );
   add(
     'rollcall_sync_source_failing',
-    'Whether this replica of the sync cannot read from Kubernetes or Consul.',
+    '1 if this replica of the sync cannot read from Kubernetes or Consul.',
     (it) => it.sourceTrouble !== undefined,
   );
   add(
     'rollcall_sync_instances',
-    'Instances that the sync has registered; 0 except on the active replica.',
+    'Instances that the sync has registered; always 0 on a standby replica.',
     (it) => it.publisher?.instanceCount,
   );
-  add('rollcall_sync_problems', 'Open problems, such as wrong annotations.', (it) => it.publisher?.problemCount);
-  add('rollcall_sync_writes_total', 'Instances put or deleted, and writes to Consul.', (it) => it.counters.writes);
-  add('rollcall_sync_write_failures_total', 'Writes that failed and were retried.', (it) => it.counters.failures);
+  add(
+    'rollcall_sync_problems',
+    'Unresolved problems that the sync reports, such as invalid Kubernetes annotations.',
+    (it) => it.publisher?.problemCount,
+  );
+  add(
+    'rollcall_sync_writes_total',
+    'Writes of the sync: instances put into or deleted from the registry, plus writes to Consul.',
+    (it) => it.counters.writes,
+  );
+  add(
+    'rollcall_sync_write_failures_total',
+    'Writes of the sync to the registry or to Consul that failed and were retried.',
+    (it) => it.counters.failures,
+  );
 }

@@ -22,6 +22,10 @@ export function registerCertificateMetrics(registry: MetricsRegistry): void {
       labels: ['option', 'file'],
       read: () => certificatesInUse().map(({ flag, path, validity }) => [[flag, path], validity[field] / 1000]),
     });
-  register(certificateStartMetric, 'When a certificate or CA in use became valid.', 'startMs');
-  register(certificateEndMetric, 'When a certificate or CA in use expires.', 'endMs');
+  register(
+    certificateStartMetric,
+    'Unix time at which a certificate or CA that this process uses became valid.',
+    'startMs',
+  );
+  register(certificateEndMetric, 'Unix time at which a certificate or CA that this process uses expires.', 'endMs');
 }

@@ -14,7 +14,7 @@ export interface LimitMetricOptions {
 export function registerLimitMetric(metrics: MetricsRegistry, { limitList, namesHolders }: LimitMetricOptions): void {
   metrics.readsSeries({
     name: limitMetric,
-    help: 'The share of a limit that is in use. From 0.8 on, a core node names the client that holds the most.',
+    help: 'Fraction of a limit that is in use. At 0.8 or more, a core node names the client that uses the most in the label holder.',
     labels: ['limit', 'holder'],
     read: () =>
       (limitList?.all() ?? []).map((limit) => {

@@ -9,7 +9,7 @@ export const taskMetric = 'rollcall_task_failing_seconds';
 export function registerTaskMetrics(metrics: MetricsRegistry, { clock, tasks }: TaskEnvironment): void {
   metrics.readsSeries({
     name: taskMetric,
-    help: 'For how long a background task has not worked, with the kind of its last error; 0 while it works.',
+    help: 'Seconds for which a background task has been failing, or 0 while the task works; the label error is the code of the last error.',
     labels: ['task', 'error'],
     read: () =>
       (tasks?.all() ?? []).map(({ failure, name }) => [

@@ -10,7 +10,7 @@ export interface HttpMetrics {
 export function createHttpMetrics(registry: MetricsRegistry, { clock, exists }: SeriesNames): HttpMetrics {
   const requests = registry.counter({
     name: 'rollcall_proxy_http_requests_total',
-    help: 'HTTP requests to services, by service and class of status; 0xx: the client left before the response.',
+    help: 'HTTP requests to services, by service and status class, such as 2xx; 0xx means that the client disconnected before the response.',
     labels: ['service', 'status'],
     names: { clock, exists: (service) => service === '' || exists(service) },
   });

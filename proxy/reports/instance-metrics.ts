@@ -12,14 +12,22 @@ import type { ServiceLoad } from '../balance/service-load.ts';
 type Select = (load: InstanceLoad) => number;
 
 const instanceMetrics: readonly (readonly [string, string, Select])[] = [
-  ['requests_total', 'Requests and connections to an instance whose outcome is known.', ({ outcomes }) => outcomes],
+  [
+    'requests_total',
+    'Requests and connections to an instance that have either succeeded or failed.',
+    ({ outcomes }) => outcomes,
+  ],
   [
     'errors_total',
     'Failed requests and connections to an instance, including responses with status 5xx.',
     ({ faults }) => faults,
   ],
-  ['responses_total', 'Responses of an instance.', ({ responses }) => responses],
-  ['response_seconds_total', 'Total time until the responses of an instance began.', ({ waitedMs }) => waitedMs / 1000],
+  ['responses_total', 'Responses that the proxy received from an instance.', ({ responses }) => responses],
+  [
+    'response_seconds_total',
+    'Sum of the seconds that the proxy waited for the responses of an instance to begin.',
+    ({ waitedMs }) => waitedMs / 1000,
+  ],
 ];
 
 /** Returns what must be called with the latency of each response. At most a thousand instances have series. */
@@ -41,7 +49,7 @@ export function registerInstanceMetrics(
   }
   const latencies = registry.histogram({
     name: 'rollcall_proxy_service_response_seconds',
-    help: 'Time until the response of a service began.',
+    help: 'Seconds that the proxy waited for the response of a service to begin.',
     labels: ['service'],
     names: { clock, exists: (service) => balancer.isInUse(service) },
     buckets: exponentialBuckets(0.001, 2, 15),

@@ -10,17 +10,17 @@ export function registerRegistryMetrics(
   const { silent } = registry.catalog;
   metrics.reads({
     name: 'rollcall_registry_age_seconds',
-    help: 'Time since the local copy of the registry was last in sync with the cluster; 0 while it is in sync.',
+    help: 'Seconds since the local copy of the registry was last up to date; 0 while the copy is up to date.',
     read: () => registry.lostForMs / 1000,
   });
   metrics.reads({
     name: 'rollcall_registry_held_instances',
-    help: 'Instances that are returned although their leases expired, because they still accept connections.',
+    help: 'Held instances: their leases have expired, but lookups still return them because they accept connections.',
     read: () => silent?.heldCount ?? 0,
   });
   metrics.reads({
     name: 'rollcall_registry_has_keeper',
-    help: 'Whether there is a keeper to decide which instances are held; always 0 on dns or proxy with --drop-expired.',
+    help: '1 if a keeper is elected, the controller that decides which expired instances stay available; always 0 on "rollcall dns" or "rollcall proxy" with --drop-expired.',
     read: () => (silent?.hasKeeper ? 1 : 0),
   });
 }

@@ -8,14 +8,14 @@ export function registerSiteMetrics(metrics: MetricsRegistry, resolver: Resolver
   metrics.readsSeries({
     ...gauge,
     name: 'rollcall_datacenter_age_seconds',
-    help: 'Time since this process was last in sync with another datacenter that it uses; 0 while it is in sync.',
+    help: "Seconds since the local copy of another datacenter's registry was last up to date; 0 while the copy is up to date.",
     labels: ['datacenter'],
     read: () => Array.from(resolver.remotes, ([name, { lostForMs }]) => [[name], lostForMs / 1000]),
   });
   metrics.readsSeries({
     ...gauge,
     name: 'rollcall_service_failed_over',
-    help: '1 if a service, or only one of its tags, is served from another datacenter.',
+    help: '1 if lookups of a service, or of one tag of the service, have failed over to another datacenter.',
     labels: ['service', 'tag', 'datacenter'],
     read: () =>
       [...resolver.placements]
@@ -30,7 +30,7 @@ export function registerSiteMetrics(metrics: MetricsRegistry, resolver: Resolver
   metrics.readsSeries({
     ...gauge,
     name: 'rollcall_service_outside_zone',
-    help: '1 if a service prefers the zone of this process, but is served from elsewhere.',
+    help: '1 if the policy of a service prefers the zone of this process, but lookups return instances outside the zone.',
     labels: ['service'],
     read: () =>
       [...resolver.placements]

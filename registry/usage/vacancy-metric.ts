@@ -6,7 +6,7 @@ import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
 export function registerVacancyMetric(metrics: MetricsRegistry, names: () => readonly string[]): void {
   metrics.readsSeries({
     name: 'rollcall_service_without_instance',
-    help: 'Services that have callers and no instance. Only the keeper reports them; a core node leaves out their names.',
+    help: 'Services that clients ask for, but that have no instance. Only the elected keeper has this metric; on a core node, the label service is empty.',
     labels: ['service'],
     read() {
       const counts = new Map<string, number>();

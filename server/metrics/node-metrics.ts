@@ -139,10 +139,14 @@ function observeWatches({ counter, untyped }: Readers, { watches }: CoreNode): v
 }
 
 function observeClients({ counter, gauge, registry }: Readers, { admission, clients, shares }: CoreNode): void {
-  gauge('rollcall_writes_waiting', 'Writes of clients that wait for their turn.', () => admission.waiting);
+  gauge(
+    'rollcall_writes_waiting',
+    'Client writes that are queued now because this member has too many writes in progress.',
+    () => admission.waiting,
+  );
   counter(
     'rollcall_writes_delayed_total',
-    'Writes of clients that had to wait for their turn.',
+    'Client writes that were queued because this member had too many writes in progress.',
     () => admission.delayed,
   );
   const ofBusiest = (name: string, help: string, figure: 'share' | 'costPerSecond'): void =>
@@ -157,24 +161,24 @@ function observeClients({ counter, gauge, registry }: Readers, { admission, clie
     });
   ofBusiest(
     'rollcall_busiest_client_share',
-    'The share of the work of the last 15 to 30 s that the busiest client caused.',
+    "Fraction (0 to 1) of this member's client load in the last 15 to 30 s that came from the busiest client.",
     'share',
   );
   ofBusiest(
     'rollcall_busiest_client_cost_per_second',
-    'The work that the busiest client causes; each call costs 2, plus 1 for each small key that it writes.',
+    'Load from the busiest client, in cost units per second: a call costs 2, plus 1 for each key and each 2 KiB that the call writes.',
     'costPerSecond',
   );
   registry.readsSeries({
     name: 'rollcall_client_refusals_total',
-    help: 'Requests, streams, watches and leases that were refused because their client had too many.',
+    help: 'Requests, streams, watches and leases that were refused because the client had reached its per-client limit.',
     type: 'counter',
     labels: ['resource'],
     read: () => resources.map((resource) => [[resource], clients.refusals[resource]] as const),
   });
   registry.readsSeries({
     name: 'rollcall_client_largest_usage',
-    help: 'How many requests, streams, watches and leases the client with the most of them has now.',
+    help: 'Highest number of requests, streams, watches or leases that any single client has now, by resource.',
     labels: ['resource'],
     read: () => resources.map((resource) => [[resource], clients.largest(resource)] as const),
   });
@@ -187,7 +191,7 @@ function observeLeases({ counter, gauge }: Readers, { leaseClock, lessor }: Core
     'Seconds for which this member paused the expiry of leases, because it was unable to accept renewals.',
     () => leaseClock.stoppedMs / 1000,
   );
-  gauge('rollcall_leases', 'Leases.', () => lessor.size);
+  gauge('rollcall_leases', 'Leases that currently exist in the cluster.', () => lessor.size);
   counter('etcd_debugging_lease_granted_total', 'Leases granted.', () => counts.granted);
   counter('etcd_debugging_lease_revoked_total', 'Leases revoked, by calls and by expiry.', () => counts.revoked);
   counter(

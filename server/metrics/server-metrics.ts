@@ -68,7 +68,7 @@ export class ServerMetrics {
   observeBackups(last: { readonly atMs: number | undefined }): void {
     this.registry.reads({
       name: 'rollcall_last_backup_timestamp_seconds',
-      help: 'When this member last sent a whole snapshot to a client; 0 if it never has.',
+      help: 'Unix time at which a client last downloaded a complete snapshot from this member; 0 if no client has.',
       read: () => (last.atMs ?? 0) / 1000,
     });
   }
