@@ -77,14 +77,14 @@ function kindTables(): Map<string, string> {
   return new Map([
     ['kinds of keys', kindTable(keyKinds.filter((kind) => !isState(kind)))],
     ['keys of state', groupTable('written by', keyKinds.filter(isState), ({ writers }) => writers.join(', '))],
-    ['ends of keys', groupTable('they end', keyKinds, ({ end }) => end.text)],
+    ['ends of keys', groupTable('when each key is deleted', keyKinds, ({ end }) => end.text)],
   ]);
 }
 
 function kindTable(kinds: readonly KeyKind[]): string {
   const rows = kinds.map((kind) => {
     const { content, encoding, rest, writers } = kind;
-    const secrets = kind.secrets.map((name) => `; \`${name}\` is secret`).join('');
+    const secrets = kind.secrets.map((name) => `; the field \`${name}\` is secret`).join('');
     return `| \`${kind.prefix}${rest}\` | ${encoding} | ${writers.join(', ')} | ${kind.restore} | ${content}${secrets} |\n`;
   });
   return `| key | value | written by | restore | content |\n|---|---|---|---|---|\n${rows.sort().join('')}`;

@@ -30,17 +30,20 @@ export interface End {
 }
 
 /** A client may write such a key without a lease. Only an operator ends it then. */
-export const lease: End = { by: 'lease', text: 'with its lease' };
-export const operator: End = { by: 'operator', text: 'when you delete it' };
+export const lease: End = { by: 'lease', text: "when the key's lease expires or is revoked" };
+export const operator: End = { by: 'operator', text: 'when you delete the key' };
 /** The number of such keys is fixed, and their writer replaces them. */
-export const replaced: End = { by: 'owner', text: 'with the cluster; its value is replaced' };
+export const replaced: End = {
+  by: 'owner',
+  text: 'at no set time; the number of these keys is fixed, and Rollcall overwrites them',
+};
 
 export function ownedBy(owner: string, sweep?: SweepRule): End {
   return { by: 'owner', text: `with ${owner}`, ...(sweep && { sweep }) };
 }
 
 export function latest(count: number): End {
-  return { by: 'age', text: `when it is not among the latest ${count.toLocaleString('en')}` };
+  return { by: 'age', text: `when the key is no longer among the newest ${count.toLocaleString('en')} of its kind` };
 }
 
 /** `since` completes "35 days after …". */
@@ -50,5 +53,5 @@ export function aged(ageMs: number, since: string, sweep?: SweepRule): End {
 }
 
 export function orWithHost(end: End): End {
-  return { ...end, text: `${end.text}, or when its host is removed`, withHost: true };
+  return { ...end, text: `${end.text}; also when the host is removed`, withHost: true };
 }

@@ -83,20 +83,28 @@ export const keptAgeMaxMs: number = 30 * dayMs;
 
 /** The process `NODE~ROLE` runs. */
 const running = { owners: ['nodes/NODE', 'answering/ROLE-on-NODE~'] };
-const withHost: End = { by: 'owner', text: 'when its host withdraws it, or is removed', withHost: true };
-const withService = ownedBy('what it lists; the keeper deletes it');
-const earlierValue = aged(keptAgeMaxMs, 'it was replaced');
-const sessionEnd: End = { ...lease, text: 'with its lease; one without a TTL also ends with its node' };
+const withHost: End = {
+  by: 'owner',
+  text: 'when the host that wrote the key deletes it, or when that host is removed',
+  withHost: true,
+};
+const withService = ownedBy('the service or address that the key indexes');
+const earlierValue = aged(keptAgeMaxMs, 'the stored value was replaced or deleted');
+const sessionEnd: End = {
+  ...lease,
+  text: "when the session's lease ends; a session without a TTL also ends with its node",
+};
 
 export const nodesPrefix = declare('nodes/NODE', 'JSON', ['agent'], lease, {
   restore: 'registration',
-  content: 'a host: its `address`, `meta`, checks, `problems`, and the `acls` that it enforces',
+  content:
+    'the record of a host: its `address`, `meta`, checks and `problems`, and the ACL mode that the host enforces (`acls`)',
 });
 export const notesPrefix = declare(
   'registry/notes/NODE',
   'JSON',
   ['agent', 'sync', 'operator'],
-  { ...ownedBy('the record of its node', { owners: ['nodes/NODE'] }), withHost: true },
+  { ...ownedBy('the `/rollcall/nodes/NODE` key of its node', { owners: ['nodes/NODE'] }), withHost: true },
   {
     content: 'who made the change in the same revision, and why; commands use `cli-HOSTNAME` as their node',
   },
@@ -105,7 +113,7 @@ export const agentsPrefix = declare(
   'registry/agents/NODE',
   'JSON',
   ['agent'],
-  orWithHost(aged(90 * dayMs, 'its host has gone', { owners: ['nodes/NODE'] })),
+  orWithHost(aged(90 * dayMs, 'the key was last written, once its host no longer runs', { owners: ['nodes/NODE'] })),
   {
     content: 'what the agent could not save on its disk',
   },
@@ -121,7 +129,7 @@ export const journalPrefix = declare(
   'journal/TIME',
   'JSON',
   ['keeper'],
-  aged(journalAgeMaxMs, 'it was written', { keepsLast: true }),
+  aged(journalAgeMaxMs, 'the key was written', { keepsLast: true }),
   {
     content: 'a batch of the [history](history.md)',
   },
@@ -129,10 +137,16 @@ export const journalPrefix = declare(
 export const readersPrefix = declare('answering/ROLE-on-NODE~LEASE', 'JSON', ['agent', 'keeper'], lease, {
   content: 'which drains a DNS responder or proxy has seen, and what fails for it',
 });
-export const syncsPrefix = declare('registry/syncs/NODE/NAME', 'JSON', ['sync', 'operator'], ownedBy('its sync'), {
-  content:
-    '`leader` is the elected copy of a sync, and `status` has its source and problems; a bridge also has its `identity`, the `nodes/` that it has copied, the `drains/` that it has seen, and the steps of a move',
-})();
+export const syncsPrefix = declare(
+  'registry/syncs/NODE/NAME',
+  'JSON',
+  ['sync', 'operator'],
+  ownedBy('the sync that the key describes'),
+  {
+    content:
+      '`leader` is the elected copy of a sync, and `status` has its source and problems; a bridge also has its `identity`, the `nodes/` that it has copied, the `drains/` that it has seen, and the steps of a move',
+  },
+)();
 export const dataPrefix = declare('/rollcall-kv/data/KEY', 'bytes', ['kv'], operator, {
   restore: 'always',
   content: "an entry of [Consul's KV](kv.md)",
@@ -166,15 +180,17 @@ export const plainEditsPrefix = declare('/rollcall-edits/HASH/ID', 'JSON', ['ope
 })();
 export const entryVersionsPrefix = declare('/rollcall-kv/versions/HEX/ID', 'bytes', ['kv'], earlierValue, {
   restore: 'registration',
-  content: 'a part of an [earlier value](earlier-values.md) of an entry, or the mark of a purge',
+  content:
+    "a chunk of an [earlier value](earlier-values.md) of a Consul KV entry, or a marker that the entry's earlier values were purged",
 })();
 export const plainVersionsPrefix = declare('/rollcall-versions/HEX/ID', 'bytes', ['operator'], earlierValue, {
   restore: 'registration',
-  content: "a part of an earlier value of a key outside Consul's KV, or the mark of a purge",
+  content:
+    "a chunk of an earlier value of a key outside Consul's KV, or a marker that the key's earlier values were purged",
 })();
 export const keptPrefixesKey = declare('/rollcall-kv/versions-for', 'JSON', ['operator'], operator, {
   restore: 'registration',
-  content: "the `prefixes` for which changes through Consul's API keep the earlier value",
+  content: "the KV `prefixes` with version history: below them, a change through Consul's API keeps the earlier value",
 })();
 export const sweptKey = declare('/rollcall-kv/versions-swept', 'text', ['kv', 'core'], replaced, {
   content: 'when the keys of the KV were last swept',
@@ -186,12 +202,12 @@ export const aclPrefix = declare(
   'acl/LIST/ID',
   'JSON',
   ['acl', 'operator'],
-  { ...operator, text: 'when you delete it; a token that has expired goes with the next change' },
+  { ...operator, text: 'when you delete the key; an expired token is deleted when a new token is created' },
   {
     secrets: ['digest'],
     restore: 'named',
     content:
-      'a policy, role, token, auth method or binding rule of the [ACLs](acls.md); change them only with `rollcall acl` or `consul acl`',
+      'a policy, role, token, auth method or binding rule of the [ACLs](acls.md); change these keys only with `rollcall acl` or `consul acl`',
   },
 )();
 export const aclModeKey = declare('acl/mode', 'text', ['acl', 'operator'], operator, {
@@ -208,13 +224,13 @@ export const queriesPrefix = declare('routing/queries/ID', 'JSON', ['queries', '
 });
 export const servicesPrefix = declare('services/SERVICE/NODE~ID~MARK', 'JSON', ['agent', 'sync'], lease, {
   restore: 'registration',
-  content: 'an instance; other programs may choose any slot after the service',
+  content: 'an instance of a service; other programs may use any slot instead of `NODE~ID~MARK`',
 });
 export const allDrainedPrefix = declare(
   'registry/drained/SERVICE/NODE~ID~MARK',
   'JSON',
   ['agent', 'sync', 'operator'],
-  { ...lease, text: 'with its instance, or with its lease after 30 days' },
+  { ...lease, text: 'when you undo the drain or the instance is deregistered, and after 30 days at most' },
   {
     content:
       'the mark of a drained instance, with its `process`; with more than 100 readers, `spreadMs` is the time over which they spread their confirmations',
@@ -227,7 +243,7 @@ export const denialsPrefix = declare(
   'acl-use/denied/NODE~ROLE',
   'JSON',
   ['agent', 'dns'],
-  orWithHost(aged(usageAgeMaxMs, 'its host has gone', running)),
+  orWithHost(aged(usageAgeMaxMs, 'the key was last written, once its host no longer runs', running)),
   {
     content: 'what the ACLs of one process have denied lately',
   },
@@ -236,7 +252,7 @@ export const lastUsesPrefix = declare(
   'acl-use/tokens/ACCESSOR',
   'text',
   ['agent', 'dns'],
-  ownedBy('its token', { owners: ['acl/tokens/ACCESSOR'] }),
+  ownedBy('the ACL token whose last use the key records', { owners: ['acl/tokens/ACCESSOR'] }),
   {
     content: 'the day on which a token was last used, in UTC',
   },
@@ -245,7 +261,7 @@ export const callersPrefix = declare(
   'usage/callers/NODE~ROLE',
   'JSON',
   ['agent', 'keeper'],
-  aged(usageAgeMaxMs, 'its host has gone', { ...running, countMax: 10_000 }),
+  aged(usageAgeMaxMs, 'the key was last written, once its host no longer runs', { ...running, countMax: 10_000 }),
   {
     content: '[which services](usage.md) the clients of one process use',
   },
@@ -254,7 +270,7 @@ export const trafficPrefix = declare(
   'usage/traffic/NODE~ROLE',
   'JSON',
   ['agent', 'keeper'],
-  orWithHost(aged(hourMs, 'it was written')),
+  orWithHost(aged(hourMs, 'the key was written')),
   {
     content: 'the latest traffic of a proxy, while somebody looks at it',
   },
@@ -266,7 +282,10 @@ export const vacantPrefix = declare(
   'usage/vacant/LABEL',
   'JSON',
   ['keeper'],
-  aged(usageAgeMaxMs, 'the loss, unless its alarm is on'),
+  aged(
+    usageAgeMaxMs,
+    'the service lost its last instance, but not while the [alarm](usage.md#services-without-instances) for the service is on',
+  ),
   {
     content:
       'the service has [lost all its instances](usage.md#services-without-instances); with `alarmMs`, it has callers',
@@ -276,9 +295,13 @@ export const retiredPrefix = declare(
   'usage/retired/LABEL',
   'JSON',
   ['keeper', 'operator'],
-  aged(usageAgeMaxMs, 'it was written, once the service is forgotten', {
-    owners: ['usage/vacant/LABEL', 'registry/labels/LABEL'],
-  }),
+  aged(
+    usageAgeMaxMs,
+    'the service was retired, once the service has no instances and no key in `/rollcall/usage/vacant/`',
+    {
+      owners: ['usage/vacant/LABEL', 'registry/labels/LABEL'],
+    },
+  ),
   {
     content: 'the service is retired, until a new instance registers',
   },
@@ -338,20 +361,20 @@ export const formatKey = declare('registry/format', 'text', ['keeper'], replaced
 export const datacentersPrefix = declare('routing/datacenters/NAME', 'JSON', ['operator'], operator, {
   restore: 'always',
   secrets: ['link'],
-  content: 'another [datacenter](datacenters.md)',
+  content: 'how to reach another [datacenter](datacenters.md)',
 });
 export const policiesPrefix = declare('routing/policies/SERVICE', 'JSON', ['operator'], operator, {
   restore: 'always',
-  content: 'where the clients of a service are sent',
+  content: 'the [policy](datacenters.md) of a service, which says when clients use another zone or datacenter',
 });
 export const rulesPrefix = declare('routing/rules/SERVICE', 'JSON', ['operator'], operator, {
   restore: 'always',
-  content: 'the [traffic rules](traffic-rules.md) of a service, with its split',
+  content: 'the [traffic rules](traffic-rules.md) of a service, including how the traffic is split between tags',
 });
 export const intentionsPrefix = declare('routing/intentions/SERVICE', 'JSON', ['operator'], operator, {
   restore: 'named',
   content:
-    'the [intention](intentions.md) of a service: its `mode`, the `callers` and `networks` that it allows, and `createdMs`',
+    'the [intention](intentions.md) of a service: the `mode`, the allowed `callers` and `networks`, and the time of creation (`createdMs`)',
 });
 export const guardCallersPrefix = declare('guard/callers/SERVICE/NODE', 'JSON', ['guard'], withHost, {
   content: 'the `addresses` of a host that declares a caller of this name',
@@ -373,7 +396,10 @@ export const tokensPrefix = declare(
   '/rollcall-join/tokens/ID',
   'JSON',
   ['core', 'operator'],
-  aged(7 * dayMs, 'it has ceased to be valid; that of a sync or a link only after its revocation'),
+  aged(
+    7 * dayMs,
+    'the join token expired, was used up or was revoked; the token of a sync or of a datacenter link stays until you revoke it',
+  ),
   {
     secrets: ['digest'],
     restore: 'never',
@@ -384,21 +410,30 @@ export const hostsPrefix = declare(
   '/rollcall-join/hosts/NODE',
   'JSON',
   ['core'],
-  { ...operator, text: 'by `node forget`, or when an ephemeral host has gone' },
+  {
+    ...operator,
+    text: 'when you run `rollcall node forget`, or when the cluster removes an [ephemeral host](security.md#autoscaling-and-machine-images)',
+  },
   {
     restore: 'named',
-    content: 'the key and the rights of a joined host',
+    content: "the digest of the public key of a host that has joined, and the host's permissions",
   },
 )();
-export const claimsPrefix = declare('/rollcall-join/claims/NAME', 'JSON', ['core'], ownedBy('its machine'), {
-  content:
-    'the joined host that has this DNS label, if its name differs from that; with `~`, the one that has this key',
-})();
+export const claimsPrefix = declare(
+  '/rollcall-join/claims/NAME',
+  'JSON',
+  ['core'],
+  ownedBy('the removal of the host or core node from the cluster'),
+  {
+    content:
+      'the joined host that has this DNS label, if its name differs from that; with `~`, the one that has this key',
+  },
+)();
 export const removalsPrefix = declare(
   '/rollcall-join/removals/NODE',
   'JSON',
   ['core', 'operator'],
-  ownedBy('the removal that it records, after a day at most'),
+  { by: 'owner', text: 'at most a day after the host was removed' },
   {
     content: 'a host that has lost this name, until its keys are deleted; after `node forget`, for a day',
   },
@@ -417,16 +452,24 @@ export const passwordsKey = declare('/rollcall-join/passwords', 'JSON', ['core',
 })();
 export const signInsPrefix = declare('/rollcall-join/sign-ins/DIGEST', 'JSON', ['core', 'operator'], lease, {
   secrets: ['user'],
-  content: 'a link to the [dashboard](dashboard.md#signing-in), or a session there, by the digest of its secret',
+  content:
+    "a sign-in link or a session of the [dashboard](dashboard.md#signing-in); `DIGEST` is the hash of the link's or session's secret",
 })();
 export const linksPrefix = declare('/rollcall-join/links/NAME', 'JSON', ['operator'], operator, {
   restore: 'always',
   secrets: ['secret'],
-  content: 'the secret with which core nodes renew the link to another datacenter',
+  content:
+    'the secret with which core nodes renew their access to a [linked datacenter](datacenters.md#link-two-secured-clusters)',
 })();
-export const coresPrefix = declare('/rollcall-join/cores/NAME', 'JSON', ['core'], ownedBy('its machine'), {
-  content: 'the key of a joined core node',
-})();
+export const coresPrefix = declare(
+  '/rollcall-join/cores/NAME',
+  'JSON',
+  ['core'],
+  ownedBy('the removal of the host or core node from the cluster'),
+  {
+    content: 'the key of a joined core node',
+  },
+)();
 
 /** `/rollcall/`, `/rollcall-kv/` and so on. Later releases may add kinds below them. */
 export const ownPrefixes: readonly string[] = [
