@@ -109,9 +109,14 @@ async function peerTable({ peer, members }: SecuredCluster): Promise<MarkdownTab
   const clients = {
     'no certificate': undefined,
     'certificate of another CA': foreign,
-    "a client's certificate": await members.issue('client', { names: 'email:ann@example.org', usages: 'clientAuth' }),
-    'the same with its address': await members.issue('named client', { usages: 'clientAuth' }),
-    'for any use, without address': await members.issue('plain', { names: 'email:ann@example.org' }),
+    'client-only certificate without an address': await members.issue('client', {
+      names: 'email:ann@example.org',
+      usages: 'clientAuth',
+    }),
+    'client-only certificate with an address': await members.issue('named client', { usages: 'clientAuth' }),
+    'server and client certificate without an address': await members.issue('plain', {
+      names: 'email:ann@example.org',
+    }),
     "a member's certificate": await members.issue('other'),
   };
   const table = new MarkdownTable('request', Object.keys(clients));

@@ -73,18 +73,18 @@ export async function startServicePorts(t: ExecutionContext, cluster: SecuredClu
   return [
     forHttp('`GET` to a service', (port, client) => get(port, `http://${web}/`, client)),
     forHttp('`CONNECT` to a service', (port, client) => tunnel(port, `${web}:80`, client)),
-    forHttp('`GET` to a host of `--http-allow-host`', (port, client) =>
+    forHttp('`GET` to a host that `--http-allow-host` lists', (port, client) =>
       get(port, `http://localhost:${instance}/`, client),
     ),
-    forHttp('`GET` to another host', (port, client) => get(port, `http://${host}:${instance}/`, client)),
-    forHttp('`CONNECT` to another host', (port, client) => tunnel(port, `${host}:${instance}`, client)),
+    forHttp('`GET` to any other host', (port, client) => get(port, `http://${host}:${instance}/`, client)),
+    forHttp('`CONNECT` to any other host', (port, client) => tunnel(port, `${host}:${instance}`, client)),
     {
       name: 'proxy, `--route`: a connection to the service',
       request: (client) => get(portOf(plainProxy, 'route'), '/', client),
       secured: undefined,
     },
     ...[web, 'example.com'].flatMap((name): ServicePort[] => {
-      const what = name === web ? 'a registered service' : 'a name elsewhere';
+      const what = name === web ? 'a registered service' : 'a name outside `--domain`';
       return [
         { name: `dns, \`--listen\`, UDP: ${what}`, request: query(name)(askUdp, dnsPort), secured: undefined },
         { name: `dns, \`--listen\`, TCP: ${what}`, request: query(name)(askTcp, dnsPort), secured: undefined },

@@ -41,7 +41,9 @@ export function declarationTable(ports: Readonly<Record<string, readonly Declara
     rows.set(key, { paths: [...(rows.get(key)?.paths ?? []), `\`${path}\``], rights });
   }
   const lines = [...rows.values()].map(({ paths, rights }) => `${paths.join(', ')} | ${rights}`);
-  return ['paths | method | right | ports', '--- | --- | --- | ---', ...lines].map((line) => `| ${line} |\n`).join('');
+  return ['paths | method | permission | ports', '--- | --- | --- | ---', ...lines]
+    .map((line) => `| ${line} |\n`)
+    .join('');
 }
 
 export interface ListedRoute {
