@@ -24,6 +24,8 @@ export interface ListedNode {
   /** Why it is gone, that it is drained, or the problem of one of its instances or definitions; otherwise empty. */
   readonly cause: string;
   readonly isDrained?: true;
+  /** It was registered through the catalog, or stands for a sync. */
+  readonly isExternal?: true;
   /** Why its agent has rejected definitions. Absent if it has accepted all. */
   readonly rejected?: readonly string[];
   /** Only while its agent has a lease. */
@@ -94,6 +96,7 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
         .filter(Boolean)
         .join('; '),
       ...(drained.has(name) && { isDrained: true }),
+      ...((known.get(name)?.external !== undefined || isSyncNode(name)) && { isExternal: true }),
       ...(rejected.length > 0 && { rejected }),
       ...releases.get(name),
     };

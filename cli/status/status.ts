@@ -64,7 +64,7 @@ function summaryOf({ hosts, isStale, services }: RegistryStatus): Summary {
   return {
     isStale,
     hosts: {
-      up: up.length,
+      up: up.filter(({ isExternal }) => !isExternal).length,
       failed,
       drained: up.filter(({ isDrained }) => isDrained),
       rejecting: up.filter(({ rejected }) => rejected),

@@ -20,6 +20,12 @@ test('status shows what is failing, on one screen, for as long as anything answe
     runToEnd([...core.flags(), 'status', '--dial-timeout=3s', '--command-timeout=8s', ...more]);
   const shows = (pattern: RegExp) => eventually(`${pattern}`, async () => pattern.test((await status()).stdout));
   await putInstance(core, 'web', 'a');
+  await core.run(
+    'put',
+    '/rollcall/nodes/rds',
+    JSON.stringify({ name: 'rds', address: '10.0.0.9', external: { id: '' } }),
+  );
+  t.like(JSON.parse(await core.run('node', 'list', '-w', 'json')), [{ node: 'a' }, { node: 'rds', isExternal: true }]);
   await shows(/^Core nodes: 3 of 3 up, core-\d leads\n.*Hosts: 1 up, 0 failed\n\nServices: 1 ok, 0 failing\n$/s);
   t.deepEqual(await people.runAs('vera', 'status'), { ...(await status()), exitCode: 0 });
   const ofAgent = await runToEnd(['status'], {

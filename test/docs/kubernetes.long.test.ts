@@ -62,6 +62,7 @@ test('by the guide, a pod calls a Service by its name in Rollcall', async (t) =>
   await follow(rollout!);
   t.true(listNodes!.text.includes(` exec ${core0!.metadata.name} `));
   await follow(listNodes!, (text) => kubelet.of(core0!).run(afterDashes(text).split(' ')));
+  t.regex((await kubelet.of(core0!).run(['rollcall', 'status'])).stdout, /^Hosts: 1 up/m, 'the sync is no host');
 
   await follow(apply!);
   for (const pod of await podsOf('default', 3)) {
