@@ -52,7 +52,7 @@ export const options = defineOptions({
   },
   address: text(
     'ADDR',
-    'address at which clients reach the process (default: the local address of the route to the cluster)',
+    'address at which clients reach the process (default: the local address that reaches the cluster)',
   ),
   node: text('NAME', 'name of this node; may have dots (default: the host name up to its first dot)'),
   zone: { ...siteOptions.zone, section, help: 'zone of the instance' },

@@ -45,7 +45,7 @@ export function agentClockFindings(instances: readonly Instance[], nowMs: number
     problem(
       'clocks',
       `the clock of ${node} is at least ${Math.round(aheadMs / 1000)}s ahead of this host`,
-      'synchronize both with NTP',
+      'synchronize both with NTP; if you have, this ends when the status of its instances next changes',
     ),
   );
 }

@@ -23,7 +23,7 @@ export const joiningOptions = defineOptions({
   address: {
     kind: 'string',
     default: '',
-    defaultText: 'the local address of the route to the others',
+    defaultText: 'the local address that reaches the other machines',
     placeholder: 'ADDR',
     section,
     help: 'with --init or --join: IP address or host name of this node, used in its certificate and in its default listen and advertise URLs',
