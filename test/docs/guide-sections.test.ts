@@ -3,7 +3,7 @@
 import test from 'ava';
 import { blocksByHeading } from './guide-blocks.ts';
 import { notRun, sections } from './guide-sections.ts';
-import { read } from './project-files.ts';
+import { projectFiles, read } from './project-files.ts';
 
 test('every section with commands belongs to one test, and every exception is still in a guide', (t) => {
   const calls = read('test/docs/guides.long.test.ts').matchAll(/^guideTest\(.*?\{(.*?)\},\s+async/gms);
@@ -11,6 +11,18 @@ test('every section with commands belongs to one test, and every exception is st
   const commands = [...sections.values()].flat(2).map(({ text }) => text);
   t.deepEqual(claimed.sort(), [...sections.keys()].sort());
   for (const text of notRun.keys()) t.true(commands.includes(text), text);
+});
+
+test('a test reads every guide', (t) => {
+  const tests = projectFiles
+    .filter((path) => /^test\/.*\.ts$/.test(path))
+    .map((path) => read(path).replace(/^\/\/.*/gm, ''));
+  const guides = projectFiles.flatMap((path) => /^docs\/(guides\/.*)\.md$/.exec(path)?.[1] ?? []);
+  t.true(guides.length > 0);
+  t.deepEqual(
+    guides.filter((guide) => !tests.some((text) => text.includes(`${guide}'`) || text.includes(`${guide}.md'`))),
+    [],
+  );
 });
 
 test('code that the test would overlook is an error', (t) => {

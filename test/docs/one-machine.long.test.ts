@@ -1,6 +1,6 @@
-// Runs the `console` blocks of the guides that fit on one machine, and compares their output. The machine has a core
-// node and the host `host-4`, with the directories of the package. It has no systemd, so each test does in its own
-// commands what the guide asks of systemd, or lists under "Before you begin".
+// Runs the commands of the guides that fit on one machine, and compares their output. The machine has a core node and
+// the host `host-4`, with the directories of the package. It has no systemd, so a function stands in for systemctl. Each
+// test does in its own commands what the guide lists under "Before you begin".
 
 import { eventually } from '../harness/eventually.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
@@ -15,17 +15,36 @@ const core = (name: string, address: string, directory: string) =>
 const installed = `mkdir changes work && mount -t overlay overlay -o lowerdir=/etc,upperdir=changes,workdir=work /etc &&
   mount -t tmpfs tmpfs /var/lib && mount -t tmpfs tmpfs /run && mkdir -p /etc/rollcall/services &&
   echo nameserver 127.0.0.1 > /etc/resolv.conf && echo hosts: dns > /etc/nsswitch.conf &&
+  for user in rollcall:x:990 billing:x:991; do echo $user:990::/:/bin/false >> /etc/passwd; done &&
   for address in 10.0.0.4 10.0.0.7 10.0.0.8 10.1.0.1; do ip address add $address/32 dev eth0; done &&
   export XDG_CONFIG_HOME=$PWD/.config ROLLCALL_DIAL_TIMEOUT=20s ROLLCALL_COMMAND_TIMEOUT=30s`;
-const host = (
-  flags = '',
-) => `rollcall host --join $(rollcall join-token create --kv) --node host-4 --advertise 10.0.0.4 \\
-  --data-dir /var/lib/rollcall/agent --config-dir /etc/rollcall/services ${flags} &> host.log &\n${ready('host.log')}`;
+const hostSettings = '/etc/rollcall/rollcall-host.env';
+/** As the units do, a stop sends SIGINT and a restart SIGTERM. A subshell keeps `$!` for the reader's own jobs. */
+const systemctl = `systemctl() {
+  local unit=\${*: -1} signal=TERM flags='host --data-dir /var/lib/rollcall/agent --config-dir /etc/rollcall/services'
+  [ $unit != consul ] || { consul leave; return; }
+  [ $unit != rollcall-guard ] || flags='guard --host-user=0'
+  [ $1 != disable ] || signal=INT
+  [ $1 = enable ] || { kill -$signal $(< $unit.pid) && tail --pid $(< $unit.pid) -s 0.1 -f /dev/null; } || return
+  [ $1 != disable ] || return 0
+  rm -f $unit.log
+  (set -a; [ $unit != rollcall-host ] || . ${hostSettings}; rollcall $flags &> $unit.log & echo $! > $unit.pid)
+  timeout 60 sh -c "until grep -qs ready: $unit.log; do sleep 0.2; done"
+}`;
+const host = (...settings: string[]) =>
+  ['JOIN=$(rollcall join-token create --kv)', 'NODE=host-4', 'ADVERTISE=10.0.0.4', ...settings]
+    .map((setting) => `echo ROLLCALL_HOST_${setting} >> ${hostSettings}`)
+    .concat('systemctl enable --now rollcall-host')
+    .join('\n');
 const server = (port: number) => `node -e 'http.createServer((_, res) => res.end("hello\\n")).listen(${port})' &`;
 const service = (name: string, port: number, tag = 'v2') =>
   `echo '{service: ${name}, id: ${name}-1, port: ${port}, tags: [${tag}]}' > /etc/rollcall/services/${name}.yaml
   rollcall service wait ${name}`;
 const copyOfCa = 'cp /var/lib/rollcall/server/tls/ca.pem .';
+
+/** Turns the `sh` blocks into `console` blocks. */
+const withPrompts = (page: string) =>
+  page.replace(/^```sh\n(.*?)\n```/gms, (_, lines) => `\`\`\`console\n${lines.replace(/^/gm, '$$ ')}\n\`\`\``);
 
 /** What the reader types at the prompts for a new password. */
 const typingPassword = (page: string) => page.replace(/^\$ (rollcall access grant .*)/m, "$ printf 'pw\\npw\\n' | $1");
@@ -34,17 +53,20 @@ interface Guide {
   readonly before: readonly string[];
   readonly adapt?: (page: string) => string;
   readonly programs?: readonly string[];
+  /** Its `sh` blocks install packages, so only test/machines can run such commands. */
+  readonly installs?: true;
 }
 
-function guide(page: string, { adapt = (text) => text, before, programs = [] }: Guide, after?: After): void {
+function guide(page: string, { adapt = (text) => text, before, installs, programs = [] }: Guide, after?: After): void {
   testUnless(missingIsolation('curl', 'dig', 'script', ...programs)).serial(
     `${page} prints what it shows`,
     async (t) => {
       t.timeout(240_000);
       const machine = await IsolatedMachine.create(t);
       const neighbor = await machine.attach('eth0', '10.0.0');
-      const commands = [installed, core('core-1', '10.0.0.1', '/var/lib/rollcall/server'), ...before];
-      const steps = stepsOf(adapt(read(`docs/${page}.md`)));
+      const commands = [installed, systemctl, core('core-1', '10.0.0.1', '/var/lib/rollcall/server'), ...before];
+      const text = read(`docs/${page}.md`);
+      const steps = stepsOf(adapt(installs ? text : withPrompts(text)));
       t.not(steps.length, 0);
       await runSteps(t, [...commands.map((command) => ({ command, output: '' })), ...steps], {
         machine,
@@ -57,11 +79,11 @@ function guide(page: string, { adapt = (text) => text, before, programs = [] }: 
 
 type After = (t, machines: Record<'machine' | 'neighbor', IsolatedMachine>) => Promise<void>;
 
-guide('install', { before: [] });
-guide('dashboard', { before: [] });
+guide('install', { before: [], installs: true });
+guide('dashboard', { before: [host(), service('web', 8080)] });
 guide('guides/register', { before: [host(), server(8080)] });
 guide('guides/hosts', { before: [host(), service('web', 8080)] });
-guide('guides/upgrade', { before: [host()] });
+guide('guides/upgrade', { before: [host()], installs: true });
 guide('runbooks/report-a-bug', { before: [host()] });
 guide('reference/consul-commands', { before: [] });
 guide('guides/keys', { before: [host()] });
@@ -80,10 +102,11 @@ guide('guides/acls', {
 guide('guides/virtual-addresses', {
   before: [
     'rollcall virtual setup --range 198.18.0.0/16',
-    host('--virtual-range 198.18.0.0/16 --dns-listen 127.0.0.1:53'),
+    host('VIRTUAL_RANGE=198.18.0.0/16', 'DNS_LISTEN=127.0.0.1:53'),
     server(8080),
     service('web', 8080),
   ],
+  installs: true,
 });
 
 guide('guides/people', {
@@ -97,7 +120,7 @@ guide('guides/people', {
 
 guide('guides/settings-in-git', {
   before: [
-    host('--callers billing'),
+    host('CALLERS=billing'),
     service('db', 5432),
     service('web', 8080, 'canary'),
     'rollcall put /rollcall/services/web/web-2 10.0.0.5:8080',
@@ -120,8 +143,7 @@ guide('guides/failover', {
 
 guide('guides/intentions', {
   before: [
-    `rollcall guard --host-user root &> guard.log &\n${ready('guard.log')}`,
-    host('--callers billing=daemon'),
+    host(),
     server(5432),
     service('db', 5432),
     // A program of this user is a stranger, although it runs on the machine of the database.
@@ -150,21 +172,10 @@ const consul = (name: string, flags: string) => `consul agent -node ${name} -dat
 const consulToken = (name: string, rules: string) =>
   `consul acl policy create -name ${name} -rules ${rules} && ` +
   `consul acl token create -policy-name ${name} | sed -n 's/^SecretID: *//p' > ${name}.token`;
-const hostSettings = '/etc/rollcall/rollcall-host.env';
-/** Knows the commands of one guide. A subshell starts the host, so that `$!` stays the reader's last job. */
-const systemctl = `systemctl() {
-  [ $1 != disable ] || { consul leave; return; }
-  [ $1 != restart ] || { kill $(< host.pid) && tail --pid $(< host.pid) -s 0.1 -f /dev/null; }
-  rm -f host.log
-  (set -a; . ${hostSettings}
-    rollcall host --data-dir /var/lib/rollcall/agent --config-dir /etc/rollcall/services &> host.log & echo $! > host.pid)
-  ${ready('host.log')}
-}`;
 
 guide('guides/moving-from-consul', {
   before: [
-    systemctl,
-    'echo rollcall:x:990:990::/:/bin/false >> /etc/passwd; echo root > management.token; export CONSUL_HTTP_TOKEN=root',
+    'echo root > management.token; export CONSUL_HTTP_TOKEN=root',
     `mkdir /etc/consul.d && echo 'service { name = "web", port = 8080 }' > /etc/consul.d/web.hcl`,
     server(8080),
     consul('consul-1', '-server -bootstrap -bind 10.0.0.1 -client 10.0.0.1'),
@@ -183,6 +194,19 @@ guide('guides/moving-from-consul', {
       )
       .concat('```console\n$ consul kv get config/color\ngreen\n```'),
   programs: ['consul'],
+});
+
+guide('guides/monitoring', {
+  before: [host(), copyOfCa],
+  // compat/secured-scrape gives the configuration to a real Prometheus.
+  adapt: (page) => `${page}
+\`\`\`console
+$ rollcall service wait rollcall-host && curl -s http://10.0.0.4:9102/metrics | grep ^rollcall_agent_has_lease
+…rollcall_agent_has_lease 1
+$ rollcall service wait rollcall-server && curl -s --cacert ca.pem -u prometheus:$(cat rollcall.password) https://10.0.0.1:2379/metrics | grep ^etcd_server_has_leader
+…etcd_server_has_leader 1
+\`\`\``,
+  programs: ['openssl'],
 });
 
 guide('guides/production', { before: [] }, async (t, { machine, neighbor }) => {
