@@ -70,11 +70,19 @@ export class Crowd {
     const away = await this.#leader();
     away.isGone = true;
     away.end('kill');
-    await this.#sleep(8 * electionMs);
-    demand(this.#open.size === 0, () => 'a member without a leader keeps its streams');
+    await this.#streamsEnded();
     for (const member of [dead, away]) Object.assign(member, { isGone: false }).start();
     await this.#returned('has had no leader');
     for (const watcher of this.#watchers) watcher.close();
+  }
+
+  /** The last member has begun to end its streams after 8 election timeouts. It ends them in turns, without a pause. */
+  async #streamsEnded(): Promise<void> {
+    let before = this.#parts.size * watchesPerHost;
+    for (await this.#sleep(8 * electionMs); this.#open.size > 0; await this.#sleep(electionMs)) {
+      demand(this.#open.size < before, () => 'a member without a leader keeps its streams');
+      before = this.#open.size;
+    }
   }
 
   #sleep(ms: number): Promise<void> {
