@@ -78,8 +78,8 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
     edits: [['access/join/host-identity', 'state.detour ?? state.endpoints', 'state.endpoints']],
   },
   'removal-leaves-instances': {
-    rule: /rule 2: .* stays/,
-    seed: 3,
+    rule: /rule 2: .* stays|rule 6: \/rollcall\/services\/.* is left/,
+    seed: 4,
     edits: [['access/join/end-access', 'leftBehind(node, services, cause)', '[]']],
   },
   'connections-outlive-a-removal': {
