@@ -105,7 +105,7 @@ test.serial('a full cluster still removes a host, and renews the others', async 
   await eventually('a new certificate', () => kept!.file('tls/cert.pem') !== certificate);
 });
 
-test.serial('ephemeral hosts leave nothing behind, and one that was only cut off comes back', async (t) => {
+test.serial('ephemeral hosts leave only their reports of use, and one that was cut off comes back', async (t) => {
   t.timeout(180_000);
   const [core] = await foundCluster(t, 1);
   const token = await core.token('--ephemeral', '--forget-after=10s');
@@ -114,7 +114,7 @@ test.serial('ephemeral hosts leave nothing behind, and one that was only cut off
   );
   const traces = async () =>
     [
-      await core.run('get', '--prefix', '--keys-only', '/'),
+      (await core.run('get', '--prefix', '--keys-only', '/')).replace(/^\/rollcall\/usage\/callers\/.*/gm, ''),
       await core.run('user', 'list'),
       await core.run('role', 'list'),
       await core.run('node', 'list'),
