@@ -13,13 +13,14 @@ const test = testUnless(missingIsolation('ss', 'curl', 'setpriv')).serial;
 const [alice, bob] = [1001, 1002];
 const numbers = { data: 2, standby: 3, app: 4, stranger: 5 };
 
+const otherKinds = ['redirected', 'bridged', 'macvlan', 'floating'];
 const shapes = fc.record({
   hasIpv6: fc.constantFrom(true, true, false),
   alias: fc.constantFrom('', 'label eth1:1', undefined),
   /** Which of the machine's addresses the first instance registers. */
   home: fc.nat(),
   translation: fc.constantFrom('redirect to :PORT', 'dnat ip to ADDRESS:PORT'),
-  kinds: fc.shuffledSubarray(['redirected', 'bridged', 'macvlan', 'floating'], { minLength: 2 }),
+  kinds: fc.shuffledSubarray(otherKinds, { minLength: 2 }),
 });
 
 /** Four machines, of which each round gives every one a second interface in a network of that round. */
@@ -135,7 +136,10 @@ test('no stranger reaches an instance of a generated machine that is reported as
   const site = await arrange(t);
   const { app, data, engine, standby, stranger, world } = site;
   const seen = new Set();
-  for (const [at, shape] of fc.sample(shapes, Number(process.env.MACHINES ?? 3)).entries()) {
+  const sample = fc.sample(shapes, Number(process.env.MACHINES ?? 3));
+  // The last machine gets the kinds that this seed has left out.
+  sample.at(-1)!.kinds.push(...otherKinds.filter((kind) => !sample.some(({ kinds }) => kinds.includes(kind))));
+  for (const [at, shape] of sample.entries()) {
     const [round, service, title] = [10 + at, `db${at}`, JSON.stringify(shape)];
     const addresses = await connect(site, shape, round);
     const instances = await deploy(site, shape, { addresses, round, service });
