@@ -6,7 +6,7 @@ import { anonymousAccessor } from '../../../common/consul/consul-api.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
-import { dayMs, hourMs } from '../../../registry/model/key-ends.ts';
+import { dayMs, hourMs, replaced } from '../../../registry/model/key-ends.ts';
 import { calendarKey, keyKinds, sweptKey } from '../../../registry/model/key-kinds.ts';
 import { advanced, ageOf, formatCalendar, parseCalendar } from '../../../registry/sweep/calendar.ts';
 import { dueKeys, keyReader } from '../../../registry/sweep/due-keys.ts';
@@ -43,7 +43,7 @@ function store() {
 }
 
 test('a kind with any number of keys names what ends them, and only an operator ends data', (t) => {
-  const fixed = keyKinds.filter(({ end }) => end.text.startsWith('with the cluster'));
+  const fixed = keyKinds.filter(({ end }) => end.text.startsWith(replaced.text));
   t.deepEqual(
     fixed.flatMap(({ rest }) => rest || []),
     ['NN', 'INDEX'],
