@@ -80,6 +80,7 @@ test('no door shows a secret, or a name that its client may not see', async (t) 
     atMs: Date.now(),
     firstMs: Date.now(),
   });
+  await core.hasJournal();
   await core.run('put', `${journalPrefix()}${Date.now()}`, JSON.stringify({ entries: [packEntry(far)] }));
   await core.run('service', 'rules', 'set', 'zzservice', '--balance=least');
   await put('event/fire/zzevent', 'zzevent-content');

@@ -18,6 +18,7 @@ function closedFile(): never {
 test('every user gets the output of root through the agent, and under ACLs what the token may see', async (t) => {
   const [[core], [far]] = await Promise.all([foundCluster(t, 1), foundCluster(t, 1)]);
   const host = await (await hostNode(t, 'host-a')).start(await core.token());
+  await core.hasJournal();
   for (const name of ['web', 'db']) await host.register(name);
   await core.hasInstances('db/host-a', 'web/host-a');
   await far.run('put', '/rollcall/services/web/far~web~x', '127.0.0.2:80');

@@ -113,6 +113,13 @@ export class Machine {
     );
   }
 
+  /** Waits until changes are recorded. The history of a new cluster begins with its first keeper. */
+  async hasJournal(): Promise<void> {
+    await eventually('the journal begins', async () =>
+      (await this.run('get', '--prefix', '--keys-only', '/rollcall/journal/')).includes('/rollcall/journal/'),
+    );
+  }
+
   /** A client with the files in `tls` whose names have this prefix. */
   client(endpoints: readonly string[], prefix = ''): ClusterClient {
     const path = (name: string): string => join(this.directory, 'tls', name);

@@ -56,6 +56,7 @@ withTools('openssl').serial('a session works on every core node, with its own ri
   const { session: writer } = await one.signIn({
     link: secretOf(await core.run('dashboard', 'link', '--write', '--for=Ben')),
   });
+  await core.hasJournal();
   t.is(await two.status(writer, drain, 'POST'), 200);
   await eventually('the history', async () => /Ben at 127/.test(await core.run('service', 'history', 'db')));
   t.regex(await core.run('dashboard', 'sessions'), /Anna +link +read +127.0.0.1.*\n.*Ben +link +write/);
