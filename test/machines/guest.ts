@@ -9,6 +9,7 @@ import { eventually, Hopeless } from '../harness/eventually.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
 import { nextEvent } from '../harness/next-event.ts';
 import { type Output, type Running, type Scope, temporaryDirectory } from '../harness/rollcall.ts';
+import { acceleratorFor } from './accelerator.ts';
 
 export const [outsideAddress, guestAddress] = ['10.77.0.1', '10.77.0.2'];
 /** Only the name server of the network knows it. */
@@ -39,6 +40,7 @@ export class Guest {
   readonly outside: IsolatedMachine;
   readonly #image: string;
   readonly #directory: string;
+  #accelerator: string | undefined;
   #qemu!: Running;
   #socket!: Socket;
   #answers!: AsyncIterator<string>;
@@ -98,7 +100,8 @@ export class Guest {
 
   async #powerOn(): Promise<void> {
     const path = join(this.#directory, 'agent');
-    const devices = `-accel kvm -accel tcg -cpu Nehalem -m 2G -no-reboot -display none -monitor none -serial stdio
+    this.#accelerator ??= await acceleratorFor(join(this.#image, 'kernel'));
+    const devices = `-accel ${this.#accelerator} -cpu Nehalem -m 2G -no-reboot -display none -monitor none -serial stdio
       -netdev tap,id=lan,ifname=lan,script=no,downscript=no -device virtio-net-pci,netdev=lan,addr=3,romfile=
       -drive file=${this.#directory}/disk,if=virtio,cache=unsafe -drive file=${this.#directory}/files,format=raw,if=virtio
       -device virtio-rng-pci -device virtio-serial -chardev socket,id=agent,path=${path},server=on,wait=off
