@@ -6,8 +6,8 @@ import { cacheDirectory } from './download-cache.ts';
 import { isQuick } from './installed.ts';
 import { execute } from './rollcall.ts';
 
-/** 0.5.0. CONTRIBUTING.md says when this moves on. */
-export const lastRelease = 'f7f478a0';
+/** 0.6.0. CONTRIBUTING.md says when this moves on. */
+export const lastRelease = '5ca2e046';
 /** 0.1.0, whose members do not check what users may do. */
 export const releaseWithoutAuth = '50371cf';
 
