@@ -51,7 +51,8 @@ export function addressRecords({ sources, name, selection }: Subject, type: numb
   const fitting = traits.families[family] === serving.length ? serving : serving.filter(isFitting);
   const members = withoutReserve(fitting, selection.split);
   if (members.length === 0 && isUnknown) return 'unknown';
-  const ttl = ttlOf(sources.zone, selection);
+  // A cache rotates the records of an answer, and so gives them all the same share.
+  const ttl = dependsOnOrder(members, selection) ? 0 : ttlOf(sources.zone, selection);
   return {
     members,
     marks: members === serving ? selection.marks : undefined,
@@ -64,6 +65,15 @@ export function addressRecords({ sources, name, selection }: Subject, type: numb
       return addresses.map((octets) => ({ record: octetsRecord(name, octets, ttl), glue: [], share }));
     },
   };
+}
+
+/** Whether some of these instances must come first more often than others. Address records have no other way to say so. */
+function dependsOnOrder(members: readonly InstanceEntry[], { split }: Selection): boolean {
+  if (members.length < 2) return false;
+  const first = members[0]!.instance;
+  const differs = ({ instance }: InstanceEntry): boolean =>
+    instance.priority !== first.priority || weightOf(instance) !== weightOf(first);
+  return split !== undefined || members.some(differs);
 }
 
 /** An A or AAAA record, or undefined if `address` is a host name. */

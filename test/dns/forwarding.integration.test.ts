@@ -6,6 +6,7 @@ import type { ForwarderName } from '../../dns/forwarding.ts';
 import { options, print } from '../../dns/main.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { withTools } from '../harness/tools.ts';
+import { splitOf } from '../proxy/routes/registry.ts';
 import { dig, digShort, type ServerProgram, startDns, startServer } from './harness/running-dns.ts';
 import { manyInstances } from './harness/zone-view.ts';
 
@@ -65,6 +66,8 @@ include "rollcall.conf";
 /** By default, unbound itself answers names below `test`. */
 const domains = ['rollcall.internal', 'lab.test'];
 
+const canary = '10.9.9.9';
+
 async function tryResolver(t: ExecutionContext, name: keyof typeof setups): Promise<void> {
   const { main, command } = setups[name];
   const [own, resolver] = (await freePorts(2)) as [number, number];
@@ -72,6 +75,9 @@ async function tryResolver(t: ExecutionContext, name: keyof typeof setups): Prom
   await startDns(t, argv, {
     '/rollcall/services/web/web-1': { address: '10.0.0.1', port: 8080, tags: ['v2'] },
     ...manyInstances('many', 60),
+    '/rollcall/services/shop/old': { address: '10.0.0.2', port: 80 },
+    '/rollcall/services/shop/new': { address: canary, port: 80, tags: ['canary'] },
+    '/rollcall/routing/rules/shop': splitOf({ canary: 5 }),
   });
   const { values } = loadOptions(options, { argv: [...argv, '--print-forwarding', name], env: {}, prefixes: ['X_'] });
   // The tests may not use port 53.
@@ -86,6 +92,14 @@ async function tryResolver(t: ExecutionContext, name: keyof typeof setups): Prom
     t.is((await digShort(resolver, `_many._tcp.service.${domain}`, 'SRV')).length, 60);
     t.regex(await dig(resolver, `nix.service.${domain}`), /status: NXDOMAIN/);
   }
+  // BIND sorts or shuffles all records, as the printed file says.
+  if (name === 'bind') return;
+  const answers = (await dig(resolver, '+short', ...Array(100).fill('shop.service.rollcall.internal')))
+    .trim()
+    .split('\n');
+  const firsts = answers.filter((address, index) => index % 2 === 0 && address === canary);
+  t.is(answers.length, 200);
+  t.true(firsts.length >= 2 && firsts.length <= 10, `the canary of 5 % came first ${firsts.length} times in 100`);
 }
 
 const programs = { dnsmasq: 'dnsmasq', unbound: 'unbound', bind: 'named', coredns: 'coredns' } as const;

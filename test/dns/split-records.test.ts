@@ -45,3 +45,16 @@ test('a zero hides an instance from every plain name, also in cached answers, an
   zone.resolver.update();
   for (const type of ['A', 'SRV']) t.deepEqual(found(type), others);
 });
+
+test('no cache keeps address records whose order carries a split, weights or priorities', (t) => {
+  const ttlOf = (zone: TestZone, type = 'A') => Number(zone.ask('web.service', type).answer[0]!.split(' ')[1]);
+  const beside = (fields) =>
+    new TestZone({
+      registry: { ...manyInstances('web', 2), '/rollcall/services/web/new': { address: canary, port: 9, ...fields } },
+    });
+  for (const zone of [zoneWith(2, { canary: 5 }), beside({ weight: 9 }), beside({ priority: 9 })]) {
+    t.is(ttlOf(zone), 0);
+    t.is(ttlOf(zone, 'SRV'), 5);
+  }
+  t.is(ttlOf(beside({})), 5);
+});
