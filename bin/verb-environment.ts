@@ -15,6 +15,7 @@ import { readUserText } from '../common/files/user-file.ts';
 import { lookUpHost } from '../common/host/look-up-host.ts';
 import { fetchText } from '../common/http/send-request.ts';
 import { silentLogger } from '../common/log.ts';
+import { realSenses } from '../network/bystanders/real-senses.ts';
 import { tcpReach, testPort } from '../registry/keeper/tcp-reach.ts';
 import type { RunContext } from './run-role.ts';
 
@@ -50,6 +51,7 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
     uptimeMs: () => uptime() * 1000,
     lookupSrv,
     lookUpHost,
+    senses: realSenses,
     openClient: networkClient,
     remoteAccess,
     reach: tcpReach,

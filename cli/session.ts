@@ -18,6 +18,7 @@ import { UsageError } from '../common/runtime/role.ts';
 import type { RestoreSnapshot } from '../common/snapshot/restore.ts';
 import { type ClientTls, readClientTls } from '../common/tls/client-tls.ts';
 import type { Call } from '../common/wire/api/call.ts';
+import type { Senses } from '../network/bystanders/bystanders.ts';
 import type { Reach, testPort } from '../registry/keeper/tcp-reach.ts';
 import type { DatacenterRecord } from '../registry/model/datacenter-record.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
@@ -55,6 +56,8 @@ export interface SessionEnvironment {
   readonly lookupSrv: LookupSrv;
   /** The addresses of a host name; none if it does not exist. Rejects if the resolver fails. */
   readonly lookUpHost: (host: string) => Promise<readonly string[]>;
+  /** Shows the set-ups what other programs see of this machine. */
+  readonly senses: Senses;
   readonly openClient: OpenClient;
   /** The way into another datacenter. Throws a UsageError. */
   readonly remoteAccess: (record: DatacenterRecord, files: AccessFiles) => RemoteAccess;

@@ -1,7 +1,13 @@
 // Configuration files with which other resolvers forward our domains to us, for the actual
 // settings: `rollcall dns --print-forwarding unbound`.
 
-import { dnsmasqRules, type Responder, resolvedUnit, resolvedUnitPath } from '../common/config/forwarding-rules.ts';
+import {
+  dnsmasqRules,
+  isNeverSigned,
+  type Responder,
+  resolvedUnit,
+  resolvedUnitPath,
+} from '../common/config/forwarding-rules.ts';
 import { formatHostPort, type HostPort, isLoopback } from '../common/config/host-port.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import type { DnsSettings } from './options.ts';
@@ -58,6 +64,8 @@ const writers: Readonly<Record<ForwarderName, Writer>> = {
     '# /etc/unbound/unbound.conf.d/rollcall.conf',
     'server:',
     '    do-not-query-localhost: no',
+    '    # The order of records carries splits and weights. This setting applies to all domains.',
+    '    rrset-roundrobin: no',
     '    # The domain is not signed, and may have private addresses.',
     ...zone.all.flatMap(({ domain }) => [`    domain-insecure: "${domain}"`, `    private-domain: "${domain}"`]),
     '    # unbound answers some domains itself, such as "test".',
@@ -70,6 +78,7 @@ const writers: Readonly<Record<ForwarderName, Writer>> = {
   ],
   bind: ({ zone }, addresses) => [
     '# /etc/bind/rollcall.conf; named.conf.local needs: include "/etc/bind/rollcall.conf";',
+    '# BIND orders address records itself, so only SRV records and virtual names follow splits and weights.',
     '# With "dnssec-validation auto", the options need:',
     `# validate-except { ${zone.all.map(({ domain }) => `"${domain}";`).join(' ')} };`,
     ...zone.all.flatMap(({ domain }) => [
@@ -103,11 +112,6 @@ const writers: Readonly<Record<ForwarderName, Writer>> = {
     ];
   },
 };
-
-/** Whether systemd-resolved knows that there are no signatures (dnssec-trust-anchors.d(5)). */
-function isNeverSigned(domain: string): boolean {
-  return /(^|\.)(corp|home|home\.arpa|internal|intranet|lan|local|private|test)$/.test(domain);
-}
 
 function domainsOf({ all }: Zone, prefix: string): string[] {
   return all.map(({ domain }) => prefix + domain);

@@ -1,7 +1,6 @@
 // What is wrong with the registry: entries that cannot be read, ports on which nothing listens,
 // clocks of agents, and names that this host cannot resolve. Pure.
 
-import { isBridgeUnit, resolvedUnitPath } from '../../common/config/forwarding-rules.ts';
 import { guardAdvice } from '../../network/intentions/refusals.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { parseLimitProblem } from '../../registry/model/limit-problems.ts';
@@ -90,31 +89,6 @@ function adviceFor(text: string, node: string): string {
   if (/\b(?:guard|intentions)\b/.test(text))
     return 'run "sudo rollcall guard status" on that host, and see docs/reference/intentions.md';
   return /clock/.test(text) ? 'synchronize it with NTP' : 'correct the file on that host';
-}
-
-export interface Resolution {
-  readonly name: string;
-  /** What the registry says. */
-  readonly expected: readonly string[];
-  /** What this host's resolver says, or why it fails. */
-  readonly found: readonly string[] | Error;
-}
-
-export function resolverFindings({ name, expected, found }: Resolution): Finding[] {
-  const advice = 'run "rollcall resolver setup" as root; it repairs the forwarding, or says what is missing';
-  if (found instanceof Error) return [warning('resolver', `${name} cannot be resolved here: ${found.message}`, advice)];
-  if (found.length === 0) return [warning('resolver', `${name} does not exist for programs on this host`, advice)];
-  const isSame = found.some((address) => expected.includes(address));
-  if (isSame) return [ok('resolver', `programs on this host resolve ${name}`)];
-  const text = `${name} resolves to ${found.join(', ')}, but the registry has ${expected.join(', ')}`;
-  return [warning('resolver', text, `another server answers for this domain: ${advice}`)];
-}
-
-/** `unit`: the text of the unit that forwards from systemd-resolved, if this machine has one. */
-export function resolverUnitFindings(unit: string | undefined): Finding[] {
-  if (unit === undefined || !isBridgeUnit(unit)) return [];
-  const text = `${resolvedUnitPath} is the unit of 0.5.0 or older, whose bridge systemd-resolved ignores on most machines`;
-  return [warning('resolver', text, 'run "rollcall resolver setup" as root, which replaces it')];
 }
 
 /** No keeper can be elected while the cluster refuses the write of its key. */

@@ -1,10 +1,32 @@
 // Decides how a machine's resolver gets our domains: which program forwards them, and who lists that
 // program in /etc/resolv.conf. DESIGN.md has the rules. Pure.
 
-import { dnsmasqRules, type Responder, resolvedUnit } from '../../common/config/forwarding-rules.ts';
+import { dnsmasqRules, isNeverSigned, type Responder, resolvedUnit } from '../../common/config/forwarding-rules.ts';
 import { isLoopback } from '../../common/config/host-port.ts';
-import { dhclientHook, forwarderUnit, listingNote, marked, profile, unmanagedLinks } from './part-texts.ts';
-import { type Files, isMarked, localServer } from './parts.ts';
+import { resolvedStubs, serversIn, wordsOf } from '../../network/bystanders/resolv-conf.ts';
+import {
+  connectionListing,
+  delegateFile,
+  dnsmasqHook,
+  fallbackFile,
+  forwarderHook,
+  forwarderUnit,
+  listingNote,
+  marked,
+  profile,
+  unmanagedLinks,
+} from './part-texts.ts';
+import { type Files, forwarderServers, isMarked, localServer } from './parts.ts';
+
+/** The settings of a running systemd-resolved. Servers are written as in resolved.conf. */
+export interface Resolved {
+  readonly version: number;
+  /** The global servers, and those of all links. */
+  readonly servers: readonly string[];
+  readonly fallback: readonly string[];
+  readonly usesDnssec: boolean;
+  readonly usesTls: boolean;
+}
 
 export interface Machine {
   readonly hasSystemd: boolean;
@@ -18,6 +40,8 @@ export interface Machine {
   /** /etc/resolv.conf is immutable, or a mount point. */
   readonly isLocked: boolean;
   readonly nsswitch: string;
+  /** Absent if it does not run, or cannot be asked. */
+  readonly resolved: Resolved | undefined;
   /** Present if it runs and may write /etc/resolv.conf. `resolvConf` is what it would write. */
   readonly networkManager: { readonly mode: string; readonly resolvConf: string } | undefined;
   /** A running program that writes /etc/resolv.conf, and for which we have no hook. */
@@ -30,6 +54,9 @@ export interface Machine {
   readonly dnsmasqSettings: string;
   /** Why the unit dnsmasq would not start again. */
   readonly dnsmasqFault: string | undefined;
+  /** A kubelet gives /etc/resolv.conf to its pods. */
+  readonly hasKubelet: boolean;
+  readonly enforcesSelinux: boolean;
   readonly files: Files;
 }
 
@@ -37,7 +64,10 @@ export interface Choice {
   /** The program that forwards, for people. */
   readonly resolver: string;
   readonly files: Files;
-  readonly warning?: string;
+  /** Each names programs that this set-up serves badly, or what else it changes. */
+  readonly warnings: readonly string[];
+  /** Where programs reach the forwarding program, if /etc/resolv.conf lists it. */
+  readonly server: string | undefined;
 }
 
 /** Why a machine cannot be set up safely, and what its operator can do. */
@@ -45,14 +75,22 @@ export interface Refusal {
   readonly refusal: string;
 }
 
-const resolvedStubs = ['127.0.0.53', '127.0.0.54'];
+/** The first systemd with delegate files (systemd.dns-delegate(5)). */
+const delegatingVersion = 258;
 const byHand = '"rollcall host --dns-print-forwarding" prints the settings for unbound, bind and dnsmasq';
 /** Settings of dnsmasq that change no answer. */
 const neutralSetting =
   /^(#|$|(user|group|interface|except-interface|listen-address|local-service|cache-size|bind-\w+|log-\w+)\b|conf-dir=\/etc\/dnsmasq\.d)/;
 const useStub = 'leave DNSStubListener on and run "ln -sf ../run/systemd/resolve/stub-resolv.conf /etc/resolv.conf"';
 
-export function choose(machine: Machine, responder: Responder): Choice | Refusal {
+const useResolved = `install the package systemd-resolved, ${useStub}`;
+const oldMuslWarning = 'musl before 1.2.4 finds no service with more than about 28 addresses behind dnsmasq';
+
+export function choose(facts: Machine, responder: Responder): Choice | Refusal {
+  // The lines of our forwarder come and go with it, so they decide nothing.
+  const isForwarder = (line: string): boolean => forwarderServers.includes(serversIn(line)[0] ?? '');
+  const lines = facts.resolvConf.split('\n').filter((line) => !isForwarder(line));
+  const machine = { ...facts, resolvConf: lines.join('\n') };
   if (!machine.hasSystemd)
     return { refusal: `this machine does not run systemd; install the package dnsmasq, and configure it: ${byHand}` };
   const servers = serversIn(machine.resolvConf);
@@ -79,62 +117,124 @@ function withResolved(machine: Machine, responder: Responder): Choice | Refusal 
   const addresses = responder.addresses.filter(({ host }) => isLoopback(host));
   if (addresses.length === 0)
     return { refusal: 'systemd-resolved reaches the host only on loopback; add 127.0.0.1:8600 to its --dns-listen' };
-  const warning = `dig, containers and static programs bypass systemd-resolved here; to change that, ${useStub}`;
-  const files = { resolved: marked(resolvedUnit({ ...responder, addresses })) };
-  return { resolver: 'systemd-resolved', files, ...(asksStub ? {} : { warning }) };
+  const forwarded = { ...responder, addresses };
+  const files = canDelegate(machine.resolved, responder)
+    ? { delegate: delegateFile(forwarded) }
+    : { resolved: marked(resolvedUnit(forwarded)) };
+  const fallback = fallbackInUse(machine);
+  const warnings = [
+    !asksStub && `dig, containers and static programs bypass systemd-resolved here; to change that, ${useStub}`,
+    fallback.length > 0 &&
+      `systemd-resolved would drop its FallbackDNS, so ${fallback.join(', ')} becomes its DNS; run this command again if the machine gets other name servers`,
+  ];
+  return {
+    resolver: 'systemd-resolved',
+    files: { ...(fallback.length > 0 && { fallback: fallbackFile(fallback) }), ...files },
+    warnings: warnings.filter((warning) => warning !== false),
+    server: asksStub ? serversIn(machine.resolvConf)[0] : undefined,
+  };
+}
+
+/** Unlike a link, a delegate cannot be exempted from DNSSEC or from TLS. */
+function canDelegate(resolved: Resolved | undefined, { domains }: Responder): boolean {
+  if (resolved === undefined || resolved.version < delegatingVersion) return false;
+  return !resolved.usesTls && (!resolved.usesDnssec || domains.every(isNeverSigned));
+}
+
+/** The fallback servers, if systemd-resolved has no others but those of an earlier set-up. */
+function fallbackInUse({ files, resolved }: Machine): readonly string[] {
+  const ours = [files.resolved, files.delegate, files.fallback].join(' ').split(/[\s=]+/);
+  return resolved?.servers.every((server) => ours.includes(server)) ? resolved.fallback : [];
 }
 
 function withDnsmasq(machine: Machine, responder: Responder): Choice | Refusal {
+  const { active, networkManager, port53 } = machine;
   const [first = ''] = serversIn(machine.resolvConf);
   if (responder.addresses.some(({ host, port }) => port === 53 && host === localServer)) {
     const advice = `give it 127.0.0.1:8600 instead, and install the package ${programPackage(machine)}`;
     return { refusal: `the host has port 53 on loopback, so all names would depend on it; ${advice}` };
   }
-  if (machine.networkManager?.mode === 'dnsmasq' && isLoopback(first))
-    return { resolver: "NetworkManager's dnsmasq", files: { plugin: marked(dnsmasqRules(responder)) } };
-  const [forwarding, listing] = [forwardingOf(machine, responder), listingOf(machine)];
-  // An operator, or resolvconf, has seen to it that programs ask the machine's own dnsmasq.
-  const isAsked = 'files' in forwarding && 'dnsmasq' in forwarding.files && isLocal(machine, first);
-  if (isAsked && (first !== localServer || 'refusal' in listing)) return forwarding;
-  if ('refusal' in listing) return listing;
-  return 'refusal' in forwarding ? forwarding : { ...forwarding, files: { ...forwarding.files, ...listing } };
-}
-
-/** The machine's dnsmasq if programs can ask it, and otherwise one of our own. */
-function forwardingOf(machine: Machine, responder: Responder): Choice | Refusal {
-  const { active, dnsmasq, dnsmasqFault, enabled, port53 } = machine;
-  const [first = ''] = serversIn(machine.resolvConf);
+  if (networkManager?.mode === 'dnsmasq' && isLoopback(first)) {
+    const files = { plugin: marked(dnsmasqRules(responder)) };
+    return { resolver: "NetworkManager's dnsmasq", files, warnings: underserved(oldMuslWarning), server: first };
+  }
   const hasResolver =
     !active.includes('rollcall-dnsmasq.service') &&
     (port53.includes('*') || port53.includes(localServer) || port53.includes(first));
-  if (hasResolver) {
-    if (!active.includes('dnsmasq.service')) return { refusal: `another resolver has port 53; ${byHand}` };
-    if (dnsmasqFault !== undefined) return { refusal: `dnsmasq would not start again: ${dnsmasqFault}` };
-    const setting = machine.dnsmasqSettings.split('\n').find((line) => !neutralSetting.test(line.trim()));
-    if (setting !== undefined && !isLocal(machine, first)) {
-      const reason = `programs do not ask the running dnsmasq, and its "${setting.trim()}" could change other names`;
-      return {
-        refusal: `${reason}; list 127.0.0.1 first in /etc/resolv.conf, or install the package systemd-resolved`,
-      };
-    }
-    return { resolver: 'dnsmasq', files: { dnsmasq: marked(dnsmasqRules(responder)) } };
+  return hasResolver ? withRunningDnsmasq(machine, responder) : withForwarder(machine, responder);
+}
+
+/** The machine's own dnsmasq, which is listed first unless programs already ask it. */
+function withRunningDnsmasq(machine: Machine, responder: Responder): Choice | Refusal {
+  const { active, dnsmasqFault, files } = machine;
+  const servers = serversIn(machine.resolvConf);
+  const [first = ''] = servers;
+  if (!active.includes('dnsmasq.service')) return { refusal: `another resolver has port 53; ${byHand}` };
+  if (dnsmasqFault !== undefined) return { refusal: `dnsmasq would not start again: ${dnsmasqFault}` };
+  const settings = machine.dnsmasqSettings.split('\n').map((line) => line.trim());
+  const setting = settings.find((line) => !neutralSetting.test(line));
+  const isAsked = isLocal(machine, first);
+  if (setting !== undefined && !isAsked) {
+    const reason = `programs do not ask the running dnsmasq, and its "${setting}" could change other names`;
+    return { refusal: `${reason}; list 127.0.0.1 first in /etc/resolv.conf, or install the package systemd-resolved` };
   }
+  const others = servers.filter((server) => !isLocal(machine, server));
+  const caching = settings.find((line) => /^(min-cache-ttl|use-stale-cache)\b/.test(line));
+  const warnings = [
+    ...underserved(
+      others.length > 0 && `musl and c-ares also ask ${others.join(', ')}, and then miss services`,
+      oldMuslWarning,
+    ),
+    ...(caching === undefined ? [] : [`with "${caching}", dnsmasq distorts splits and weights; remove that setting`]),
+  ];
+  const rules = { dnsmasq: marked(dnsmasqRules(responder)) };
+  const choice = { resolver: 'dnsmasq', files: rules, warnings, server: isAsked ? first : localServer };
+  const writer = writerOf(machine);
+  // An operator, or resolvconf, has seen to it that programs ask it.
+  if (isAsked && (first !== localServer || typeof writer !== 'string')) return choice;
+  if (typeof writer !== 'string') return writer;
+  const isListedByUs = first !== localServer || isMarked(files.listing) || isMarked(files.profile);
+  if (isListedByUs && machine.hasKubelet) return kubeletRefusal;
+  if (writer === 'NetworkManager') return { ...choice, files: { ...rules, profile } };
+  return { ...choice, files: { ...rules, dhclient: dnsmasqHook, ...(isListedByUs && { listing: listingNote }) } };
+}
+
+/** A dnsmasq of our own. */
+function withForwarder(machine: Machine, responder: Responder): Choice | Refusal {
+  const { active, dnsmasq, enabled } = machine;
+  const writer = writerOf(machine);
+  if (typeof writer !== 'string') return writer;
+  if (machine.hasKubelet) return kubeletRefusal;
   if (enabled.includes('dnsmasq.service') && !active.includes('dnsmasq.service'))
     return { refusal: 'the unit dnsmasq is enabled, but does not run; disable it, or start it after --undo' };
   if (dnsmasq === undefined) {
     const reason = '/etc/resolv.conf cannot send a single domain to another server';
     return { refusal: `${reason}; install the package ${programPackage(machine)}, and run this command again` };
   }
-  const [primary, ...others] = serversIn(machine.resolvConf).filter((server) => server !== localServer);
-  const warning = `while ${primary} is down, lookups wait a timeout longer for the next server; see docs/reference/dns-forwarding.md`;
-  const files = { forwarder: forwarderUnit(dnsmasq, responder) };
-  return { resolver: 'the unit rollcall-dnsmasq', files, ...(others.length > 0 && { warning }) };
+  const files =
+    writer === 'NetworkManager'
+      ? { forwarder: forwarderUnit(dnsmasq, responder, connectionListing) }
+      : { forwarder: forwarderUnit(dnsmasq, responder), dhclient: forwarderHook };
+  const warnings = underserved(
+    'c-ares, as in gRPC and dns.resolve of Node.js, misses services for a while after several seconds without an answer',
+    oldMuslWarning,
+  );
+  return { resolver: 'the unit rollcall-dnsmasq', files, warnings, server: forwarderServers[0] };
 }
 
-/** The files that keep dnsmasq first in /etc/resolv.conf. */
-function listingOf(machine: Machine): Files | Refusal {
-  const { files, isLocked, linkTarget, networkManager, otherWriter, resolvConf } = machine;
-  const servers = serversIn(resolvConf);
+/** k3s and RKE2 would use a public name server instead, and the CoreDNS of other clusters would ask itself. */
+const kubeletRefusal: Refusal = {
+  refusal: `a kubelet gives /etc/resolv.conf to its pods, which cannot use a name server on loopback; give the kubelet a file of its own with --resolv-conf, or ${useResolved}`,
+};
+
+function underserved(...faults: readonly (string | false)[]): string[] {
+  const named = faults.filter((fault) => fault !== false).join('; ');
+  return [`${named}. systemd-resolved serves all programs: see docs/reference/dns-forwarding.md`];
+}
+
+/** Who must keep a name server first in /etc/resolv.conf: NetworkManager, or our edit with the hooks of DHCP clients. */
+function writerOf(machine: Machine): 'NetworkManager' | 'hooks' | Refusal {
+  const { isLocked, linkTarget, networkManager, otherWriter, resolvConf } = machine;
   const notice = resolvConf
     .split('\n')
     .find((line) => /^[#;]/.test(line) && /generated|managed|created by/i.test(line));
@@ -150,18 +250,15 @@ function listingOf(machine: Machine): Files | Refusal {
   if (networkManager !== undefined && (managed.length > 0 || notice?.includes('NetworkManager'))) {
     const settings = (text: string): string[] => ['nameserver', 'search'].flatMap((key) => wordsOf(text, key));
     const lost = settings(resolvConf).filter((word) => !settings(networkManager.resolvConf).includes(word));
-    if (lost.length === 0) return { profile };
+    if (lost.length === 0) return 'NetworkManager';
     return {
       refusal: `NetworkManager would remove ${lost.join(', ')} from /etc/resolv.conf; tell it about that first`,
     };
   }
   const sign = otherWriter ?? linkTarget ?? (/dhcpcd|NetworkManager/.test(notice ?? '') ? undefined : notice);
-  if (sign !== undefined) {
-    const advice = 'install the package systemd-resolved, or install dnsmasq and let that program list 127.0.0.1 first';
-    return { refusal: `an unknown program writes /etc/resolv.conf (${sign}); ${advice}` };
-  }
-  const isOperators = servers[0] === localServer && !isMarked(files.listing);
-  return { dhclient: dhclientHook, ...(isOperators ? {} : { listing: listingNote }) };
+  if (sign === undefined) return 'hooks';
+  const advice = 'install the package systemd-resolved, or install dnsmasq and let that program list 127.0.0.1 first';
+  return { refusal: `an unknown program writes /etc/resolv.conf (${sign}); ${advice}` };
 }
 
 function isLocal({ port53 }: Machine, server: string): boolean {
@@ -171,14 +268,4 @@ function isLocal({ port53 }: Machine, server: string): boolean {
 /** The package that has the program dnsmasq, and starts no unit. */
 function programPackage({ isDebian }: Machine): string {
   return isDebian ? 'dnsmasq-base' : 'dnsmasq';
-}
-
-function serversIn(resolvConf: string): string[] {
-  return wordsOf(resolvConf, 'nameserver');
-}
-
-/** The words after `key`, in all lines that begin with it. */
-function wordsOf(text: string, key: string): string[] {
-  const lines = text.split('\n').map((line) => line.split(/[#;]/)[0]!.trimEnd().split(/\s+/));
-  return lines.flatMap(([first, ...rest]) => (first === key ? rest : []));
 }

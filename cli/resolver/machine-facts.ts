@@ -2,9 +2,11 @@
 
 import { constants, existsSync } from 'node:fs';
 import { access, readdir, readFile, readlink } from 'node:fs/promises';
+import { formatHostPort } from '../../common/config/host-port.ts';
+import { canonicalAddress } from '../../common/host/network.ts';
 import { runTool } from '../../common/host/run-tool.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
-import type { Machine } from './choice.ts';
+import type { Machine, Resolved } from './choice.ts';
 import { type Files, partNames, parts } from './parts.ts';
 
 const resolvConf = '/etc/resolv.conf';
@@ -14,6 +16,14 @@ const units = [
 ];
 /** They leave no comment in /etc/resolv.conf. */
 const otherWriters = ['udhcpc', 'rdnssd'];
+/** The programs that are a kubelet, or contain one. */
+const kubelets = ['kubelet', 'kubelite', 'k3s', 'k3s-server', 'k3s-agent'];
+/** The settings of kubeadm, k3s and RKE2. */
+const kubeletSettings = [
+  '/var/lib/kubelet/config.yaml',
+  '/etc/rancher/k3s/config.yaml',
+  '/etc/rancher/rke2/config.yaml',
+];
 const programDirectories = ['/usr/sbin', '/usr/bin', '/usr/local/sbin'];
 
 export async function readMachine(): Promise<Machine> {
@@ -29,12 +39,15 @@ export async function readMachine(): Promise<Machine> {
     linkTarget: await readlink(resolvConf).catch(absent),
     isLocked: await isLocked(),
     nsswitch: (await textOf('/etc/nsswitch.conf')) ?? '',
+    resolved: active.includes('systemd-resolved.service') ? await readResolved() : undefined,
     networkManager: active.includes('NetworkManager.service') ? await readNetworkManager() : undefined,
-    otherWriter: await runningWriter(),
+    otherWriter: (await readProcesses(otherWriters))[0]?.name,
     port53: hasSystemd ? await readPort53() : [],
     dnsmasq,
     dnsmasqSettings: await readDnsmasqSettings(),
     dnsmasqFault: dnsmasq !== undefined && active.includes('dnsmasq.service') ? await faultOf(dnsmasq) : undefined,
+    hasKubelet: await hasKubelet(),
+    enforcesSelinux: (await textOf('/sys/fs/selinux/enforce'))?.trim() === '1',
     files: await readFiles(),
   };
 }
@@ -49,6 +62,38 @@ async function readUnits(): Promise<Pick<Machine, 'active' | 'enabled'>> {
   const blocks = shown.split('\n\n');
   const having = (line: string): string[] => units.filter((_, index) => blocks[index]?.split('\n').includes(line));
   return { active: having('ActiveState=active'), enabled: having('UnitFileState=enabled') };
+}
+
+/** Undefined without D-Bus. The comparison after the change then finds what these settings would have prevented. */
+async function readResolved(): Promise<Resolved | undefined> {
+  const name = 'org.freedesktop.resolve1';
+  const properties = ['DNSEx', 'FallbackDNSEx', 'DNSSEC', 'DNSOverTLS'];
+  const argv = ['busctl', 'get-property', name, '/org/freedesktop/resolve1', `${name}.Manager`, ...properties];
+  const shown = await runTool({ argv }).catch(() => undefined);
+  if (shown === undefined) return undefined;
+  const [servers = '', fallback = '', dnssec, tls] = shown.split('\n');
+  const version = await runTool({ argv: ['resolvectl', '--version'] });
+  return {
+    version: Number(/\d+/.exec(version)?.[0] ?? 0),
+    servers: serversOfProperty(servers),
+    fallback: serversOfProperty(fallback),
+    usesDnssec: dnssec !== 's "no"',
+    usesTls: tls !== 's "no"',
+  };
+}
+
+/** busctl prints link, family, number of octets, octets, port and name of each: `a(iiayqs) 1 0 2 4 10 0 0 53 0 ""`. */
+export function serversOfProperty(line: string): string[] {
+  return [...line.replace(/^\S+ \d+/, '').matchAll(/ ([-\d ]+) "([^"]*)"/g)].map(([, numbers, name]) => {
+    const [, , , ...octets] = numbers!.split(' ').map(Number);
+    const port = octets.pop()!;
+    const host = octets.length === 4 ? octets.join('.') : ipv6Text(Buffer.from(octets));
+    return (port === 0 ? host : formatHostPort({ host, port })) + (name === '' ? '' : `#${name}`);
+  });
+}
+
+function ipv6Text(octets: Buffer): string {
+  return canonicalAddress(octets.toString('hex').match(/.{4}/g)!.join(':'))!;
 }
 
 async function readNetworkManager(): Promise<Machine['networkManager']> {
@@ -85,12 +130,29 @@ async function isLocked(): Promise<boolean> {
   return isMounted || (await access(resolvConf, constants.W_OK).catch(codeOf)) === 'EPERM';
 }
 
-async function runningWriter(): Promise<string | undefined> {
+interface Process {
+  readonly name: string;
+  readonly commandLine: string;
+}
+
+async function readProcesses(names: readonly string[]): Promise<Process[]> {
+  const found: Process[] = [];
   for (const id of (await readdir('/proc').catch(absent)) ?? []) {
     const name = /^\d+$/.test(id) ? (await textOf(`/proc/${id}/comm`))?.trim() : undefined;
-    if (name !== undefined && otherWriters.includes(name)) return name;
+    if (name !== undefined && names.includes(name))
+      found.push({ name, commandLine: (await textOf(`/proc/${id}/cmdline`)) ?? '' });
   }
-  return undefined;
+  return found;
+}
+
+/** Whether a kubelet runs or has run here, and has no resolv.conf of its own. */
+export async function hasKubelet(): Promise<boolean> {
+  const commandLines = (await readProcesses(kubelets)).map(({ commandLine }) => commandLine);
+  if (commandLines.length === 0 && !existsSync('/var/lib/kubelet/pods')) return false;
+  const settings = [...commandLines, ...(await Promise.all(kubeletSettings.map(textOf)))].join('\n');
+  const uncommented = settings.replaceAll('\0', ' ').replace(/^ *#.*/gm, '');
+  const path = /(?:resolv-conf|resolvConf)[=: "']{1,4}([^\s"']+)/.exec(uncommented)?.[1];
+  return path === undefined || path === resolvConf;
 }
 
 function textOf(path: string): Promise<string | undefined> {

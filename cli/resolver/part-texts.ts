@@ -1,28 +1,73 @@
 // The texts of the files that only `resolver setup` writes. parts.ts has their paths. Pure.
 
 import { dnsmasqRules, linkAddress, type Responder, resolvedLinks } from '../../common/config/forwarding-rules.ts';
+import { formatHostPort } from '../../common/config/host-port.ts';
 import { virtualBridge } from '../../common/host/host-network.ts';
-import { localServer, mark, profileId } from './parts.ts';
+import { forwarderListing, forwarderServers, localServer, mark, profileId, releaseAddresses } from './parts.ts';
 
 export function marked(lines: readonly string[]): string {
   return `${[mark, ...lines].join('\n')}\n`;
 }
 
+export function delegateFile({ addresses, domains }: Responder): string {
+  return marked([
+    '[Delegate]',
+    `DNS=${addresses.map(formatHostPort).join(' ')}`,
+    `Domains=${domains.map((domain) => `~${domain}`).join(' ')}`,
+  ]);
+}
+
+export function fallbackFile(servers: readonly string[]): string {
+  return marked([
+    "# These are the servers of FallbackDNS, which systemd-resolved drops when it learns of Rollcall's server.",
+    '[Resolve]',
+    `DNS=${servers.join(' ')}`,
+  ]);
+}
+
+/** How the unit of the forwarder lists it in /etc/resolv.conf, and takes it off the list. */
+export interface Listing {
+  readonly after?: string;
+  readonly add: readonly string[];
+  readonly remove: readonly string[];
+}
+
+const forgetConnection = `nmcli connection delete ${profileId} > /dev/null 2>&1 || true`;
+
+/** NetworkManager lists the servers of all active connections, the lowest positive priority first. */
+export const connectionListing: Listing = {
+  after: 'NetworkManager.service',
+  add: [
+    forgetConnection,
+    `nmcli connection add save no con-name ${profileId} type dummy ifname ${profileId} ipv6.method disabled ` +
+      `ipv4.method manual ipv4.addresses ${linkAddress} ipv4.dns ${forwarderServers.join()} ipv4.dns-priority 1`,
+  ],
+  remove: [forgetConnection],
+};
+
 /** A dnsmasq that changes no answer: it has no cache, and asks the servers of /etc/resolv.conf in their order. */
-export function forwarderUnit(program: string, responder: Responder): string {
+export function forwarderUnit(program: string, responder: Responder, listing: Listing = forwarderListing): string {
   const servers = dnsmasqRules(responder).filter((rule) => rule.startsWith('server='));
+  const isListening = `ss -Hlun src ${forwarderServers[0]}:53 | grep -q .`;
   return marked([
     '[Unit]',
     'Description=Forwards the domains of Rollcall to it, and other names to the servers of /etc/resolv.conf',
     'Wants=nss-lookup.target',
+    ...(listing.after === undefined ? [] : [`After=${listing.after}`]),
     'Before=nss-lookup.target rollcall-host.service',
     'StartLimitIntervalSec=0',
     '[Service]',
     'Type=exec',
+    '# dnsmasq skips itself in /etc/resolv.conf only at an address that an interface has.',
+    ...forwarderServers.map((server) => `ExecStartPre=ip address replace ${server}/32 dev lo`),
     `ExecStart=${program} --keep-in-foreground --conf-file=/dev/null --pid-file --log-facility=- \\`,
-    `  --listen-address=${localServer} --bind-interfaces --dns-forward-max=1000 \\`,
+    `  --listen-address=${[localServer, ...forwarderServers].join()} --bind-interfaces --dns-forward-max=1000 \\`,
     '  --no-hosts --cache-size=0 --strict-order --proxy-dnssec \\',
     `  ${servers.map((rule) => `--${rule}`).join(' ')}`,
+    '# It is listed only while it runs. Programs otherwise ask the other name servers directly.',
+    `ExecStartPost=timeout 20 sh -c 'until ${isListening}; do sleep 0.1; done'`,
+    ...listing.add.map((command) => `ExecStartPost=-+sh -c '${command}'`),
+    ...[...listing.remove, releaseAddresses].map((command) => `ExecStopPost=-+sh -c '${command}'`),
     'Restart=always',
     'RestartSec=1s',
     'ProtectSystem=strict',
@@ -40,12 +85,13 @@ export const unmanagedLinks = marked([
   'Unmanaged=yes',
 ]);
 
-/** NetworkManager lists the servers of all active connections, the lowest positive priority first. */
+/** Lists the machine's own dnsmasq. With the lowest priority, the link is created after the machine's bonds and bridges. */
 export const profile = marked([
   '[connection]',
   `id=${profileId}`,
   'type=dummy',
   `interface-name=${profileId}`,
+  'autoconnect-priority=-999',
   '[ipv4]',
   'method=manual',
   `address1=${linkAddress}`,
@@ -56,11 +102,20 @@ export const profile = marked([
 ]);
 
 /** A running dhclient does not read its configuration again, but it runs its hooks at each renewal. */
-export const dhclientHook = marked(
-  ['new_domain_name_servers', 'new_dhcp6_name_servers'].map(
-    (list) => `case "$${list} " in ' ' | '${localServer} '*) ;; *) ${list}="${localServer} $${list}" ;; esac`,
-  ),
-);
+function prependToLease(servers: string): string[] {
+  return ['new_domain_name_servers', 'new_dhcp6_name_servers'].map(
+    (list) => `case "$${list} " in ' ' | '${servers} '*) ;; *) ${list}="${servers} $${list}" ;; esac`,
+  );
+}
+
+export const dnsmasqHook = marked(prependToLease(localServer));
+
+export const forwarderHook = marked([
+  '# The unit rollcall-dnsmasq has this address while it runs.',
+  `if ip address show dev lo | grep -qF ${forwarderServers[0]}/; then`,
+  ...prependToLease(forwarderServers.join(' ')),
+  'fi',
+]);
 
 export const listingNote = marked([
   `# It records that the command has added "nameserver ${localServer}" to /etc/resolv.conf and /etc/resolv.conf.head.`,

@@ -6,8 +6,10 @@ import { resolvedUnitPath } from '../../common/config/forwarding-rules.ts';
 import type { Command } from '../../common/host/run-tool.ts';
 
 export const mark = '# Written by "rollcall resolver setup". Its flag --undo removes this file.';
-/** Where dnsmasq listens. */
+/** Where a machine's own dnsmasq listens. */
 export const localServer = '127.0.0.1';
+/** The addresses of our dnsmasq. They fill all the lines of /etc/resolv.conf that glibc, musl and Go read. */
+export const forwarderServers: readonly string[] = ['127.0.86.1', '127.0.86.2', '127.0.86.3'];
 export const profileId = 'rollcall-dns';
 
 /** Its commands are lines of a POSIX shell, and each can be repeated. */
@@ -16,6 +18,7 @@ interface Part {
   readonly mode?: string;
   /** The unit that the file defines. */
   readonly unit?: string;
+  readonly beforeWrite?: readonly string[];
   readonly afterWrite?: readonly string[];
   readonly beforeDelete?: readonly string[];
   readonly afterDelete?: readonly string[];
@@ -43,17 +46,38 @@ function settingsPart(path: string, { of, reload }: { readonly of: string; reado
   return { path, afterWrite: [reload], afterDelete: [`if ${isInUse}; then ${reload}; fi`] };
 }
 
-const line = `nameserver ${localServer}`;
-const listIn = (file: string): string =>
-  `if [ -s ${file} ]; then sed -i -e "1i ${line}" -e "/^${line}$/d" ${file}; else umask 022; echo ${line} > ${file}; fi`;
-/** A link belongs to a resolver that was installed later. */
-const unlistIn = (file: string): string => `[ -L ${file} ] || [ ! -f ${file} ] || sed -i "/^${line}$/d" ${file}`;
 /** dhcpcd puts this file before the servers of a lease. */
 const head = '/etc/resolv.conf.head';
+
+/**
+ * The commands that put `servers` first in /etc/resolv.conf, and those that remove them. `pattern` matches their lines.
+ * A link belongs to a resolver that was installed later. A unit may run them, so they have no quote and no backslash.
+ */
+function listingOf(servers: readonly string[], pattern: string): { add: string[]; remove: string[] } {
+  const lines = servers.map((server) => `"nameserver ${server}"`);
+  const insert = servers.map((server) => `-e "1i nameserver ${server}"`).join(' ');
+  const create = `umask 022; { ${lines.map((line) => `echo ${line};`).join(' ')} }`;
+  const drop = `-e "/^nameserver ${pattern}/d"`;
+  const add = (file: string): string =>
+    `[ -L ${file} ] || if [ -s ${file} ]; then sed -i ${insert} ${drop} ${file}; else ${create} > ${file}; fi`;
+  const remove = (file: string): string => `[ -L ${file} ] || [ ! -f ${file} ] || sed -i ${drop} ${file}`;
+  return {
+    add: [add(head), add('/etc/resolv.conf')],
+    remove: [remove(head), `[ -s ${head} ] || rm -f ${head}`, remove('/etc/resolv.conf')],
+  };
+}
+
+const localListing = listingOf([localServer], `${localServer}$`);
+export const forwarderListing = listingOf(forwarderServers, '127[.]0[.]86[.]');
+export const releaseAddresses = 'ip address flush dev lo to 127.0.86.0/30';
+const forwarder = unitPart('/etc/systemd/system/rollcall-dnsmasq.service');
+const resolvedSettings = { of: 'systemd-resolved', reload: 'systemctl reload-or-restart systemd-resolved' };
 const profilePath = `/etc/NetworkManager/system-connections/${profileId}.nmconnection`;
 
 /** Name servers come before the parts that list them. */
 const table = {
+  fallback: settingsPart('/etc/systemd/resolved.conf.d/rollcall-fallback.conf', resolvedSettings),
+  delegate: settingsPart('/etc/systemd/dns-delegate.d/rollcall.dns-delegate', resolvedSettings),
   resolved: unitPart(resolvedUnitPath),
   networkd: {
     path: '/etc/systemd/network/00-rollcall.network',
@@ -64,7 +88,13 @@ const table = {
         'systemctl try-restart "rollcall-resolved*" "rollcall-virtual*"; fi',
     ],
   },
-  forwarder: unitPart('/etc/systemd/system/rollcall-dnsmasq.service'),
+  forwarder: {
+    ...forwarder,
+    // Only the earlier text knows how the unit has listed itself.
+    beforeWrite: [`systemctl stop ${forwarder.unit} 2> /dev/null || true`],
+    // After a power failure, the lines may be there although the unit does not run.
+    beforeDelete: [...forwarderListing.remove, ...forwarder.beforeDelete!, releaseAddresses],
+  },
   dnsmasq: settingsPart('/etc/dnsmasq.d/rollcall.conf', { of: 'dnsmasq', reload: restart('dnsmasq') }),
   plugin: settingsPart('/etc/NetworkManager/dnsmasq.d/rollcall.conf', {
     of: 'NetworkManager',
@@ -77,11 +107,7 @@ const table = {
     beforeDelete: [`if nmcli connection show ${profileId} > /dev/null; then nmcli connection delete ${profileId}; fi`],
   },
   dhclient: { path: '/etc/dhcp/dhclient-enter-hooks.d/rollcall' },
-  listing: {
-    path: '/etc/rollcall/added-nameserver',
-    afterWrite: [listIn(head), listIn('/etc/resolv.conf')],
-    beforeDelete: [unlistIn(head), `[ -s ${head} ] || rm -f ${head}`, unlistIn('/etc/resolv.conf')],
-  },
+  listing: { path: '/etc/rollcall/added-nameserver', afterWrite: localListing.add, beforeDelete: localListing.remove },
 } satisfies Record<string, Part>;
 
 export type PartName = keyof typeof table;
@@ -120,12 +146,13 @@ export function commandsOf({ from, to }: Change): Command[] {
   const writes = partNames.flatMap((name) => {
     const [old, text] = [from[name], to[name]];
     if (text === undefined) return [];
-    const { afterWrite = [], mode = '644', path } = parts[name];
+    const { afterWrite = [], beforeWrite = [], mode = '644', path } = parts[name];
     // Every program that reads one of these directories skips the names that end with a tilde.
     const next = `${path}.new~`;
     const write = `install -D -m ${mode} /dev/null ${next} && cat > ${next} && sync ${next} && mv ${next} ${path}`;
     return [
       ...(old === undefined || isMarked(old) ? [] : [shell(`cp -p ${path} ${path}~`)]),
+      ...beforeWrite.map(shell),
       { ...shell(write), input: text },
       ...afterWrite.map(shell),
     ];

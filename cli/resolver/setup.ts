@@ -18,6 +18,7 @@ export const resolverSetup: Verb = {
     details:
       'Configures systemd-resolved, dnsmasq, NetworkManager or a plain /etc/resolv.conf, and proves the result with a\n' +
       'lookup, so the host must be running. The set-up survives a reboot, and other names never depend on the host.\n' +
+      "It undoes a change that harms the machine's own name, other names or the name servers of containers.\n" +
       "It can be repeated. Where a flag is missing, the host's settings in /etc/rollcall count.",
     options: {
       'dns-listen': { ...list, placeholder: 'ADDR:PORT,…', help: 'where the host answers DNS queries' },
@@ -27,8 +28,8 @@ export const resolverSetup: Verb = {
     },
     async run({ args, session, values }) {
       if (args.length > 0) throw usageError('resolver setup takes no arguments; it finds the resolver by itself');
-      const { clock, out, random } = session;
-      const context = { clock, out, random, system: realSystem, isPrinted: values.print };
+      const { clock, out, random, senses } = session;
+      const context = { clock, out, random, senses, system: realSystem, isPrinted: values.print };
       try {
         if (values.undo) await disconnectResolver(context, await readFiles());
         else await connectResolver(context, await session.ownResponder(values));

@@ -54,10 +54,9 @@ import {
   fullStoreKeeperFinding,
   keeperFinding,
   portFindings,
-  resolverFindings,
-  resolverUnitFindings,
   unreadableFindings,
 } from '../doctor/registry-findings.ts';
+import { resolverFindings, resolverSetupFindings } from '../doctor/resolver-findings.ts';
 import { rotationFinding } from '../doctor/rotation-finding.ts';
 import { rulesFindings } from '../doctor/rules-findings.ts';
 import { siteFindings } from '../doctor/site-findings.ts';
@@ -81,7 +80,7 @@ import { type ListedInstance, readRegistry, readRowsIfAllowed } from '../reads/r
 import { readSpaceReport } from '../reads/space-read.ts';
 import { readSyncs } from '../reads/sync-read.ts';
 import { hostReleases, type RunningRelease } from '../releases.ts';
-import { readFiles } from '../resolver/machine-facts.ts';
+import { hasKubelet, readFiles } from '../resolver/machine-facts.ts';
 import { journalEnd, readJournalIfPossible } from '../service/journal-read.ts';
 import { probePorts } from '../service/port-probes.ts';
 import { judgedServices } from '../service/service-rows.ts';
@@ -130,7 +129,7 @@ export async function examine(session: Session, advice: MachineAdvice, domain: s
   const findings = [
     ...cluster.findings,
     ...registry,
-    ...resolverUnitFindings((await readFiles()).resolved),
+    ...(await resolverSetupCheck()),
     ...(await virtualCheck(session, domain)),
   ];
   return { findings, reports: cluster.reports ?? [] };
@@ -411,4 +410,9 @@ async function resolverCheck(
   const name = node === undefined ? `7f000001.addr.${domain}` : `${dnsLabel(node.name)}.node.${domain}`;
   const found = await session.lookUpHost(name).catch((error: unknown) => new Error(messageOf(error)));
   return resolverFindings({ name, expected: [node?.address ?? '127.0.0.1'], found });
+}
+
+async function resolverSetupCheck(): Promise<Finding[]> {
+  const files = await readFiles();
+  return Object.keys(files).length === 0 ? [] : resolverSetupFindings(files, await hasKubelet());
 }

@@ -3,15 +3,17 @@
 import type { Command } from '../../common/host/run-tool.ts';
 import { runTool } from '../../common/host/run-tool.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { lastingHarm, observe } from '../../network/bystanders/bystanders.ts';
 import { checkScript, readNftVersion } from '../../network/nft/nft.ts';
 import type { IpRoute, Setup } from '../../network/virtual/machine-setup.ts';
 import { aliasOf, describedSetup, isNamedBy, overlapsOf, overlapText } from '../../network/virtual/machine-setup.ts';
 import { hasBridge, ledgerDirectories, readLinks, readRoutes } from '../../network/virtual/network-tools.ts';
 import type { VirtualRange } from '../../network/virtual/range.ts';
-import { parseRange, rangeRisk } from '../../network/virtual/range.ts';
+import { parseRange, rangeRisk, secondAddressRisk } from '../../network/virtual/range.ts';
 import { rulesetOf } from '../../network/virtual/ruleset.ts';
 import {
   guardedPort,
+  type PlanOptions,
   privilegedPort,
   scriptOf,
   setupCommands,
@@ -73,7 +75,8 @@ export const virtualSetup: Verb = {
   isOffline: true,
 };
 
-async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<void> {
+async function setUp(session: Session, wishes: Wishes): Promise<void> {
+  const { env, out, random } = session;
   const range = rangeOf(wishes.range || env.ROLLCALL_HOST_VIRTUAL_RANGE || env.ROLLCALL_VIRTUAL_RANGE);
   const listed =
     wishes.interface.length > 0 ? wishes.interface : (env.ROLLCALL_VIRTUAL_INTERFACES?.split(/[, ]/) ?? []);
@@ -98,20 +101,11 @@ async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<voi
   if (aliasOf(setup).length > aliasCharsMax)
     throw usageError('--interface: too many names; use a pattern such as br-*');
   const isBasic = !wishes.print && (await needsBasicRules(setup));
-  const commands = setupCommands(setup, {
-    before,
-    owners,
-    isBasic,
-    nftVersion,
-    hasBridge: !wishes.print && hasBridge(),
-  });
-  const risk = rangeRisk(range);
-  if (risk !== undefined) out.complain(`Warning: ${risk}`);
-  if (wishes.print) return out.write(scriptOf(commands));
-  await runAll(commands).catch(async (error: unknown) => {
-    if (before === undefined) await runAll(await undoing(setup)).catch(() => {}); // the first error says more
-    throw error;
-  });
+  const plan = { before, owners, isBasic, nftVersion, hasBridge: !wishes.print && hasBridge() };
+  for (const risk of [rangeRisk(range), secondAddressRisk(range)])
+    if (risk !== undefined) out.complain(`Warning: ${risk}`);
+  if (wishes.print) return out.write(scriptOf(setupCommands(setup, plan)));
+  await install(session, setup, plan);
   if (!isBasic)
     await restoreTranslations(setup, nftVersion).catch((error: unknown) =>
       out.complain(`Warning: open connections would not outlast a flush: ${messageOf(error)}`),
@@ -130,6 +124,20 @@ async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<voi
   for (const name of interfaces) {
     if (!links.some((link) => isNamedBy(name, link.name))) out.complain(`Warning: there is no interface ${name} yet`);
   }
+}
+
+/** A new range may hide something that other programs use, such as a name server. The earlier state then comes back. */
+async function install(session: Session, setup: Setup, plan: PlanOptions): Promise<void> {
+  const { before } = plan;
+  const seen = String(before?.range) === String(setup.range) ? undefined : await observe(session);
+  await runAll(setupCommands(setup, plan)).catch(async (error: unknown) => {
+    if (before === undefined) await runAll(await undoing(setup)).catch(() => {}); // the first error says more
+    throw error;
+  });
+  const harm = seen && (await lastingHarm(session, seen));
+  if (harm === undefined) return;
+  await runAll(before ? setupCommands(before, { ...plan, before: setup, hasBridge: true }) : await undoing(setup));
+  throw new Error(`with the range ${setup.range}, ${harm}; the earlier settings are back, so choose another range`);
 }
 
 /** Rejects if the machine takes not even those. */

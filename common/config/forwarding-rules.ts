@@ -1,6 +1,7 @@
 // The settings with which systemd-resolved and dnsmasq send our domains to the DNS responder.
 // `--print-forwarding` prints them, and `resolver setup` installs them. Pure.
 
+import { lastLinkIndex, withoutIpv6 } from './hidden-links.ts';
 import { formatHostPort, type HostPort } from './host-port.ts';
 
 /** A DNS responder, as a resolver on the same machine sees it. */
@@ -10,15 +11,18 @@ export interface Responder {
 }
 
 export const resolvedUnitPath = '/etc/systemd/system/rollcall-resolved.service';
-/** Link-local, and in a part that no host chooses by itself (RFC 3927 section 2.1). */
-export const linkAddress = '169.254.255.86/32';
+/**
+ * An address for documentation (RFC 5737), which no network uses. glibc would sort a link-local address first among
+ * those of the machine's name, and Consul's agent does not start beside a second private address.
+ */
+export const linkAddress = '198.51.100.86/32';
 export const resolvedLinks = ['rollcall', 'rollcall-peer'] as const;
 const [link, peer] = resolvedLinks;
 
 /** systemd-resolved sends every lookup to its global servers. Only the servers of a link can be limited to domains. */
 export function resolvedUnit({ addresses, domains }: Responder): string[] {
   const hasCarrier = `ip link show ${link} 2> /dev/null | grep -q LOWER_UP`;
-  const create = `ip link add ${link} up arp off type veth peer name ${peer} && ip link set ${peer} up arp off`;
+  const create = `ip link add ${link} index ${lastLinkIndex} arp off type veth peer name ${peer}`;
   return [
     '[Unit]',
     'Description=Forwards the domains of Rollcall, and no others, from systemd-resolved',
@@ -31,7 +35,14 @@ export function resolvedUnit({ addresses, domains }: Responder): string[] {
     'RemainAfterExit=yes',
     '# The link carries nothing. systemd-resolved ignores one that has no address or no carrier.',
     `ExecStart=sh -c '${hasCarrier} || { ip link delete ${link} 2> /dev/null; ${create}; }'`,
-    `ExecStart=ip address replace ${linkAddress} dev ${link}`,
+    ...resolvedLinks.flatMap((name) => [
+      `ExecStart=sh -c '${withoutIpv6(name)}'`,
+      `ExecStart=ip link set ${name} up arp off`,
+    ]),
+    "# With this scope, the address follows the machine's real ones, and is never the source of a packet.",
+    `ExecStart=ip address replace ${linkAddress} dev ${link} scope site`,
+    '# The link of an older unit has a link-local address.',
+    `ExecStart=ip address flush dev ${link} to 169.254.0.0/16`,
     `ExecStart=resolvectl default-route ${link} no`,
     `ExecStart=resolvectl llmnr ${link} no`,
     `ExecStart=resolvectl dnssec ${link} no`,
@@ -45,9 +56,9 @@ export function resolvedUnit({ addresses, domains }: Responder): string[] {
   ];
 }
 
-/** Releases up to 0.5.0 print a unit with an empty bridge, which loses its carrier when udev sets its hardware address. */
-export function isBridgeUnit(text: string): boolean {
-  return text.includes(`\nExecStart=ip link add ${link} up type bridge`);
+/** Whether systemd-resolved knows that a domain has no signatures (dnssec-trust-anchors.d(5)). */
+export function isNeverSigned(domain: string): boolean {
+  return /(^|\.)(corp|home|home\.arpa|internal|intranet|lan|local|private|test)$/.test(domain);
 }
 
 export function dnsmasqRules({ addresses, domains }: Responder): string[] {

@@ -31,7 +31,7 @@ export interface Setup {
 export interface Link {
   readonly name: string;
   readonly alias: string;
-  readonly addresses: readonly { readonly address: string; readonly bits: number }[];
+  readonly addresses: readonly { readonly address: string; readonly bits: number; readonly isDeprecated?: boolean }[];
 }
 
 export interface IpRoute {

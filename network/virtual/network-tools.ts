@@ -20,7 +20,7 @@ const claimBytesMax = 8 * 1024;
 interface ListedLink {
   readonly ifname?: string;
   readonly ifalias?: string;
-  readonly addr_info?: readonly { readonly local: string; readonly prefixlen: number }[];
+  readonly addr_info?: readonly { readonly local: string; readonly prefixlen: number; readonly deprecated?: boolean }[];
 }
 
 export async function readLinks(): Promise<Link[]> {
@@ -28,7 +28,11 @@ export async function readLinks(): Promise<Link[]> {
   return listed.map(({ addr_info: addresses = [], ifalias = '', ifname = '' }) => ({
     name: ifname,
     alias: ifalias,
-    addresses: addresses.map(({ local, prefixlen }) => ({ address: local, bits: prefixlen })),
+    addresses: addresses.map(({ deprecated = false, local, prefixlen }) => ({
+      address: local,
+      bits: prefixlen,
+      isDeprecated: deprecated,
+    })),
   }));
 }
 

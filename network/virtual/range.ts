@@ -82,6 +82,15 @@ export function rangeRisk(range: Block): string | undefined {
   return `${range} overlaps 100.64.0.0/10, whose packets Tailscale drops; beside Tailscale, use a range such as 198.18.0.0/16`;
 }
 
+/** The blocks in which programs look for a private address of their machine (RFC 1918, RFC 6598 and RFC 3927). */
+const privateBlocks = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10', '169.254.0.0/16'];
+
+export function secondAddressRisk(range: VirtualRange): string | undefined {
+  if (!privateBlocks.some((block) => Block.parse(block)!.has(range.gateway))) return undefined;
+  const effect = "so Consul's agent, and other programs that expect only one, need a bind address";
+  return `this machine gets the private address ${range.gateway}, ${effect}; a range such as 198.18.0.0/16 avoids that`;
+}
+
 export function numberOf(address: string): number | undefined {
   return isIPv4(address) ? addressOctets(address)!.readUInt32BE() : undefined;
 }

@@ -1,6 +1,7 @@
 // The commands that prepare a machine for virtual addresses, and those that undo that. Each can be
 // repeated without harm to an open connection. network/virtual/DESIGN.md explains the rules. Pure.
 
+import { secondLastLinkIndex } from '../../common/config/hidden-links.ts';
 import { virtualBridge } from '../../common/host/host-network.ts';
 import type { Command } from '../../common/host/run-tool.ts';
 import { words } from '../../common/host/run-tool.ts';
@@ -33,7 +34,7 @@ export function setupCommands(setup: Setup, { before, hasBridge, owners, ...abil
   return [
     ...ledgers.flatMap(({ path, user }) => [words(`mkdir -m 700 ${path}`), words(`chown ${user} ${path}`)]),
     ...(hasBridge && !keepsBridge ? [words(`ip link delete ${virtualBridge}`)] : []),
-    ...(keepsBridge ? [] : [words(`ip link add ${virtualBridge} type bridge`)]),
+    ...(keepsBridge ? [] : [words(`ip link add ${virtualBridge} index ${secondLastLinkIndex} type bridge`)]),
     ...bridgeCommands(setup.range),
     // A first alias tells the host that everything is there. An outdated one would make `virtual maintain` revert the rules.
     ...(keepsBridge ? [alias, rules] : [rules, alias]),

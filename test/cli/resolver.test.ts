@@ -3,11 +3,14 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { resolverSetupFindings } from '../../cli/doctor/resolver-findings.ts';
 import { choose, type Machine } from '../../cli/resolver/choice.ts';
 import { connectResolver, disconnectResolver } from '../../cli/resolver/connect.ts';
-import { dhclientHook, listingNote } from '../../cli/resolver/part-texts.ts';
-import { commandsOf } from '../../cli/resolver/parts.ts';
+import { serversOfProperty } from '../../cli/resolver/machine-facts.ts';
+import { dnsmasqHook, forwarderHook, listingNote } from '../../cli/resolver/part-texts.ts';
+import { commandsOf, forwarderListing } from '../../cli/resolver/parts.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
+import { harmOf } from '../../network/bystanders/bystanders.ts';
 import { scriptOf } from '../../network/virtual/setup-plan.ts';
 import { execute, temporaryDirectory } from '../harness/rollcall.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
@@ -15,6 +18,7 @@ import { testUnless } from '../harness/tools.ts';
 
 const responder = { domains: ['rollcall.internal', 'consul'], addresses: [{ host: '127.0.0.1', port: 8600 }] };
 const [upstream, local] = ['nameserver 10.0.0.53\n', 'nameserver 127.0.0.1\n'];
+const forwarders = [1, 2, 3].map((last) => `nameserver 127.0.86.${last}\n`).join('');
 const plain: Machine = {
   hasSystemd: true,
   isDebian: true,
@@ -24,12 +28,15 @@ const plain: Machine = {
   linkTarget: undefined,
   isLocked: false,
   nsswitch: 'hosts: files dns\n',
+  resolved: undefined,
   networkManager: undefined,
   otherWriter: undefined,
   port53: [],
   dnsmasq: '/usr/sbin/dnsmasq',
   dnsmasqSettings: '#no-resolv\n\nuser=dnsmasq\n',
   dnsmasqFault: undefined,
+  hasKubelet: false,
+  enforcesSelinux: false,
   files: {},
 };
 const resolved = { active: ['systemd-resolved.service'], resolvConf: 'nameserver 127.0.0.53\n' };
@@ -37,7 +44,19 @@ const uplink = { ...resolved, resolvConf: upstream, linkTarget: '/run/systemd/re
 const dnsmasq = { active: ['dnsmasq.service'], port53: ['*'] };
 const resolvconf = { linkTarget: '../run/resolvconf/resolv.conf' };
 const manager = (mode, resolvConf) => ({ resolvConf, networkManager: { mode, resolvConf } });
-const own = 'forwarder dhclient listing';
+const own = 'forwarder dhclient';
+const resolvedWith = (settings) => ({
+  ...resolved,
+  resolved: {
+    version: 257,
+    servers: ['10.0.0.53'],
+    fallback: ['9.9.9.9'],
+    usesDnssec: false,
+    usesTls: false,
+    ...settings,
+  },
+});
+const kubelet = { hasKubelet: true };
 
 const choices: [string, Partial<Machine>, string | RegExp][] = [
   ['systemd-resolved', resolved, 'resolved'],
@@ -66,7 +85,8 @@ const choices: [string, Partial<Machine>, string | RegExp][] = [
   ['a dnsmasq that starts at the next boot', { enabled: dnsmasq.active }, /disable it, or start it/],
   ['resolvconf', resolvconf, /package dnsmasq,/],
   ['resolvconf and dnsmasq', { ...resolvconf, ...dnsmasq, resolvConf: local }, 'dnsmasq'],
-  ['NetworkManager', manager('default', upstream), 'forwarder profile'],
+  ['NetworkManager', manager('default', upstream), 'forwarder'],
+  ['NetworkManager and dnsmasq', { ...manager('default', upstream), ...dnsmasq }, 'dnsmasq profile'],
   ["NetworkManager's dnsmasq", manager('dnsmasq', local), 'plugin'],
   ['NetworkManager beside ifupdown', { ...manager('default', ''), resolvConf: upstream }, own],
   ['NetworkManager and an edit', { ...manager('default', upstream), resolvConf: 'nameserver 10.9.9.9' }, /10\.9\.9\.9/],
@@ -75,6 +95,32 @@ const choices: [string, Partial<Machine>, string | RegExp][] = [
   ['an immutable file', { isLocked: true }, /immutable/],
   ['udhcpc', { otherWriter: 'udhcpc' }, /udhcpc/],
   ['a file of another program', { resolvConf: `; Created by cloud-init\n${upstream}` }, /cloud-init/],
+  ['our forwarder', { resolvConf: forwarders + upstream }, own],
+  ['systemd 257', resolvedWith({}), 'resolved'],
+  ['systemd 258', resolvedWith({ version: 258 }), 'delegate'],
+  ['systemd 258 and TLS', resolvedWith({ version: 258, usesTls: true }), 'resolved'],
+  ['systemd 258 and DNSSEC for the domain consul', resolvedWith({ version: 258, usesDnssec: true }), 'resolved'],
+  ['only FallbackDNS', resolvedWith({ servers: [] }), 'fallback resolved'],
+  ['no name server at all', resolvedWith({ servers: [], fallback: [] }), 'resolved'],
+  [
+    'FallbackDNS that an earlier set-up has displaced',
+    {
+      ...resolvedWith({ servers: ['127.0.0.1:53000'] }),
+      files: { resolved: 'resolvectl dns rollcall 127.0.0.1:53000' },
+    },
+    'fallback resolved',
+  ],
+  ['FallbackDNS and a server on loopback', resolvedWith({ servers: ['127.0.0.1:5353'] }), 'resolved'],
+  [
+    'FallbackDNS and a later lease',
+    { ...resolvedWith({ servers: ['9.9.9.9', '10.0.0.53'] }), files: { fallback: 'DNS=9.9.9.9' } },
+    'resolved',
+  ],
+  ['a kubelet', kubelet, /--resolv-conf/],
+  ['a kubelet and NetworkManager', { ...manager('default', upstream), ...kubelet }, /--resolv-conf/],
+  ['a kubelet and a dnsmasq that nobody asks', { ...dnsmasq, ...kubelet }, /--resolv-conf/],
+  ['a kubelet and a dnsmasq that is listed', { ...dnsmasq, ...kubelet, resolvConf: local }, 'dnsmasq dhclient'],
+  ['a kubelet and systemd-resolved', { ...resolved, ...kubelet }, 'resolved'],
   ['no systemd', { hasSystemd: false }, /does not run systemd/],
 ];
 
@@ -86,16 +132,75 @@ for (const [title, facts, expected] of choices) {
   });
 }
 
-test('only a machine with a second name server is warned of the slower failover', (t) => {
-  t.regex(
-    choose({ ...plain, resolvConf: `${upstream}nameserver 10.0.0.54` }, responder).warning,
-    /^while 10\.0\.0\.53 /,
-  );
-  t.is(choose({ ...plain, resolvConf: local + upstream }, responder).warning, undefined);
+test('a set-up of the resolver names the libraries that it serves badly', (t) => {
+  const named = (facts) =>
+    choose({ ...plain, ...facts }, responder)
+      .warnings.join()
+      .match(/c-ares|musl( before)?|min-cache-ttl/g);
+  t.is(named(resolved), null);
+  t.deepEqual(named({}), ['c-ares', 'musl before']);
+  t.deepEqual(named(dnsmasq), ['musl', 'c-ares', 'musl before']);
+  t.deepEqual(named({ ...dnsmasq, resolvConf: local }), ['musl before']);
+  t.deepEqual(named({ ...dnsmasq, resolvConf: local, dnsmasqSettings: 'min-cache-ttl=60' }), [
+    'musl before',
+    'min-cache-ttl',
+  ]);
 });
 
+test("systemd-resolved's servers are read with their ports and names", (t) => {
+  const ipv6 = '10 16 38 32 0 254 0 0 0 0 0 0 0 0 0 0 0 9';
+  t.deepEqual(serversOfProperty(`a(iiayqs) 3 0 2 4 9 9 9 9 0 "dns.quad9.net" 0 ${ipv6} 0 "" 7 2 4 127 0 0 1 8600 ""`), [
+    '9.9.9.9#dns.quad9.net',
+    '2620:fe::9',
+    '127.0.0.1:8600',
+  ]);
+  t.deepEqual(serversOfProperty('a(iiayqs) 0'), []);
+});
+
+const [card, link] = [
+  { address: '10.0.0.4', link: 'eth0' },
+  { address: '198.51.100.86', link: 'rollcall' },
+];
+const seen = { ownName: [card.address], addresses: [card], resolvConf: upstream, uplinkConf: '', answered: ['corp'] };
+const linked = { addresses: [card, link] };
+const stub = { resolvConf: resolved.resolvConf, uplinkConf: upstream };
+const rotating = ['10.0.0.4', '10.0.0.5'];
+
+const harms: [string, object, object, RegExp?][] = [
+  ['a further address', {}, { ...linked, ownName: [card.address, link.address] }],
+  ['our address first for the own name', {}, { ...linked, ownName: [link.address, card.address] }, /own name/],
+  [
+    'our address first after those of IPv6',
+    { ownName: ['fd00::4', card.address] },
+    { ...linked, ownName: ['fd00::4', link.address] },
+    /to 198\.51\.100\.86 instead of 10\.0\.0\.4/,
+  ],
+  ['an own name that is lost', {}, { ownName: [] }, /to nothing/],
+  ['an own name that leads elsewhere', {}, { ownName: ['10.9.9.9'] }, /own name/],
+  ['an own name whose addresses rotate', { ownName: rotating }, { ownName: rotating.toReversed() }],
+  ['a lease that arrives meanwhile', { ownName: ['127.0.0.2'], addresses: [] }, {}],
+  ['a repaired own name', { ...linked, ownName: [link.address] }, linked],
+  ['our address first in the list', {}, { addresses: [link, card] }, /first address/],
+  ['other names without an answer', {}, { answered: [] }, /such as corp/],
+  ['other names that had no answer before', { answered: [] }, { answered: [] }],
+  ["our servers before the network's", {}, { resolvConf: forwarders + upstream }],
+  ["our server in place of the network's", {}, { resolvConf: local }, /containers lose .* 10\.0\.0\.53/],
+  ['systemd-resolved without its uplinks', stub, { ...stub, uplinkConf: '' }, /containers lose/],
+];
+
+for (const [title, before, after, expected] of harms) {
+  test(`the harm to other programs of ${title}`, (t) => {
+    const harm = harmOf({ ...seen, ...before }, { ...seen, ...after });
+    if (expected === undefined) t.is(harm, undefined);
+    else t.regex(harm!, expected);
+  });
+}
+
 /** `answers`: who gives right answers. The machine's resolver can only do so after a change, unless it `works`. */
-function world(facts: Partial<Machine>, { answers = ['host', 'resolver'], works = false, fails = /^$/ } = {}) {
+function world(
+  facts: Partial<Machine>,
+  { answers = ['host', 'resolver', 'tcp', 'others'], works = false, fails = /^$/ } = {},
+) {
   const [ran, said, clock] = [[] as string[], [] as string[], new SimulatedClock()];
   const answer = async (isRight, name) => (isRight ? [Buffer.from(name.slice(0, 8), 'hex').join('.')] : []);
   const system = {
@@ -105,11 +210,19 @@ function world(facts: Partial<Machine>, { answers = ['host', 'resolver'], works 
       ran.push(`${argv.join(' ')}${input}`);
       if (fails.test(argv.join(' '))) throw new Error('it failed');
     },
-    ask: (_, name) => answer(answers.includes('host'), name),
+    askOverTcp: (_, name) => answer(answers.includes('tcp'), name),
     lookUp: (name) => answer(answers.includes('resolver') && (works || ran.length > 0), name),
   };
+  const senses = {
+    surroundings: async () => seen,
+    async ask([{ port }], name) {
+      if (port !== 53) return answer(answers.includes('host'), name);
+      if (answers.includes('others') || ran.length === 0) return [];
+      throw new Error('SERVFAIL');
+    },
+  };
   const out = { write: (text) => said.push(text), complain: (text) => said.push(text) };
-  const context = { clock, out, system, random: seededRandom(1), isPrinted: false };
+  const context = { clock, out, senses, system, random: seededRandom(1), isPrinted: false };
   const connect = (more = {}) => clock.outcome(connectResolver({ ...context, ...more }, responder));
   return { ran, said, context, connect };
 }
@@ -118,24 +231,54 @@ const installed = {
   active: ['rollcall-dnsmasq.service'],
   enabled: ['rollcall-dnsmasq.service'],
   port53: ['127.0.0.1'],
-  resolvConf: local + upstream,
+  resolvConf: forwarders + upstream,
   files: choose(plain, responder).files,
 };
 
 test('the resolver stays untouched with --print, and while the host does not answer', async (t) => {
   const { connect, ran, said } = world({}, { answers: [] });
   await connect({ isPrinted: true });
-  t.regex(said[0]!, /--server=\/rollcall\.internal\/consul\/127\.0\.0\.1#8600/);
+  t.regex(said.at(-1)!, /--server=\/rollcall\.internal\/consul\/127\.0\.0\.1#8600/);
   await t.throwsAsync(connect(), { message: /^nothing was changed: the host does not answer at 127\.0\.0\.1:8600/ });
   t.deepEqual(ran, []);
 });
 
 test('dnsmasq runs before it is listed, and is listed no more when it stops', async (t) => {
-  const { connect, context, ran } = world({});
+  const { connect, context, ran } = world(dnsmasq);
   await connect();
-  t.regex(ran.splice(0).join(), /restart rollcall-dnsmasq.*sed -i/s);
+  t.regex(ran.splice(0).join(), /restart dnsmasq.*sed -i/s);
+  t.regex(installed.files.forwarder, /until ss .*ExecStartPost=.*sed -i -e "1i.*ExecStopPost=.*sed -i/s);
   await disconnectResolver(context, installed.files);
   t.regex(ran.join(), /sed -i.*disable --quiet --now rollcall-dnsmasq/s);
+});
+
+test('a set-up of the resolver that ends the answers for other names is undone', async (t) => {
+  const { connect, ran } = world(resolved, { answers: ['host', 'resolver'] });
+  await t.throwsAsync(connect(), { message: /no name server answers for other domains.*earlier settings are back$/ });
+  t.true(ran.includes('rm -f /etc/systemd/system/rollcall-resolved.service'));
+});
+
+test('a resolver that does not forward over TCP is reported with the remedy, also by a repeated set-up', async (t) => {
+  const { connect, said } = world(
+    { ...installed, enforcesSelinux: true },
+    { answers: ['host', 'resolver'], works: true },
+  );
+  await connect();
+  t.regex(said.join(), /does not forward over TCP.*semanage port -a -t dns_port_t -p tcp 8600.*nothing to change/s);
+});
+
+test('doctor reports each older set-up of the resolver once, and the present ones only beside a kubelet', (t) => {
+  const texts = (files, hasKubelet = false) => resolverSetupFindings(files, hasKubelet).map(({ text }) => text);
+  const address = 'ip address replace 169.254.255.86/32';
+  t.regex(
+    texts({ resolved: `\nExecStart=ip link add rollcall up type bridge\n${address}` }).join('\n'),
+    /^.*0\.5\.0.*$/,
+  );
+  const forwarder = installed.files.forwarder.replaceAll('127.0.86.', '');
+  for (const files of [{ resolved: address }, { profile: address }, { forwarder }])
+    t.regex(texts(files).join(), /is of 0\.6\.0/);
+  for (const [, facts] of choices) t.deepEqual(texts(choose({ ...plain, ...facts }, responder).files ?? {}), []);
+  t.regex(texts(installed.files, true).join(), /kubelet/);
 });
 
 test('a set-up of the resolver is repeated only if it is broken, or would be after a reboot', async (t) => {
@@ -153,7 +296,7 @@ test('a set-up of the resolver is repeated only if it is broken, or would be aft
 
 test("a failed lookup restores the operator's file for dnsmasq, which --undo leaves alone", async (t) => {
   const files = { dnsmasq: 'server=/mine/10.0.0.9' };
-  const { connect, context, ran } = world({ ...dnsmasq, files }, { answers: ['host'] });
+  const { connect, context, ran } = world({ ...dnsmasq, files }, { answers: ['host', 'others'] });
   await t.throwsAsync(connect(), { message: /has no address; the earlier settings are back$/ });
   t.regex(ran.splice(0).join(), /^cp -p .*rm -f \S+added-nameserver.*server=\/mine\/10\.0\.0\.9.*systemctl restart/s);
   await disconnectResolver(context, files);
@@ -185,8 +328,30 @@ onLinux('the printed script lists dnsmasq once, and its undoing leaves the files
   t.deepEqual(await after({ from: files, to: {} }), Object.values(originals));
 });
 
-onLinux('the hook for dhclient never makes dnsmasq the only server of a lease', async (t) => {
-  const script = `for new_domain_name_servers in '' 10.0.0.53 '127.0.0.1 10.0.0.53'; do
-    ${dhclientHook} echo "$new_domain_name_servers"; done`;
-  t.is((await execute('sh', ['-c', script])).stdout, '\n127.0.0.1 10.0.0.53\n127.0.0.1 10.0.0.53\n');
+onLinux('the forwarder lists itself once, and leaves the files as they were when it stops', async (t) => {
+  const etc = temporaryDirectory(t);
+  const original = `search a\n${local}${upstream}`;
+  writeFileSync(join(etc, 'resolv.conf'), original);
+  const after = async (commands) => {
+    const script = `${commands.join('\n').replaceAll('/etc', etc)}\ncat ${etc}/*`;
+    return (await execute('sh', ['-ec', script])).stdout;
+  };
+  t.is(await after(forwarderListing.add), forwarders + original + forwarders);
+  t.is(await after(forwarderListing.add), forwarders + original + forwarders);
+  t.is(await after(forwarderListing.remove), original);
 });
+
+onLinux(
+  'the hooks for dhclient never make dnsmasq the only server of a lease, or list a stopped forwarder',
+  async (t) => {
+    const leases = async (hook, addressOnLoopback = '') => {
+      const script = `ip() { echo ${addressOnLoopback}; }
+      for new_domain_name_servers in '' 10.0.0.53; do
+      ${hook} ${hook} echo "$new_domain_name_servers"; done`;
+      return (await execute('sh', ['-ec', script])).stdout;
+    };
+    t.is(await leases(dnsmasqHook), '\n127.0.0.1 10.0.0.53\n');
+    t.is(await leases(forwarderHook, '127.0.86.1/32'), '\n127.0.86.1 127.0.86.2 127.0.86.3 10.0.0.53\n');
+    t.is(await leases(forwarderHook), '\n10.0.0.53\n');
+  },
+);

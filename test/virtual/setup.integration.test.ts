@@ -56,6 +56,33 @@ test('a set-up can be repeated, printed and undone, and one that is refused chan
   t.is(await machine.shell(state), untouched);
 });
 
+testUnless(missingIsolation('dnsmasq')).serial('a range that hides the name server is taken back', async (t) => {
+  const machine = await IsolatedMachine.create(t, '198.19.0.53');
+  const router = await machine.attach('eth0', '10.1.2');
+  await machine.shell('ip route add default via 10.1.2.2');
+  await router.shell('ip address add 198.19.0.53/32 dev lo');
+  const server = router.start('dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --local=/#/'.split(' '));
+  await eventually('the name server', () => server.output().includes('started'));
+  const setup = (block: string) => machine.run([...rollcall, 'virtual', 'setup', `--range=${block}`]);
+  for (const isFirst of [true, false]) {
+    if (!isFirst) t.like(await setup(range), { code: 0, stderr: '' });
+    const before = await machine.shell('nft list ruleset; ip -4 route; ip -brief -4 address');
+    const { code, stderr } = await setup('198.19.0.0/16');
+    t.is(code, 1);
+    t.regex(stderr, /no name server answers for other domains.*the earlier settings are back/);
+    t.is(await machine.shell('nft list ruleset; ip -4 route; ip -brief -4 address'), before);
+  }
+});
+
+test("the bridge follows the machine's later links, and gives its name no address", async (t) => {
+  const machine = await IsolatedMachine.create(t);
+  const { stderr } = await machine.run([...rollcall, 'virtual', 'setup', '--range=10.200.0.0/16']);
+  t.regex(stderr, /gets the private address 10\.200\.255\.255, so Consul's agent/);
+  await machine.shell('ip link add bond0 up type bridge; ip address add 10.1.2.3/24 dev bond0');
+  t.regex(await machine.shell('hostname -I'), /^10\.1\.2\.3 /);
+  t.notRegex(await machine.shell('ip address show rollcall-v -deprecated'), /inet/);
+});
+
 test('without the rule, the host or a name, a connection fails, and no local program answers', async (t) => {
   const world = await VirtualWorld.create(t);
   const { machine } = world;

@@ -5,16 +5,11 @@ import test from 'ava';
 import { endpointFindings, memberFindings, unlistedFindings } from '../../../cli/doctor/cluster-findings.ts';
 import { etcdVersionFindings } from '../../../cli/doctor/etcd-findings.ts';
 import type { Finding } from '../../../cli/doctor/finding.ts';
-import {
-  agentFindings,
-  keeperFinding,
-  resolverFindings,
-  resolverUnitFindings,
-} from '../../../cli/doctor/registry-findings.ts';
+import { agentFindings, keeperFinding } from '../../../cli/doctor/registry-findings.ts';
+import { resolverFindings } from '../../../cli/doctor/resolver-findings.ts';
 import { shareFindings, spaceFindings } from '../../../cli/doctor/space-findings.ts';
 import { isStoreFull } from '../../../common/client/cluster-facts.ts';
 import { serverFacts } from '../../../common/client/server-facts.ts';
-import { resolvedUnit } from '../../../common/config/forwarding-rules.ts';
 import { defaultClientTls } from '../../../common/tls/client-tls.ts';
 import { serverProblem } from '../../../common/tls/tls-problem.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
@@ -152,13 +147,6 @@ test('without the list of members, the advice fits the reason, and a missing lea
   t.regex(found(apiError('notSupportedForLearner')), /^warning: this member is a learner/);
   t.is(found(new Error('timeout')), 'problem: start the members that are down');
   t.regex(found(permissionDenied, 0n), /^problem: start members until a majority runs/);
-});
-
-test('resolver: the unit with a bridge is reported, and the present unit is not', (t) => {
-  const [finding] = resolverUnitFindings('[Service]\nExecStart=ip link add rollcall up type bridge\n');
-  t.regex(finding!.advice, /rollcall resolver setup/);
-  t.deepEqual(resolverUnitFindings(resolvedUnit({ domains: ['consul'], addresses: [] }).join('\n')), []);
-  t.deepEqual(resolverUnitFindings(undefined), []);
 });
 
 test('resolver: names that do not exist, or lead elsewhere', (t) => {

@@ -1,0 +1,65 @@
+// What `doctor` says about this machine's resolver: whether it forwards our names, and whether its set-up harms
+// other programs. Pure.
+
+import { type Files, forwarderServers, isMarked, type PartName, parts } from '../resolver/parts.ts';
+import { type Finding, ok, warning } from './finding.ts';
+
+export interface Resolution {
+  readonly name: string;
+  /** What the registry says. */
+  readonly expected: readonly string[];
+  /** What this host's resolver says, or why it fails. */
+  readonly found: readonly string[] | Error;
+}
+
+export function resolverFindings({ name, expected, found }: Resolution): Finding[] {
+  const advice = 'run "rollcall resolver setup" as root; it repairs the forwarding, or says what is missing';
+  if (found instanceof Error) return [warning('resolver', `${name} cannot be resolved here: ${found.message}`, advice)];
+  if (found.length === 0) return [warning('resolver', `${name} does not exist for programs on this host`, advice)];
+  const isSame = found.some((address) => expected.includes(address));
+  if (isSame) return [ok('resolver', `programs on this host resolve ${name}`)];
+  const text = `${name} resolves to ${found.join(', ')}, but the registry has ${expected.join(', ')}`;
+  return [warning('resolver', text, `another server answers for this domain: ${advice}`)];
+}
+
+interface OlderPart {
+  readonly name: PartName;
+  readonly isOlder: (text: string) => boolean;
+  /** Follows the path of the file. */
+  readonly fault: string;
+}
+
+const hasLinkLocalAddress = (text: string): boolean => text.includes('169.254.255.86/32');
+const linkLocalFault = "is of 0.6.0, and other programs may take its address 169.254.255.86 for this machine's own";
+
+/** The first row that matches a file counts. */
+const olderParts: readonly OlderPart[] = [
+  {
+    name: 'resolved',
+    isOlder: (text) => text.includes('\nExecStart=ip link add rollcall up type bridge'),
+    fault: 'is the unit of 0.5.0 or older, whose bridge systemd-resolved ignores on most machines',
+  },
+  { name: 'resolved', isOlder: hasLinkLocalAddress, fault: linkLocalFault },
+  { name: 'profile', isOlder: hasLinkLocalAddress, fault: linkLocalFault },
+  {
+    name: 'forwarder',
+    isOlder: (text) => isMarked(text) && !text.includes(forwarderServers[0]!),
+    fault: 'is of 0.6.0, with which programs that use musl or c-ares often miss services',
+  },
+];
+
+/** `hasKubelet`: a kubelet gives /etc/resolv.conf to its pods. */
+export function resolverSetupFindings(files: Files, hasKubelet: boolean): Finding[] {
+  if (hasKubelet && [files.forwarder, files.listing, files.profile].some(isMarked)) {
+    const text = 'a kubelet gives /etc/resolv.conf to its pods, which cannot use the name server that the set-up lists';
+    const advice =
+      'give the kubelet a file of its own with --resolv-conf, or run "rollcall resolver setup --undo" and use systemd-resolved';
+    return [warning('resolver', text, advice)];
+  }
+  const older = olderParts.filter(({ isOlder, name }) => isOlder(files[name] ?? ''));
+  return older
+    .filter(({ name }, index) => older[index - 1]?.name !== name)
+    .map(({ fault, name }) =>
+      warning('resolver', `${parts[name].path} ${fault}`, 'run "rollcall resolver setup" as root, which replaces it'),
+    );
+}
