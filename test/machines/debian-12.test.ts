@@ -1,19 +1,31 @@
-// The guides on Debian 12 with ifupdown, dhclient, a plain resolv.conf and nftables.service, beginning with 0.5.0.
+// The guides on Debian 12 with ifupdown, dhclient, a plain resolv.conf and nftables.service, beginning with 0.6.0.
 
+import { viewOf } from './bystanders.ts';
 import { outsideAddress } from './guest.ts';
-import { keepsPromises, reachesWeb, resolvesOthers, webUnit } from './promises.ts';
+import {
+  boxImage,
+  harmsNobody,
+  keepsPromises,
+  olderSetup,
+  reachesWeb,
+  repairsOlderSetup,
+  resolvesOthers,
+  webUnit,
+} from './promises.ts';
 import { debian12 } from './recipes.ts';
 import { commandsOf, firstStart, stepsOn } from './site.ts';
 
 const step = stepsOn(debian12, { hasOlder: true });
 /** A renewal may change the comments in resolv.conf. */
 const settings = `find /etc -type f ! -name resolv.conf -exec md5sum {} + | sort; grep -v '^#' /etc/resolv.conf`;
+const ours = '127.0.86.1 127.0.86.2 127.0.86.3';
 const servers = `awk '/^nameserver/ { printf "%s ", $2 }' /etc/resolv.conf`;
 
-step('a host of 0.5.0 is upgraded, and its saved firewall has the old table', async (t, site) => {
+step('a host of 0.6.0 is upgraded, and its saved firewall has the old table', async (t, site) => {
   const { guest } = site;
   await guest.shell('apt install -y ./older.deb');
   await site.join();
+  await site.rememberView();
   await site.follow('guides/virtual-addresses');
   await guest.shell(`${webUnit}; (echo flush ruleset; nft list ruleset) > /etc/nftables.conf`);
   await guest.shell('apt install -y ./rollcall.deb');
@@ -30,10 +42,17 @@ step('without dnsmasq, the set-up changes nothing and names the package', async 
 
 step("with the package, dnsmasq comes before the network's name server", async (t, site) => {
   await site.follow('reference/dns-forwarding: If a package is missing');
-  t.is(await site.guest.shell(servers), `127.0.0.1 ${outsideAddress}`);
+  t.is(await site.guest.shell(servers), `${ours} ${outsideAddress}`);
+});
+
+step('doctor reports the set-up of 0.6.0, and the upgrade notes replace it', async (t, site) => {
+  await site.guest.shell(`rollcall resolver setup --undo; ${olderSetup}`);
+  await repairsOlderSetup(t, site);
+  t.is(await site.guest.shell(servers), `${ours} ${outsideAddress}`);
 });
 
 keepsPromises(step, {
+  usesDnsmasq: true,
   restarts: ['systemctl restart rollcall-dnsmasq', 'ifdown ens3; ifup ens3', 'systemctl restart nftables'],
 });
 
@@ -49,11 +68,28 @@ step('the host starts without a network, and registers when dhcpcd brings one', 
   t.is(await guest.shell('systemctl show --value --property=NRestarts rollcall-host'), '0');
 });
 
-step('other names resolve while dnsmasq is stopped, and after --undo', async (t, { guest }) => {
+step("a Docker that is installed later gives the network's name server to its containers", async (t, { guest }) => {
+  await guest.shell(`apt install -y docker.io; ${boxImage('docker')}`);
+  const { container } = await viewOf(guest, 'docker');
+  t.deepEqual(container!.match(/^nameserver .*/gm), [`nameserver ${outsideAddress}`]);
+  await guest.shell('systemctl disable --now docker.socket docker containerd');
+});
+
+step('other names resolve while dnsmasq is stopped, and after --undo', async (t, site) => {
+  const { guest } = site;
   await guest.shell('systemctl stop rollcall-dnsmasq');
-  await resolvesOthers(t, guest);
-  await guest.shell('rollcall resolver setup --undo');
   t.is(await guest.shell(servers), outsideAddress);
+  await resolvesOthers(t, guest);
+  await guest.shell('systemctl start rollcall-dnsmasq; rollcall resolver setup --undo');
+  t.is(await guest.shell(servers), outsideAddress);
+  t.notRegex(await guest.shell('ip address'), /127\.0\.86/);
+  await harmsNobody(t, site);
+});
+
+step('beside a kubelet, the set-up changes nothing', async (t, { guest }) => {
+  await guest.shell('mkdir -p /var/lib/kubelet/pods');
+  t.regex((await guest.run('rollcall resolver setup')).stderr, /nothing was changed: a kubelet .* --resolv-conf/);
+  t.is(await guest.shell(`rm -r /var/lib/kubelet; ${servers}`), outsideAddress);
 });
 
 step('a set-up whose lookup fails leaves the machine as it was', async (t, { guest }) => {

@@ -1,6 +1,7 @@
-// The guides on Debian 13 with systemd-networkd, systemd-resolved, Docker with Compose, and ufw.
+// The guides on Debian 13 with systemd-networkd, systemd-resolved, Docker with Compose, and ufw, beginning with 0.6.0.
+// The machine's name is not in /etc/hosts.
 
-import { boxImage, keepsPromises, reachesWeb, resolvesOthers } from './promises.ts';
+import { boxImage, harmsNobody, keepsPromises, reachesWeb, repairsOlderSetup } from './promises.ts';
 import { debian13 } from './recipes.ts';
 import { firstStart, stepsOn } from './site.ts';
 
@@ -14,53 +15,50 @@ const compose = `services:
     restart: always
     stop_signal: SIGKILL`;
 
-step('the host joins, and systemd-resolved forwards to it', async (t, site) => {
-  await site.guest.shell('apt install -y ./rollcall.deb');
+step("the set-up of 0.6.0 takes the address of the machine's name", async (t, site) => {
+  await site.guest.shell(`apt install -y ./older.deb; ${boxImage('docker')}`);
   await site.join();
+  await site.rememberView('docker');
   t.regex(await site.follow(firstStart, 3), /^systemd-resolved forwards/m);
+  await site.follow('guides/virtual-addresses');
+  t.regex(await site.guest.shell('getent ahostsv4 $(hostname)'), /^169\.254\.255\.86 /);
+});
+
+step('doctor reports that after the upgrade, and the upgrade notes repair it', async (t, site) => {
+  await site.guest.shell('apt install -y ./rollcall.deb');
+  await repairsOlderSetup(t, site);
+  await harmsNobody(t, site);
 });
 
 step('a container of Compose registers', async (t, site) => {
-  await site.follow('guides/virtual-addresses');
   await site.follow('reference/virtual-addresses: Containers');
   await site.follow('reference/virtual-addresses: Firewalls');
   await site.follow('guides/containers');
-  await site.guest.shell(
-    `${boxImage('docker')}; echo '${compose}' > compose.yaml; docker compose up -d; ufw allow 8080`,
-  );
+  await site.guest.shell(`echo '${compose}' > compose.yaml; docker compose up -d; ufw allow 8080`);
   t.regex(await site.guest.soon('curl -s 127.0.0.1:8500/v1/catalog/service/web | grep 8080'), /srv-web-1/);
 });
 
 keepsPromises(step, {
+  usesDnsmasq: false,
   containers: ['docker compose exec -T web', 'docker run --rm --dns 172.17.0.1 localhost/box'],
   restarts: ['systemctl restart systemd-resolved', 'systemctl restart systemd-networkd', 'ufw reload'],
 });
 
 step('a restart of the unit keeps its link, and replaces one without a carrier', async (t, { guest }) => {
-  const restart = 'systemctl restart rollcall-resolved; cat /sys/class/net/rollcall/ifindex';
-  const before = await guest.shell('cat /sys/class/net/rollcall/ifindex');
+  const restart = 'systemctl restart rollcall-resolved; cat /sys/class/net/rollcall/iflink';
+  const before = await guest.shell('cat /sys/class/net/rollcall/iflink');
   t.is(await guest.shell(restart), before);
   t.not(await guest.shell(`ip link set rollcall-peer down; ${restart}`), before);
   await reachesWeb(t, guest);
 });
 
-step('--undo removes the link and the unit, and the script of --print brings them back', async (t, { guest }) => {
+step('--undo removes the link and the unit, and the script of --print brings them back', async (t, site) => {
+  const { guest } = site;
   await guest.shell('rollcall resolver setup --undo; rollcall resolver setup --print > script');
   t.notRegex(await guest.shell('ip link; find /etc/systemd'), /rollcall-(peer|resolved)/);
-  await resolvesOthers(t, guest);
+  await harmsNobody(t, site);
   await guest.shell('sh script');
   await guest.soon('getent hosts 7f000003.addr.rollcall.internal');
-});
-
-step('doctor reports the unit of 0.5.0, and the upgrade notes repair it', async (t, site) => {
-  const { guest } = site;
-  await guest.shell(`dpkg-deb -x older.deb older
-    older/usr/bin/rollcall host --dns-print-forwarding systemd-resolved-link > /etc/systemd/system/rollcall-resolved.service
-    systemctl daemon-reload; systemctl restart rollcall-resolved`);
-  t.regex((await guest.run('rollcall doctor')).stdout, /is the unit of 0\.5\.0/);
-  t.not((await guest.run('getent hosts web.service.rollcall.internal')).code, 0);
-  await site.follow('reference/upgrading: From 0.5.0');
-  await reachesWeb(t, guest);
 });
 
 step('a systemd-networkd that takes every link leaves ours alone', async (t, { guest }) => {

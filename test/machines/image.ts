@@ -7,7 +7,7 @@ import { cached } from '../harness/download-cache.ts';
 import { buildRelease, lastRelease, releaseDirectory } from '../harness/releases.ts';
 
 export interface Recipe {
-  readonly suite: 'bookworm' | 'trixie';
+  readonly suite: 'bookworm' | 'trixie' | 'forky';
   readonly packages: readonly string[];
   /** Only downloaded, so that `apt install` works without a network. */
   readonly downloads: readonly string[];
@@ -16,14 +16,16 @@ export interface Recipe {
 }
 
 const system = 'linux-image-cloud-amd64 systemd-sysv udev dbus iproute2 procps adduser';
-const forTests = 'qemu-guest-agent curl busybox-static';
+const forTests = 'qemu-guest-agent curl busybox-static default-jre-headless';
 /** Under emulation, apt needs minutes to read all packages of Debian. */
 const shortLists = `apt-cache show --no-all-versions $(ls /var/cache/apt/archives | sed -n 's/_.*//p') > /tmp/list
     for list in /var/lib/apt/lists/*_Packages; do cp /tmp/list $list; done; rm -f /var/lib/apt/lists/*Translation* /var/cache/apt/*.bin`;
 
 /** Resolves with a directory that has `kernel`, `initrd` and `disk`. */
 export async function imageOf({ downloads, packages, settings, suite }: Recipe): Promise<string> {
-  const installed = await cached(`mmdebstrap --variant=minbase --dpkgopt=force-unsafe-io --skip=cleanup/apt \\
+  // The index of Debian's next release expires after a week, and a mirror may be older. Its signature is still checked.
+  const age = suite === 'forky' ? ` --aptopt='Acquire::Check-Valid-Until "false"'` : '';
+  const installed = await cached(`mmdebstrap${age} --variant=minbase --dpkgopt=force-unsafe-io --skip=cleanup/apt \\
     --include='${system} ${forTests} ${packages.join(' ')}' \\
     --customize-hook='chroot "$1" sh -c "apt-get clean && apt-get install --yes --download-only ${downloads.join(' ')}"' \\
     ${suite} root.tar http://deb.debian.org/debian`);

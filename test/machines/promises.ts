@@ -3,8 +3,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ExecutionContext } from 'ava';
 import { read } from '../docs/project-files.ts';
-import { type Guest, otherName, outsideAddress } from './guest.ts';
-import type { Step } from './site.ts';
+import { foundByAll, lookups, viewOf } from './bystanders.ts';
+import { type Guest, guestAddress, otherName, outsideAddress } from './guest.ts';
+import type { Site, Step } from './site.ts';
 
 const idleMs = 3 * 60_000;
 export const curl = 'curl -fsS -m 30';
@@ -31,20 +32,60 @@ export async function resolvesOthers(t: ExecutionContext, guest: Guest): Promise
   t.is((await guest.shell(`getent hosts ${otherName}`)).split(' ')[0], outsideAddress);
 }
 
+/** Compares with what `Site.rememberView` has seen. */
+export async function harmsNobody(t: ExecutionContext, { guest, original }: Site): Promise<void> {
+  t.deepEqual(original!.view.otherName, foundByAll(1));
+  t.deepEqual(await viewOf(guest, original!.engine), original!.view);
+}
+
+/** The answer needs TCP, which Debian 12's musl lacks. `byMusl` is what that library makes of the truncated answer. */
+export async function findsLargeService(t: ExecutionContext, { guest }: Site, byMusl: string): Promise<void> {
+  const [file, name] = ['/etc/rollcall/services/large.yaml', 'large.service.rollcall.internal'];
+  await guest.shell(`printf -- '---\n{service: large, id: large-%s, address: 10.8.1.%s, port: 80}\n' $(seq 40 | sed p) > large
+    mv large ${file}`);
+  await guest.soon(`[ $(getent ahostsv4 ${name} | grep -c STREAM) = 40 ]`);
+  t.deepEqual(await lookups(guest, name), foundByAll(40).with(1, `musl ${byMusl}`));
+  await guest.shell(`rm ${file}`);
+  const small = 'web.service.rollcall.internal';
+  t.deepEqual(await lookups(guest, small), foundByAll(1));
+  t.is(await guest.shell(`./musl $(yes ${small} | head -50) | sort -u`), `${small}: ${guestAddress}`);
+}
+
+/** Runs the `resolver setup` of 0.6.0. */
+export const olderSetup = 'dpkg-deb -x older.deb older; older/usr/bin/rollcall resolver setup';
+
+/** Follows the upgrade notes on a machine that 0.6.0 has set up. */
+export async function repairsOlderSetup(t: ExecutionContext, site: Site): Promise<void> {
+  t.regex((await site.guest.run('rollcall doctor')).stdout, /^warning +resolver .* is of 0\.6\.0/m);
+  await site.follow('reference/upgrading: From 0.6.0');
+  t.notRegex((await site.guest.run('rollcall doctor')).stdout, /of 0\.6\.0/);
+  t.notRegex(await site.guest.shell('ip address'), /169\.254/);
+}
+
 interface Machine {
+  /** Whether dnsmasq forwards, which empties a truncated answer. The set-up then names the old musl. */
+  readonly usesDnsmasq: boolean;
   /** Commands that restart the resolver, the network and the firewall. */
   readonly restarts: readonly string[];
   /** Commands that run their arguments in a container. */
   readonly containers?: readonly string[];
 }
 
-export function keepsPromises(step: Step, { containers = [], restarts }: Machine): void {
+export function keepsPromises(step: Step, { containers = [], restarts, usesDnsmasq }: Machine): void {
   const allReachWeb = async (t: ExecutionContext, guest: Guest): Promise<void> => {
     for (const prefix of ['', ...containers]) await reachesWeb(t, guest, `${prefix} ${curl}`);
     await resolvesOthers(t, guest);
   };
 
   step('curl reaches a service by its plain and its virtual name', (t, { guest }) => allReachWeb(t, guest));
+
+  step('other programs see what they saw before the set-ups', harmsNobody);
+
+  step('the resolver libraries find a service of 40 instances', async (t, site) => {
+    const { stderr } = await site.guest.run('rollcall resolver setup');
+    t.regex(stderr, usesDnsmasq ? /^Warning: c-ares.*musl before 1\.2\.4.*\n$/ : /^$/);
+    await findsLargeService(t, site, usesDnsmasq ? 'none' : 'several');
+  });
 
   step('the guard runs, and a saved copy of both tables loads again', async (t, site) => {
     const { guest } = site;
@@ -73,9 +114,11 @@ export function keepsPromises(step: Step, { containers = [], restarts }: Machine
     await resolvesOthers(t, guest);
   });
 
-  step('after a reboot, the names work and no unit has failed', async (t, { guest }) => {
+  step('after a reboot, the names work and no unit has failed', async (t, site) => {
+    const { guest } = site;
     await guest.reboot();
     await allReachWeb(t, guest);
+    await harmsNobody(t, site);
     t.is(await guest.shell('systemctl --failed --no-legend'), '');
     t.is(await guest.shell('systemctl show --value --property=NRestarts rollcall-host'), '0');
     t.regex(await guest.shell('rollcall resolver setup'), /^nothing to change/);

@@ -1,24 +1,29 @@
-// The machines of the suite. Each gets its address and its name server by DHCP, and has a firewall that drops by default.
+// The machines of the suite. Each gets its address and its name server by DHCP. All but the last have a firewall that
+// drops by default.
 
 import type { Recipe } from './image.ts';
 
 /** What the guides may install. */
 const dependencies = ['libatomic1', 'nftables', 'conntrack'];
 
+/** As in many cloud images, systemd then answers the machine's name with the addresses of its interfaces. */
+const withoutOwnName = 'sed -i /machine-1/d /etc/hosts';
+const withResolved = `ln -s ../run/systemd/resolve/stub-resolv.conf /etc/resolv.conf
+    printf '[Match]\\nName=en*\\n[Network]\\nDHCP=ipv4\\n' > /etc/systemd/network/uplink.network
+    systemctl enable systemd-networkd`;
+
 export const debian13: Recipe = {
   suite: 'trixie',
   packages: ['systemd-resolved', 'docker.io', 'docker-cli', 'docker-compose', 'ufw', 'openssh-server', 'python3-apt'],
   downloads: dependencies,
-  settings: `ln -s ../run/systemd/resolve/stub-resolv.conf /etc/resolv.conf
-    printf '[Match]\\nName=en*\\n[Network]\\nDHCP=ipv4\\n' > /etc/systemd/network/uplink.network
-    systemctl enable systemd-networkd
+  settings: `${withResolved}; ${withoutOwnName}
     sed -i s/ENABLED=no/ENABLED=yes/ /etc/ufw/ufw.conf`,
 };
 
 export const debian12: Recipe = {
   suite: 'bookworm',
   packages: ['ifupdown', 'isc-dhcp-client', 'nftables'],
-  downloads: [...dependencies, 'dnsmasq', 'dhcpcd-base', 'resolvconf'],
+  downloads: [...dependencies, 'dnsmasq', 'dhcpcd-base', 'resolvconf', 'docker.io'],
   settings: `printf 'auto lo\\niface lo inet loopback\\nallow-hotplug ens3\\niface ens3 inet dhcp\\n' > /etc/network/interfaces
     touch /etc/resolv.conf
     sed -i '/hook input/s/$/ policy drop; iif lo accept; ct state established,related accept;/' /etc/nftables.conf
@@ -27,7 +32,15 @@ export const debian12: Recipe = {
 
 export const likeRhel: Recipe = {
   suite: 'trixie',
-  packages: ['network-manager', 'firewalld', 'podman', 'aardvark-dns', 'nftables'],
+  packages: ['network-manager', 'firewalld', 'podman', 'aardvark-dns', 'nftables', 'libnss-myhostname'],
   downloads: [...dependencies, 'dnsmasq-base', 'systemd-resolved'],
-  settings: 'touch /etc/resolv.conf',
+  settings: `touch /etc/resolv.conf; ${withoutOwnName}`,
+};
+
+/** Its systemd has delegate files. */
+export const debian14: Recipe = {
+  suite: 'forky',
+  packages: ['systemd-resolved'],
+  downloads: dependencies,
+  settings: `${withResolved}; ${withoutOwnName}`,
 };

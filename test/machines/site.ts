@@ -5,9 +5,11 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { blocksByHeading } from '../docs/guide-blocks.ts';
 import { read } from '../docs/project-files.ts';
+import { missingTools } from '../harness/installed.ts';
 import { rollcallBin, type Scope, temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
 import { buildPackages, missingBuilder } from '../smoke/build-packages.ts';
+import { buildClients, compilers, type View, viewOf } from './bystanders.ts';
 import { Guest, missingGuest, outsideAddress } from './guest.ts';
 import { debIn, imageOf, olderPackage, type Recipe } from './image.ts';
 
@@ -18,12 +20,15 @@ export class Site {
   readonly guest: Guest;
   /** On the outside. The guest has a copy of its files. */
   readonly directory: string;
+  /** What other programs saw before the set-ups. */
+  original: { readonly view: View; readonly engine: string | undefined } | undefined;
 
   /** The guest gets `rollcall.deb`, and with `hasOlder` also `older.deb`. */
   static async create(t: Scope, recipe: Recipe, { hasOlder = false } = {}): Promise<Site> {
     const [out, files] = [temporaryDirectory(t), temporaryDirectory(t)];
     await buildPackages(out, '--only=deb');
     copyFileSync(debIn(out), join(files, 'rollcall.deb'));
+    await buildClients(files);
     if (hasOlder) copyFileSync(await olderPackage(), join(files, 'older.deb'));
     return new Site(await Guest.boot(t, { files, image: await imageOf(recipe) }), files);
   }
@@ -47,6 +52,11 @@ export class Site {
     return this.guest.outside.shell(`set -a; . ${this.directory}/core/admin.env; ${program} ${command}`);
   }
 
+  /** `engine`: one that has the image `box`. */
+  async rememberView(engine?: string): Promise<void> {
+    this.original = { view: await viewOf(this.guest, engine), engine };
+  }
+
   follow(section: string, block = 0): Promise<string> {
     return this.guest.shell(commandsOf(section, block));
   }
@@ -67,7 +77,7 @@ export type Step = (title: string, body: (t: ExecutionContext, site: Site) => Pr
 /** Declares the tests of one machine. Each builds on those before it, so none is tried after a failure. */
 export function stepsOn(recipe: Recipe, options?: { hasOlder: boolean }): Step {
   const ends: (() => void | Promise<void>)[] = [];
-  const declare = testUnless(missingBuilder ?? missingGuest()).serial;
+  const declare = testUnless(missingBuilder ?? missingGuest() ?? missingTools(...compilers)).serial;
   let site: Site | undefined;
   let failed: string | undefined;
   test.after.always(async () => {

@@ -9,7 +9,7 @@ import { debianRoot, offlineNpm, windowsNode } from '../harness/download-cache.t
 import { pathOf } from '../harness/installed.ts';
 import { buildRelease, lastRelease, releaseWithoutAuth } from '../harness/releases.ts';
 import { imageOf, olderPackage } from '../machines/image.ts';
-import { debian12, debian13, likeRhel } from '../machines/recipes.ts';
+import { debian12, debian13, debian14, likeRhel } from '../machines/recipes.ts';
 import { missingBuilder } from '../smoke/build-packages.ts';
 
 interface Download {
@@ -54,12 +54,13 @@ const downloads: readonly Download[] = [
   row('a Debian for a fleet', /^smoke\/booted-fleet$/, hasContainers, () => debianRoot('fleet')),
   row(
     'the package of the last release',
-    /^(machines\/debian-|smoke\/booted-fleet)/,
+    /^(machines\/(debian-1[23]|like-rhel)|smoke\/booted-fleet)/,
     hasGuests || hasContainers,
     olderPackage,
   ),
   row('the disk of Debian 12', /^machines\/debian-12$/, hasGuests, () => imageOf(debian12)),
   row('the disk of Debian 13', /^machines\/debian-13$/, hasGuests, () => imageOf(debian13)),
+  row('the disk of Debian 14', /^machines\/debian-14$/, hasGuests, () => imageOf(debian14)),
   row('the disk like RHEL', /^machines\/like-rhel$/, hasGuests, () => imageOf(likeRhel)),
   ...examples.map((example) =>
     row(`the packages of the example for ${example.heading}`, /^docs\/examples$/, example.programs.every(pathOf), () =>
