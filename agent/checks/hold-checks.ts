@@ -36,7 +36,7 @@ function published({ target, schedule }: CheckDefinition, home: Home): unknown {
   }
   if (target.kind !== 'http' || !isPublic(target)) return undefined;
   const url = new URL(target.url);
-  const socket = socketTarget(target, url, true);
+  const socket = socketTarget(target, { ...target, url });
   if (!isOfInstance(socket, home)) return undefined;
   const headers = Object.entries(requestHeaders(url, target.headers));
   return {

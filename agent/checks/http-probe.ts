@@ -1,6 +1,5 @@
 // An HTTP check: 2xx is passing, 429 is warning, and everything else is critical (Consul's rule).
-// Redirects of GET and HEAD are followed unless the definition disables that. Custom headers and
-// the body are sent only to the first origin, because they may have credentials. Every probe opens
+// Redirects are followed unless the definition disables that (http-redirect.ts). Every probe opens
 // a new connection, because a check tests whether a client could connect now. The summary of a
 // failure has the message of the body, if there is one (body-message.ts).
 
@@ -10,13 +9,13 @@ import { askHttp, type HttpQuestion } from '../../common/http/ask-http.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { bodyMessage } from './body-message.ts';
 import { basicAuthorization, secretMasker, shownUrl } from './check-secrets.ts';
+import { type HttpHop, hostOf, redirected } from './http-redirect.ts';
 import { type Probe, type ProbeResult, probeFailure, probeOutput, probeOutputBytesMax, probeResult } from './probe.ts';
 import { openProbeSocket, type Restricted, type SocketTarget } from './probe-socket.ts';
 import { SteadyWording } from './steady-wording.ts';
 
 /** How many redirects to follow; the limit of Go and Consul. */
 const redirectsMax = 10;
-const redirectCodes: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 
 export interface HttpTarget {
   readonly url: string;
@@ -34,72 +33,69 @@ export function httpProbe(target: HttpTarget & Restricted, lookup: LookupFunctio
   const wording = new SteadyWording();
   return async (signal, progress = {}) => {
     const first = new URL(target.url);
-    let url = first;
+    let hop: HttpHop = { ...target, url: first };
     // A redirect is followed at once, while the server finishes its body.
     const transfers: Promise<void>[] = [];
     for (let redirects = 0; redirects <= redirectsMax; redirects++) {
-      const asked = url;
-      const isFirstOrigin = url.origin === first.origin;
+      const asked = hop;
+      const { body, headers, method, url } = asked;
+      const nextAfter = (answer: HttpAnswer): HttpHop | undefined =>
+        target.followRedirects ? redirected(asked, answer, first) : undefined;
       let answer: HttpAnswer;
       try {
-        const place = { ...socketTarget(target, url, isFirstOrigin), refusalAt: target.refusalAt };
+        const place = { ...socketTarget(target, asked), refusalAt: target.refusalAt };
         answer = await new Promise((resolve, reject) => {
           const transfer = askHttp(openProbeSocket(place, lookup), {
-            method: target.method,
+            method,
             path: url.pathname + url.search,
-            headers: requestHeaders(url, isFirstOrigin ? target.headers : {}),
-            body: isFirstOrigin ? target.body : '',
+            headers: requestHeaders(url, headers),
+            body,
             bodyBytesMax: probeOutputBytesMax,
             signal,
             onHead(soFar) {
-              if (redirectTarget(target, asked, soFar()) !== undefined) resolve(soFar());
+              if (nextAfter(soFar()) !== undefined) resolve(soFar());
               else progress.atTimeout = () => report(target, asked, soFar(), wording);
             },
           });
           transfers.push(transfer.then(resolve, reject));
         });
       } catch (error) {
-        return probeFailure(headOf(target, url), error);
+        return probeFailure(headOf(target, asked), error);
       }
-      const next = redirectTarget(target, url, answer);
+      const next = nextAfter(answer);
       if (next === undefined) {
         await Promise.all(transfers);
-        return report(target, url, answer, wording);
+        return report(target, asked, answer, wording);
       }
-      url = next;
+      hop = next;
     }
-    return probeResult('critical', `${headOf(target, first)}: more than ${redirectsMax} redirects`);
+    return probeResult('critical', `${headOf(target, { ...target, url: first })}: more than ${redirectsMax} redirects`);
   };
 }
 
-/** Where a request for `url` connects to. Another origin has a server name of its own. */
-export function socketTarget(target: HttpTarget, url: URL, isFirstOrigin: boolean): SocketTarget {
-  const host = url.hostname.startsWith('[') ? url.hostname.slice(1, -1) : url.hostname;
+/** Where a request connects to. */
+export function socketTarget({ tlsSkipVerify }: HttpTarget, { tlsServerName = '', url }: HttpHop): SocketTarget {
+  const host = hostOf(url);
   if (url.protocol !== 'https:') return { host, port: Number(url.port || 80) };
-  const serverName = isFirstOrigin ? (target.tlsServerName ?? '') : '';
-  return { host, port: Number(url.port || 443), tls: { serverName, skipVerify: target.tlsSkipVerify } };
+  return { host, port: Number(url.port || 443), tls: { serverName: tlsServerName, skipVerify: tlsSkipVerify } };
 }
 
 export function requestHeaders(url: URL, own: HttpTarget['headers']): HttpQuestion['headers'] {
   const authorization = basicAuthorization(url);
-  const given = Object.entries(own).filter(([, values]) => values.length > 0);
+  // A definition may spell one name in several ways.
+  const given = new Map<string, readonly string[]>();
+  for (const [name, values] of Object.entries(own)) {
+    if (values.length > 0) given.set(name.toLowerCase(), [...(given.get(name.toLowerCase()) ?? []), ...values]);
+  }
+  if (given.get('host')?.[0] === '') given.delete('host');
   return {
     host: [url.host],
     ...(authorization === undefined ? {} : { authorization: [authorization] }),
-    ...Object.fromEntries(given.map(([name, values]) => [name.toLowerCase(), values])),
+    ...Object.fromEntries(given),
   };
 }
 
-/** The target of the redirect, or undefined if this response is the result. */
-function redirectTarget(target: HttpTarget, url: URL, answer: HttpAnswer): URL | undefined {
-  if (!target.followRedirects || (target.method !== 'GET' && target.method !== 'HEAD')) return undefined;
-  if (!redirectCodes.has(answer.code) || answer.location === undefined) return undefined;
-  if (!URL.canParse(answer.location, url.href)) return undefined;
-  const next = new URL(answer.location, url);
-  return next.protocol === 'http:' || next.protocol === 'https:' ? next : undefined;
-}
-
-function report(target: HttpTarget, url: URL, answer: HttpAnswer, wording: SteadyWording): ProbeResult {
+function report(target: HttpTarget, hop: HttpHop, answer: HttpAnswer, wording: SteadyWording): ProbeResult {
   const status = httpCheckStatus(answer.code);
   const masked = secretMasker(target);
   const statusLine = masked(`${answer.code} ${answer.reason}`.trim());
@@ -107,15 +103,15 @@ function report(target: HttpTarget, url: URL, answer: HttpAnswer, wording: Stead
   if (status === 'passing') wording.reset();
   const { contentType } = answer;
   const why = status === 'passing' ? '' : wording.next(bodyMessage({ statusLine, contentType, body }));
-  const head = `${headOf(target, url)}: ${statusLine}`;
+  const head = `${headOf(target, hop)}: ${statusLine}`;
   const { summary } = probeResult(status, why === '' ? statusLine : `${statusLine}: ${why}`);
   return { status, summary, output: probeOutput(body === '' ? head : `${head} Output: ${body}`) };
 }
 
 /** A redirect may carry a secret of the request into its path. */
-function headOf(target: HttpTarget, url: URL): string {
+function headOf(target: HttpTarget, { method, url }: HttpHop): string {
   const shown = shownUrl(url);
-  return `HTTP ${target.method} ${url.href === target.url ? shown : secretMasker(target)(shown)}`;
+  return `HTTP ${method} ${url.href === target.url ? shown : secretMasker(target)(shown)}`;
 }
 
 export function httpCheckStatus(code: number): CheckStatus {

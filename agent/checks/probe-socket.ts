@@ -2,7 +2,7 @@
 // addresses connects to the first that accepts (Node's happy eyeballs, RFC 8305), as in Consul.
 
 import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { type ConnectionOptions, checkServerIdentity, connect as connectTls } from 'node:tls';
 import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
 import { hostTrust } from './host-trust.ts';
 
@@ -54,10 +54,12 @@ function dial(target: SocketTarget, lookup: LookupFunction, protocols: string[] 
   });
 }
 
-/** RFC 6066 section 3: an address is not a server name. */
-function serverName(wanted: string, host: string): { readonly servername?: string } {
+/** RFC 6066 section 3: an address is not a server name. The certificate must have it all the same. */
+function serverName(wanted: string, host: string): ConnectionOptions {
   const name = wanted === '' ? host : wanted;
-  return isIP(name) === 0 ? { servername: name } : {};
+  return isIP(name) === 0
+    ? { servername: name }
+    : { checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate) };
 }
 
 export function shownTarget({ host, port }: SocketTarget): string {

@@ -5,7 +5,7 @@ import { METHODS } from 'node:http';
 import { parseHostPort } from '../../common/config/host-port.ts';
 import { nameCharsMax } from '../../registry/model/instance.ts';
 import type { CheckTarget } from '../checks/check-definition.ts';
-import type { SocketTarget } from '../checks/probe-socket.ts';
+import type { SocketTarget, TlsWishes } from '../checks/probe-socket.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
 import { checkRules, definitionLimits } from './service-definition.ts';
 
@@ -88,9 +88,13 @@ function readTls(fields: Fields, path: FieldPath, reader: FieldReader, byDefault
   const tls = optional(fields, 'tls', (it) => reader.boolean(it, [...path, 'tls'])) ?? byDefault;
   const serverName = readServerName(fields, path, reader) ?? '';
   const skipVerify = readSkipVerify(fields, path, reader);
-  if (!tls && serverName !== '') reader.warn([...path, 'tls_server_name'], 'the check does not use TLS');
-  if (!tls && skipVerify) reader.warn([...path, 'tls_skip_verify'], 'the check does not use TLS');
+  if (!tls) warnOfTls({ serverName, skipVerify }, path, reader);
   return tls ? { tls: { serverName, skipVerify } } : {};
+}
+
+function warnOfTls({ serverName, skipVerify }: TlsWishes, path: FieldPath, reader: FieldReader): void {
+  if (serverName !== '') reader.warn([...path, 'tls_server_name'], 'the check does not use TLS');
+  if (skipVerify) reader.warn([...path, 'tls_skip_verify'], 'the check does not use TLS');
 }
 
 function readServerName(fields: Fields, path: FieldPath, reader: FieldReader): string | undefined {
@@ -153,6 +157,9 @@ function readHttpTarget(
     followRedirects:
       optional(fields, 'follow_redirects', (it) => reader.boolean(it, [...path, 'follow_redirects'])) ?? true,
   };
+  if (url !== undefined && !url.startsWith('https:') && !rest.followRedirects) {
+    warnOfTls({ serverName: tlsServerName ?? '', skipVerify: rest.tlsSkipVerify }, path, reader);
+  }
   return url === undefined ? undefined : { kind: 'http', url, ...rest };
 }
 

@@ -40,6 +40,9 @@ withOpenssl('checks with TLS trust what the host trusts, also when that changes'
   t.is(await statuses(), 'critical');
   appendFileSync(bundle, readFileSync(authority.cert));
   t.is(await statuses(), 'passing', 'the authority is added to the bundle');
+  const atAddress = { ...target, tls: { serverName: '192.0.2.1', skipVerify: false } };
+  const { summary } = await tcpProbe(atAddress, loopbackLookup)(new AbortController().signal);
+  t.regex(summary, /IP: 192\.0\.2\.1 is not in the cert's list/, 'a server name that is an address counts too');
   writeFileSync(bundle, '');
   t.is(await statuses(), 'critical', 'and removed again');
   process.env.NODE_EXTRA_CA_CERTS = cert;

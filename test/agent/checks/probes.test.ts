@@ -145,20 +145,25 @@ test('a response without an end counts by its code when the time is up, as does 
   await answer;
 });
 
-test('redirects of GET are followed, without own headers to another origin', async (t) => {
-  const other = await httpServer(t, async (request, response) => {
-    let body = '';
-    for await (const chunk of request) body += chunk;
-    response.writeHead(request.headers['x-token'] === undefined && body === '' ? 200 : 500).end();
+test('a redirect repeats the request or becomes a GET, and credentials stay with their host', async (t) => {
+  let seen = '';
+  const url = await httpServer(t, async (request, response) => {
+    const { headers, method } = request;
+    const { pathname, searchParams } = new URL(request.url!, 'http://any');
+    seen = [method, Buffer.concat(await request.toArray()), headers.authorization, headers['x-a']].join('|');
+    response.writeHead(Number(pathname.slice(1)), { location: searchParams.get('to') ?? '' }).end();
   });
-  const url = await httpServer(t, (request, response) => {
-    if (request.url === '/') response.writeHead(302, { location: '/second' }).end();
-    else response.writeHead(request.headers['x-token'] === 'secret' ? 307 : 500, { location: `${other}/` }).end();
-  });
-  const headers = { 'x-token': ['secret'] };
-  t.is((await probe(url, { headers, body: 'secret' })).summary, '200 OK');
-  t.is((await probe(url, { headers, followRedirects: false })).status, 'critical');
-  t.is((await probe(url, { headers, method: 'POST' })).summary, '302 Found');
+  const check = { method: 'POST', body: 'ping', headers: { Authorization: ['secret'], 'X-A': ['1'], 'x-a': ['2'] } };
+  for (const [path, expected] of [
+    ['/307?to=/200', 'POST|ping|secret|1, 2'],
+    ['/303?to=/200', 'GET||secret|1, 2'],
+    ['/302?to=/308?to=/200', 'GET||secret|1, 2'],
+    [`/308?to=${url.replace('127.0.0.1', 'localhost')}/307?to=${url}/200`, 'POST|ping||1, 2'],
+  ]) {
+    t.deepEqual([(await probe(url + path, check)).status, seen], ['passing', expected], path);
+  }
+  t.is((await probe(`${url}/307?to=/200`, { ...check, followRedirects: false })).summary, '307 Temporary Redirect');
+  t.is((await probe(`${url}/302`, check)).summary, '302 Found');
 });
 
 test('a redirect in a circle ends as critical', async (t) => {

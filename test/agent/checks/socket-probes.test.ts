@@ -1,6 +1,7 @@
 // Probes of UDP, gRPC, HTTP/2 and TLS targets, over real sockets.
 
 import { createSocket } from 'node:dgram';
+import { createServer as createHttpServer } from 'node:http';
 import { createServer as createHttp2Server, createSecureServer } from 'node:http2';
 import { createServer as createHttpsServer } from 'node:https';
 import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net';
@@ -137,7 +138,10 @@ test('probes over TLS ask for the server name of the check', async (t) => {
   );
   t.is((await run(httpProbe({ ...http, url, tlsSkipVerify: true }, loopbackLookup))).summary, '200 OK');
   t.regex((await run(httpProbe({ ...http, url, tlsSkipVerify: false }, loopbackLookup))).summary, /self.signed/);
-  t.deepEqual(names, ['web.example', 'web.example', 'api.example']);
+  const upgrading = createHttpServer((_, response) => response.writeHead(301, { location: url }).end());
+  const plain = { ...http, url: `http://${host}:${await listening(t, upgrading)}/`, tlsSkipVerify: true };
+  t.is((await run(httpProbe({ ...plain, tlsServerName: 'new.example' }, loopbackLookup))).summary, '200 OK');
+  t.deepEqual(names, ['web.example', 'web.example', 'api.example', 'new.example']);
 });
 
 test('every probe settles when it is aborted, whatever the target does', async (t) => {
