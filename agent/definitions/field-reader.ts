@@ -2,7 +2,7 @@
 // once, each with its position. It knows types of values; read-service.ts knows which fields exist.
 
 import { nearestName } from '../../common/config/nearest.ts';
-import { yamlBoolean } from '../../common/files/yaml-documents.ts';
+import { yamlBoolean } from '../../common/files/yaml-tags.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
 import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
 

@@ -1,6 +1,6 @@
 // `export`: prints the stored settings as a file for `apply`, sorted, so that two exports differ only where the settings do.
 
-import { yamlBoolean } from '../../common/files/yaml-documents.ts';
+import { yamlBoolean } from '../../common/files/yaml-tags.ts';
 import { policyName } from '../../registry/model/routing-keys.ts';
 import { failure } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';

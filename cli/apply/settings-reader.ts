@@ -7,7 +7,7 @@ import { parseOptionValue } from '../../common/config/option-value.ts';
 import type { Document, Tree } from '../../common/files/document-tree.ts';
 import type { FileFinding } from '../../common/files/file-finding.ts';
 import { withNote } from '../../common/files/invisible-characters.ts';
-import { yamlBoolean } from '../../common/files/yaml-documents.ts';
+import { yamlBoolean } from '../../common/files/yaml-tags.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { intentionModes, parseIntention } from '../../registry/model/intention.ts';
 import { everyService, policyName } from '../../registry/model/routing-keys.ts';

@@ -1,6 +1,6 @@
 // Reads YAML into trees. The library parses; aliases and merge keys are resolved here, because that
 // is where a small file can become a huge value. Time and memory are linear in the size of the
-// text and of the result, which both have a limit.
+// text and of the result, which both have a limit. yaml-tags.ts has the meanings of tags.
 
 import type { CST, ErrorCode, LineCounter, ParsedNode, YAMLMap } from 'yaml';
 import { lateLibraries } from '../runtime/late-libraries.ts';
@@ -15,6 +15,7 @@ import {
   tooManyParts,
 } from './document-tree.ts';
 import { FileProblem } from './file-problem.ts';
+import { mergeTag, tagged, unknownTag } from './yaml-tags.ts';
 
 /** Values, punctuation, blanks and comments. */
 const lexemesPerPart = 3;
@@ -52,15 +53,12 @@ function documentsOf(text: string, limits: SizeLimits): readonly Document[] {
   let count = 0;
   // The library's test for repeated keys is quadratic. A `%YAML 1.1` line must not change types.
   const composer = new yaml.Composer({ uniqueKeys: false, schema: 'core', resolveKnownTags: false, merge: false });
-  for (const { contents, errors, warnings } of composer.compose(tokensOf(text, lines, limits))) {
+  for (const { contents, errors } of composer.compose(tokensOf(text, lines, limits))) {
     const [error] = errors;
+    if (error?.code === 'TAG_RESOLVE_FAILED') throw new FileProblem(unknownTag, lineAt(error.pos[0]));
     if (error !== undefined) {
       const reason = reasons[error.code] ?? 'unexpected text';
       throw new FileProblem(`is not valid YAML: ${reason}`, lineAt(Math.max(0, error.pos[0])));
-    }
-    const tag = warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED');
-    if (tag !== undefined) {
-      throw new FileProblem('has an unknown tag; put a value that begins with "!" in quotes', lineAt(tag.pos[0]));
     }
     if (++count > documentsMax) throw new FileProblem(`has more than ${documentsMax} documents`);
     const builder = new TreeBuilder(lineAt, budget, limits);
@@ -132,7 +130,8 @@ class TreeBuilder {
     const deepestBefore = this.#deepest;
     this.#deepest = depth;
     if (node.anchor !== undefined) this.#anchors.set(node.anchor, 'open');
-    const tree = this.#content(node, line, depth);
+    const tree = tagged(this.#content(node, line, depth), node.tag);
+    if ('fields' in tree && tree.fields.size > this.#limits.keysPerMapping) throw tooManyKeys(line, this.#limits);
     this.#spend({ parts: 1, characters: 'text' in tree ? tree.text.length : 0 }, line);
     if (node.anchor !== undefined) {
       const cost = { parts: parts - this.#budget.parts, characters: characters - this.#budget.characters };
@@ -178,7 +177,8 @@ class TreeBuilder {
       if (!('text' in key))
         throw new FileProblem('has a key that is not text; is a {{ template }} not filled in?', line);
       const value = this.build(pair.value, line, depth);
-      if (key.text === '<<' && this.#yaml.isScalar(pair.key) && pair.key.type === 'PLAIN') {
+      const { tag, type } = this.#yaml.isScalar(pair.key) ? pair.key : {};
+      if (tag === undefined ? key.text === '<<' && type === 'PLAIN' : tag === mergeTag) {
         for (const merged of 'items' in value ? value.items : [value]) {
           if (!('fields' in merged)) throw new FileProblem('"<<" needs a mapping, or a list of mappings', line);
           for (const [name, field] of merged.fields) if (!fields.has(name)) fields.set(name, field);
@@ -201,10 +201,4 @@ class TreeBuilder {
       throw new FileProblem(`has aliases that expand to more than ${documentLimits.characters} characters`, line);
     }
   }
-}
-
-/** The words of YAML 1.1, which are text in 1.2. They count where true or false is expected. */
-export function yamlBoolean(text: string): boolean | undefined {
-  if (/^(?:y|yes|on)$/i.test(text)) return true;
-  return /^(?:n|no|off)$/i.test(text) ? false : undefined;
 }
