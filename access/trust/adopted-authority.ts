@@ -3,7 +3,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { validityOf } from '../../common/tls/validity.ts';
 import type { Extension } from '../../common/x509/certificate-fields.ts';
-import { extensionsOf, oid } from '../../common/x509/certificate-fields.ts';
+import { extensionsOf, hasExplicitCurve, oid } from '../../common/x509/certificate-fields.ts';
 
 const rsaBitsMin = 2048;
 /** Those that every TLS 1.3 peer has (RFC 8446 section 4.2.3). */
@@ -43,6 +43,9 @@ export function whyUnfit(certificate: X509Certificate, nowMs: number): string | 
   if (startMs > nowMs) return `is not valid yet (from ${certificate.validFrom}); is the clock of this machine right?`;
   const { modulusLength = rsaBitsMin } = certificate.publicKey.asymmetricKeyDetails ?? {};
   if (modulusLength < rsaBitsMin) return `has an RSA key of ${modulusLength} bits, but clients demand ${rsaBitsMin}`;
+  if (hasExplicitCurve(certificate))
+    return 'has a key with explicit curve parameters, but clients demand a named curve';
+  if (!certificate.subject) return 'has an empty subject, but clients demand a name';
   if (!extensionsOf(certificate).some(({ isOfType }) => isOfType(oid.nameConstraints))) return undefined;
   return 'has name constraints, but core nodes sign for localhost, and for every machine that joins';
 }

@@ -5,7 +5,7 @@
 
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { validityOf } from '../../common/tls/validity.ts';
-import { limitsPaths } from '../../common/x509/certificate-fields.ts';
+import { lacksExtensions, limitsPaths } from '../../common/x509/certificate-fields.ts';
 import {
   always,
   type CertificateRequest,
@@ -140,11 +140,11 @@ export function withSuccessor(authority: Authority, signer: Signer, { certificat
   };
 }
 
-/** Whether a clock, or a limit on the length of paths, could make this CA useless. */
+/** Whether a clock, a limit on the length of paths, or a strict verifier could make this CA useless. */
 export function hasLimits({ certificate }: Generation): boolean {
   const parsed = new X509Certificate(certificate);
   const { startMs, endMs } = validityOf(parsed);
-  return startMs > always.fromMs || endMs < always.toMs || limitsPaths(parsed);
+  return startMs > always.fromMs || endMs < always.toMs || limitsPaths(parsed) || lacksExtensions(parsed);
 }
 
 /** Signs each CA that has limits again with its own key, if that is known. What it has signed stays valid. */

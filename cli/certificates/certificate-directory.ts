@@ -12,10 +12,13 @@ import { readUserBytesLater } from '../../common/files/user-file.ts';
 import { decodePem } from '../../common/files/user-text.ts';
 import { makeDirectory, replaceFile, replaceFiles } from '../../common/runtime/durable-files.ts';
 import { commonNameOf } from '../../common/tls/certificate-rules.ts';
+import { validityOf } from '../../common/tls/validity.ts';
+import { lacksExtensions } from '../../common/x509/certificate-fields.ts';
 import {
   type CertificateRequest,
   type Issuer,
   issueCertificate,
+  signedAgain,
   usagesOf,
 } from '../../common/x509/issue-certificate.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
@@ -46,7 +49,8 @@ export class CertificateDirectory {
   /** The authority, which is created if there is none. */
   async authority({ nowMs, authorityMs }: Lifetimes): Promise<Issuer> {
     const found = await this.#read('ca.pem');
-    if (found !== undefined) return { certificate: new X509Certificate(found), key: await this.#authorityKey() };
+    if (found !== undefined)
+      return conforming({ certificate: new X509Certificate(found), key: await this.#authorityKey() });
     await makeDirectory(this.#path);
     const { certificate, key } = issueCertificate({
       organization: 'rollcall',
@@ -61,11 +65,16 @@ export class CertificateDirectory {
     return { certificate: new X509Certificate(certificate), key: createPrivateKey(key) };
   }
 
-  /** Extends the authority's life with the same key, so that its certificates stay valid. */
+  /** Extends the life of a self-signed authority with the same key, so that its certificates stay valid. */
   async renewAuthority({ certificate, key }: Issuer, nowMs: number): Promise<Issuer> {
-    const renewed = issueCertificate({ ...requestOf(certificate, nowMs), key });
-    await replaceFile(join(this.#path, 'ca.pem'), renewed.certificate);
-    return { certificate: new X509Certificate(renewed.certificate), key };
+    const request = requestOf(certificate, nowMs);
+    // An operator's CA keeps its name and its identifiers. Firefox refuses a serial number that is used twice.
+    const isOwn = certificate.subject === 'O=rollcall\nCN=rollcall CA';
+    const renewed = isOwn
+      ? issueCertificate({ ...request, key }).certificate
+      : signedAgain({ certificate, key }, request);
+    await replaceFile(join(this.#path, 'ca.pem'), renewed);
+    return { certificate: new X509Certificate(renewed), key };
   }
 
   async list(): Promise<StoredCertificate[]> {
@@ -111,6 +120,18 @@ export class CertificateDirectory {
       throw new ExitError(exitCodes.io, (error as Error).message);
     }
   }
+}
+
+/** An operator's CA in the form that hosts get. The operator's own file stays as it is. */
+function conforming(issuer: Issuer): Issuer {
+  const { certificate, key } = issuer;
+  if (!certificate.ca || !isSelfSigned(certificate) || !lacksExtensions(certificate)) return issuer;
+  const { startMs: fromMs, endMs: toMs } = validityOf(certificate);
+  return { certificate: new X509Certificate(signedAgain(issuer, { fromMs, toMs })), key };
+}
+
+export function isSelfSigned(certificate: X509Certificate): boolean {
+  return certificate.verify(certificate.publicKey);
 }
 
 /** The same certificate again, for as long as before. */

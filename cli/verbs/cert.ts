@@ -7,6 +7,7 @@ import type { Usage } from '../../common/x509/issue-certificate.ts';
 import {
   CertificateDirectory,
   isDue,
+  isSelfSigned,
   type Lifetimes,
   newRequest,
   requestOf,
@@ -85,8 +86,12 @@ export const certRenew = defineVerb({
     if (list.length === 0) throw badArgs(`${values.dir} has no certificates; create them with: rollcall cert create`);
     const nowMs = session.clock.wallMs();
     let authority = await directory.authority({ nowMs, authorityMs: 0, certificateMs: 0 });
-    let hasChanged = isDue(authority.certificate, nowMs);
-    if (hasChanged) {
+    let hasChanged = false;
+    if (isDue(authority.certificate, nowMs) && !isSelfSigned(authority.certificate)) {
+      const end = authority.certificate.validTo;
+      session.out.complain(`Warning: ca.pem is valid until ${end}, and only the CA that has signed it can renew it`);
+    } else if (isDue(authority.certificate, nowMs)) {
+      hasChanged = true;
       authority = await directory.renewAuthority(authority, nowMs);
       session.out.write(`renewed the CA: copy ca.pem to every host; valid until ${authority.certificate.validTo}\n`);
     }

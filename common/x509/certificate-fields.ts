@@ -1,7 +1,7 @@
 // Reads those fields of a certificate (RFC 5280 section 4.1) that Node does not show. Pure.
 
 import type { X509Certificate } from 'node:crypto';
-import { type DerValue, der, objectIdentifier, readValue, readValues } from './der.ts';
+import { type DerValue, der, objectIdentifier, readValue, readValues, tag } from './der.ts';
 
 export const oid = {
   commonName: '2.5.4.3',
@@ -58,4 +58,17 @@ export function extensionsOf(certificate: X509Certificate): Extension[] {
 export function limitsPaths(certificate: X509Certificate): boolean {
   const constraints = extensionsOf(certificate).find(({ isOfType }) => isOfType(oid.basicConstraints));
   return constraints !== undefined && readValues(constraints.value.content).length > 1;
+}
+
+/** Whether a CA lacks what RFC 5280 section 4.2.1 demands. `openssl -x509_strict` and Python 3.13 refuse such a CA. */
+export function lacksExtensions(certificate: X509Certificate): boolean {
+  const all = extensionsOf(certificate);
+  const find = (type: string): Extension | undefined => all.find(({ isOfType }) => isOfType(type));
+  return !(find(oid.basicConstraints)?.isCritical && find(oid.keyUsage) && find(oid.subjectKeyIdentifier));
+}
+
+/** Whether an EC key spells out its curve instead of naming it, which RFC 5480 section 2.1.1 forbids. */
+export function hasExplicitCurve(certificate: X509Certificate): boolean {
+  const [algorithm] = readValues(signedFields(certificate)[6]!.content);
+  return certificate.publicKey.asymmetricKeyType === 'ec' && readValues(algorithm!.content)[1]?.tag === tag.sequence;
 }

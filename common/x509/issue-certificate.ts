@@ -89,16 +89,36 @@ function signedBy(key: KeyObject, toBeSigned: Buffer): string {
 /** The period of a certificate that no clock can make invalid (RFC 5280 section 4.1.2.5). */
 export const always = { fromMs: 0, toMs: Date.UTC(9999, 11, 31, 23, 59, 59) } as const;
 
-/** The certificate of a CA again, valid `always` and without a limit on the length of paths. `key` signs it. */
+/** The certificate of a self-signed CA again, valid `always` and without a limit on the length of paths. */
 export function withoutLimits(certificate: X509Certificate, key: KeyObject): string {
-  const algorithm = signatureAlgorithm(key);
+  return signedAgain({ certificate, key }, always, sequence(der(tag.boolean, yes)));
+}
+
+/**
+ * The certificate of a self-signed CA again, with the extensions that strict verifiers demand. What it has signed
+ * stays valid. `constraints` replaces the value of its basicConstraints.
+ */
+export function signedAgain(
+  { certificate, key }: Issuer,
+  { fromMs, toMs }: Pick<CertificateRequest, 'fromMs' | 'toMs'>,
+  constraints?: Buffer,
+): string {
   // The serial number stays, because certificates may name their issuer by it.
   const [version, serial, , issuer, , subject, publicKey] = signedFields(certificate).map(encoded);
-  const list = extensionsOf(certificate).map(({ isOfType, whole }) =>
-    isOfType(oid.basicConstraints) ? extension(oid.basicConstraints, sequence(der(tag.boolean, yes)), true) : whole,
-  );
-  const validity = sequence(time(always.fromMs), time(always.toMs));
-  const fields = [version!, serial!, algorithm, issuer!, validity, subject!, publicKey!];
+  const given = extensionsOf(certificate);
+  const has = (type: string): boolean => given.some(({ isOfType }) => isOfType(type));
+  const list = given.flatMap(({ isOfType, value, whole }) => {
+    if (isOfType(oid.basicConstraints)) return extension(oid.basicConstraints, constraints ?? encoded(value), true);
+    // It would contradict the identifier that is added below.
+    return isOfType(oid.authorityKeyIdentifier) && !has(oid.subjectKeyIdentifier) ? [] : whole;
+  });
+  // Without the extension, the key had every usage, and some operators use the CA as a server's certificate too.
+  if (!has(oid.keyUsage)) list.push(usageExtension('both'));
+  if (!has(oid.subjectKeyIdentifier)) {
+    list.push(extension(oid.subjectKeyIdentifier, der(tag.octetString, fieldsOf(certificate).keyId)));
+  }
+  const validity = sequence(time(fromMs), time(toMs));
+  const fields = [version!, serial!, signatureAlgorithm(key), issuer!, validity, subject!, publicKey!];
   return signedBy(key, sequence(...fields, explicit(3, sequence(...list))));
 }
 
@@ -139,8 +159,7 @@ function extensions(request: CertificateRequest, publicKey: Buffer, authorityKey
   const isAuthority = request.usages.length === 0;
   const list = [
     extension(oid.basicConstraints, sequence(...(isAuthority ? [der(tag.boolean, yes)] : [])), true),
-    // Bits from the left: 0 is digitalSignature, 5 keyCertSign, 6 cRLSign.
-    extension(oid.keyUsage, isAuthority ? bitString(Buffer.from([0x06]), 1) : bitString(Buffer.from([0x80]), 7), true),
+    usageExtension(isAuthority ? 'authority' : 'handshakes'),
     extension(oid.subjectKeyIdentifier, der(tag.octetString, keyIdentifier(publicKey))),
     extension(oid.authorityKeyIdentifier, sequence(der(0x80, authorityKeyId))),
   ];
@@ -150,6 +169,12 @@ function extensions(request: CertificateRequest, publicKey: Buffer, authorityKey
   }
   if (request.names.length > 0) list.push(extension(oid.subjectAltName, sequence(...request.names.map(generalName))));
   return sequence(...list);
+}
+
+function usageExtension(purpose: 'authority' | 'handshakes' | 'both'): Buffer {
+  // Bits from the left: 0 is digitalSignature, 5 keyCertSign, 6 cRLSign.
+  const bits = { authority: 0x06, handshakes: 0x80, both: 0x86 }[purpose];
+  return extension(oid.keyUsage, bitString(Buffer.of(bits), purpose === 'handshakes' ? 7 : 1), true);
 }
 
 function extension(type: string, value: Buffer, isCritical = false): Buffer {

@@ -41,7 +41,7 @@ export function readAuthority(directory: string, { isNew, nowMs }: { isNew: bool
     .find((each) => each.checkPrivateKey(createPrivateKey(key)));
   if (certificate === undefined) throw new StartError(`${flag} ${directory}: ca-key.pem is not the key of ca.pem`);
   // The dates of our own CAs mean nothing: nobody has a copy that does not come from the cluster.
-  const isOwn = certificate.subject.startsWith('O=rollcall\nCN=rollcall CA ');
+  const isOwn = (certificate.subject ?? '').startsWith('O=rollcall\nCN=rollcall CA ');
   const problem = whyUnusable(certificate) ?? (isNew && !isOwn ? whyUnfit(certificate, nowMs) : undefined);
   if (problem !== undefined) throw new StartError(`${flag} ${directory}: ca.pem ${problem}`);
   const lineage = lineageIn(key);
