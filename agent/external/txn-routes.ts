@@ -3,6 +3,7 @@
 import type { Context } from 'koa';
 import { type Need, toRead, toWrite } from '../../access/acl/rights.ts';
 import { keyLabel, writes } from '../../access/acl/route-needs.ts';
+import { otherScope } from '../../common/consul/json-fields.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { parseExactJson } from '../../common/wire/api/json-scanner.ts';
@@ -154,6 +155,8 @@ export function readOperation(
     return whole;
   };
   for (const name of fields.keys()) if (!known.has(name)) throw fail(`KV: unknown field ${JSON.stringify(name)}`);
+  const scope = otherScope((name) => fields.get(name));
+  if (scope !== undefined) throw fail(`KV: there is only the ${scope} "default"`);
   const verb = kvVerbs.find((each) => each === text('Verb'));
   const key = Buffer.from(text('Key')).toString('latin1');
   if (verb === undefined) errors.push({ OpIndex: index, What: `unknown KV verb ${JSON.stringify(text('Verb'))}` });

@@ -1,5 +1,6 @@
 // A session of Consul: what a client asks for, how it is stored, and how long its lease lives.
 
+import { otherScope } from '../../common/consul/json-fields.ts';
 import type { Holder } from '../../common/runtime/fair-share.ts';
 import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
 import type { StoredRow } from '../../registry/kv/kv-reads.ts';
@@ -88,6 +89,7 @@ function settingsOf(fields: ReadonlyMap<string, unknown>, ownNode: string): Sess
     }
     return value;
   };
+  refuseScope(fields);
   const behavior = text('Behavior') || 'release';
   if (behavior !== 'release' && behavior !== 'delete') throw new FieldError('Behavior: expected release or delete');
   const nodeChecks = [...listIn(fields, 'NodeChecks'), ...listIn(fields, 'Checks')];
@@ -133,9 +135,15 @@ function listIn(fields: ReadonlyMap<string, unknown>, name: string): readonly st
 }
 
 function idIn(value: unknown): string | undefined {
-  const entries = Object.entries((value ?? {}) as Record<string, unknown>);
-  const id = entries.find(([name]) => name.toLowerCase() === 'id')?.[1];
+  const fields = new Map(Object.entries(value ?? {}).map(([name, each]) => [name.toLowerCase(), each]));
+  refuseScope(fields);
+  const id = fields.get('id');
   return typeof id === 'string' ? id : undefined;
+}
+
+function refuseScope(fields: ReadonlyMap<string, unknown>): void {
+  const scope = otherScope((name) => fields.get(name));
+  if (scope !== undefined) throw new FieldError(`there is only the ${scope} "default"`);
 }
 
 /** Whether the agent of its node keeps it alive, because no client does. */

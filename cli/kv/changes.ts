@@ -6,7 +6,7 @@ import { failure } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, integerFlag, textFlag, type Verb } from '../verb.ts';
-import { type Exported, importLimits, parseExport } from './export-file.ts';
+import { type Exported, type Import, importLimits, parseExport } from './export-file.ts';
 import { changeKeys, isReachable, keyText, operation, readEntries, valueBytesMax } from './key-store.ts';
 import { base64In, dataOf, expectedIndex, flagsIn, keyOf } from './kv-arguments.ts';
 import { printKv } from './kv-output.ts';
@@ -81,7 +81,8 @@ export const kvImport: Verb = defineVerb({
   options: { prefix: textFlag('', 'FOLDER', 'put all keys below this folder') },
   async run({ args: [word, ...more], session, values }) {
     if (word === undefined || more.length > 0) throw usageError('kv import needs one argument: JSON, @FILE or -');
-    const entries = checked(await dataOf(session, word, importLimits.bytes), keyOf([values.prefix]));
+    const { entries, warnings } = checked(await dataOf(session, word, importLimits.bytes), keyOf([values.prefix]));
+    for (const warning of warnings) session.out.complain(`Warning: ${warning}`);
     const batches = batchesOf(entries);
     // The roles of people may write what they may read, so this finds a missing right before the first write.
     for (const batch of batches)
@@ -109,7 +110,7 @@ export const kvImport: Verb = defineVerb({
   },
 });
 
-function checked(file: Buffer, prefix: string): Exported[] {
+function checked(file: Buffer, prefix: string): Import {
   try {
     if (!isReachable(prefix)) throw new Error('--prefix cannot have "//", "." or ".." as a part');
     return parseExport(file, prefix);

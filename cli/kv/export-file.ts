@@ -1,9 +1,11 @@
 // The file of `consul kv export`: a JSON list of `{"key", "flags", "value"}`, with the value in base64. Pure.
 
+import { otherScope } from '../../common/consul/json-fields.ts';
 import { jsonProblem } from '../../common/files/json-document.ts';
 import { decodeText } from '../../common/files/user-text.ts';
 import { jsonIn } from '../../common/runtime/json-in.ts';
 import { formatSize } from '../../common/runtime/units.ts';
+import { quoted } from '../../registry/model/dns-label.ts';
 import type { KvEntry } from '../../registry/model/kv-entry.ts';
 import { fieldsOf } from '../../registry/model/stored-json.ts';
 import { jsonString } from '../format/go-json.ts';
@@ -22,8 +24,18 @@ export function exportText(entries: readonly Exported[]): string {
   return items.length === 0 ? '[]\n' : `[\n${items.join(',\n')}\n]\n`;
 }
 
+export interface Import {
+  readonly entries: readonly Exported[];
+  /** What the file has and the import leaves out. */
+  readonly warnings: readonly string[];
+}
+
+/** The indexes in an answer of `/v1/kv/?recurse` are the store's own, so nobody expects them to be imported. */
+const understood = ['key', 'flags', 'value', 'namespace', 'partition', 'createindex', 'modifyindex', 'lockindex'];
+const warningsMax = 10;
+
 /** Throws an Error that names the entry, but never quotes a value. Of two entries for a key, the later one counts. */
-export function parseExport(bytes: Buffer, prefix: string): Exported[] {
+export function parseExport(bytes: Buffer, prefix: string): Import {
   // JSON.parse would round flags above 2^53. Within a string, the closing quote of this name would be escaped.
   const text = decodeText(bytes, { hasComments: false });
   const list = jsonIn(text.replace(/("flags"\s*:\s*)(\d+)(?![\d.e])/gi, '$1"$2"'));
@@ -31,18 +43,44 @@ export function parseExport(bytes: Buffer, prefix: string): Exported[] {
   if (problem !== undefined) throw new Error(`line ${problem.line} ${problem.reason}`);
   if (!Array.isArray(list)) throw new Error('expected a JSON list, as "kv export" writes it; name a file as @FILE');
   if (list.length > importLimits.keys) throw new Error(`more than ${importLimits.keys} keys; import it in parts`);
-  const entries = list.map((item: unknown, at) => {
-    const entry = entryIn(item, prefix);
+  const entries = new Map<string, Exported>();
+  /** By subject, so that a field of all entries is named once. */
+  const warnings = new Map<string, string>();
+  for (const [at, item] of list.entries()) {
+    const warn = (subject: string, text: string): void => {
+      if (!warnings.has(subject)) warnings.set(subject, `entry ${at + 1}: ${text}`);
+    };
+    // As in Go, the names of fields may have any case, so an answer of `/v1/kv/?recurse` is a valid file too.
+    const fields = Object.fromEntries(Object.entries(fieldsOf(item)).map(([name, it]) => [name.toLowerCase(), it]));
+    const others = Object.keys(fields).filter((name) => !understood.includes(name) && fields[name]);
+    const entry = entryIn(fields, others, prefix);
     if (typeof entry === 'string') throw new Error(`entry ${at + 1}: ${entry}`);
-    return [entry.key, entry] as const;
-  });
-  return [...new Map(entries).values()];
+    for (const name of others) warn(name, `the field ${quoted(name)} is not imported, here or in later entries`);
+    const earlier = entries.get(entry.key);
+    if (earlier !== undefined && (earlier.flags !== entry.flags || !earlier.value.equals(entry.value))) {
+      warn(`key ${entry.key}`, `it replaces an earlier entry for ${keyText(entry.key)}`);
+    }
+    entries.set(entry.key, entry);
+  }
+  const more = warnings.size > warningsMax ? [`${warnings.size - warningsMax} more warnings are not shown`] : [];
+  return { entries: [...entries.values()], warnings: [...[...warnings.values()].slice(0, warningsMax), ...more] };
 }
 
-/** As in Go, the names of fields may have any case, so an answer of `/v1/kv/?recurse` is a valid file too. */
-function entryIn(item: unknown, prefix: string): Exported | string {
-  const fields = Object.fromEntries(Object.entries(fieldsOf(item)).map(([name, it]) => [name.toLowerCase(), it]));
+/** `others`: the names of the fields that are not understood. */
+function entryIn(
+  fields: Readonly<Record<string, unknown>>,
+  others: readonly string[],
+  prefix: string,
+): Exported | string {
   if (typeof fields.key !== 'string' || fields.key === '') return 'it has no "key"';
+  if (/\p{Cs}/u.test(fields.key)) return 'its key is not valid Unicode';
+  const scope = otherScope((name) => fields[name]);
+  if (scope !== undefined) {
+    const advice = `remove the field "${scope}", and use --prefix to keep its keys apart`;
+    return `${fields.key} is in the ${scope} ${quoted(String(fields[scope]))}, but Rollcall has only "default"; ${advice}`;
+  }
+  // A mistyped name would empty the key.
+  if (fields.value === undefined && others.length > 0) return `${fields.key} has ${quoted(others[0]!)}, but no "value"`;
   const name = Buffer.from(fields.key).toString('latin1');
   const key = prefix === '' ? name : `${prefix.replace(/\/$/, '')}/${name.replace(/^\//, '')}`;
   const flags = flagsIn(typeof fields.flags === 'object' && fields.flags ? '' : String(fields.flags ?? 0));

@@ -9,6 +9,11 @@ export class FieldProblem extends Error {
   override readonly name = 'FieldProblem';
 }
 
+/** Which of these fields names a scope that only Consul's Enterprise edition has. `field` gets names in lower case. */
+export function otherScope(field: (name: string) => unknown): 'namespace' | 'partition' | undefined {
+  return (['namespace', 'partition'] as const).find((name) => (field(name) || 'default') !== 'default');
+}
+
 /** All methods throw a FieldProblem. */
 export class JsonFields {
   readonly #unread = new Map<string, readonly [name: string, value: unknown]>();

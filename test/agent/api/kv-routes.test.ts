@@ -67,6 +67,10 @@ test('each bad request gets one clear error, and changes nothing', async (t) => 
   await ask('PUT kv/a', 'kept');
   const kv = (fields: object): string => JSON.stringify([{ KV: { Verb: 'set', Key: 'a', ...fields } }]);
   const cases: readonly (readonly [request: string, body: string | undefined, status: number, text: RegExp])[] = [
+    ['PUT txn', kv({ Namespace: 'staging' }), 400, /KV: there is only the namespace "default"$/],
+    ['PUT txn', kv({ Namespace: 'default', partition: 'eu' }), 400, /KV: there is only the partition "default"$/],
+    ['PUT session/create', '{"Partition":"eu"}', 400, /there is only the partition "default"$/],
+    ['PUT session/create', '{"ServiceChecks":[{"ID":"a","Namespace":"b"}]}', 400, /only the namespace "default"$/],
     ['POST kv/a', 'x', 405, /^method POST not allowed$/],
     ['HEAD kv/a', undefined, 405, /^$/],
     ['PUT kv/', 'x', 400, /^Missing key name$/],

@@ -73,12 +73,22 @@ test('values survive, conditions hold, and bad input changes nothing', async (t)
     [1, /line 2 is not valid JSON/, 'import', `[${good},\n]`],
     [1, /entry 2: the flags/, 'import', `[${good},{"key":"b","flags":-1}]`],
     [1, /entry 2: it has no "key"/, 'import', `[${good},null]`],
+    [1, /entry 2: b is in the namespace "x".*--prefix/, 'import', `[${good},{"key":"b","value":"","namespace":"x"}]`],
+    [1, /entry 2: b is in the partition "x"/, 'import', `[${good},{"Key":"b","Value":"","Partition":"x"}]`],
+    [1, /entry 2: b has "vaule", but no "value"/, 'import', `[${good},{"key":"b","vaule":"eA=="}]`],
+    [1, /entry 2: its key is not valid Unicode/, 'import', `[${good},{"key":"\\ud800","value":""}]`],
   ] as const) {
     const result = await kv(...argv);
     t.regex(result.stderr, message);
     t.is(result.exitCode, exitCode);
   }
   t.is((await kv('export')).stdout, before);
+
+  const usual = { Key: 'a/b', Value: 'eA==', Namespace: 'default', Partition: '', LockIndex: 1, ModifyIndex: 7 };
+  t.like(await kv('import', JSON.stringify([usual, usual])), { exitCode: 0, stderr: '' });
+  const { exitCode, stderr } = await kv('import', JSON.stringify([usual, { ...usual, Flags: 1, Session: 'id' }]));
+  t.is(exitCode, 0);
+  t.regex(stderr, /entry 2: the field "session" is not imported.*\n.*entry 2: it replaces an earlier entry for a\/b/);
 
   const large = Buffer.alloc(512 * 1024, 'x').toString('base64');
   const many = Array.from({ length: 300 }, (_, at) => ({ key: `many/${at}`, value: at < 4 ? large : 'eA==' }));
