@@ -2,6 +2,7 @@
 // event goes to next-step.ts, and `#advance` carries out the step. A protocol (work.ts) only opens legs
 // and says what may be repeated. deadlines.ts keeps the time limits, and journey.ts what has happened.
 
+import type { Timer } from '../../common/runtime/clock.ts';
 import { waitUntil } from '../../common/runtime/wait.ts';
 import type { Verdict } from '../../network/intentions/gate.ts';
 import { Candidates } from './candidates.ts';
@@ -9,7 +10,7 @@ import { Deadlines, type TimedLoop } from './deadlines.ts';
 import { Journey, type SavedWork } from './journey.ts';
 import { Leg, type LegOwner, type Loss } from './leg.ts';
 import type { Limits } from './limits.ts';
-import { type Event, nextStep, type Opening } from './next-step.ts';
+import { type Event, type NoRoom, nextStep, type Opening } from './next-step.ts';
 import { Terms } from './terms.ts';
 import type { AttemptsContext, Failure, Plan, Target, Work } from './work.ts';
 
@@ -27,6 +28,8 @@ export class Attempts implements LegOwner, TimedLoop {
   #candidates: Candidates;
   /** Gives back what `#enter` has taken. */
   #leave: (() => void) | undefined;
+  /** Set while the work waits for a place. */
+  #queued: { readonly leave: () => void; readonly timer: Timer } | undefined;
 
   constructor(context: AttemptsContext, work: Work, plan: Plan) {
     this.#context = context;
@@ -57,7 +60,7 @@ export class Attempts implements LegOwner, TimedLoop {
   start(): void {
     this.#enter(false, () => {
       this.#candidates.target = this.#terms.target;
-      this.#begin(0);
+      this.#begin();
     });
   }
 
@@ -102,15 +105,40 @@ export class Attempts implements LegOwner, TimedLoop {
     else void pending.then(known);
   }
 
-  #begin(waitedMs: number): void {
+  #begin(): void {
     if (this.#journey.isOver) return;
+    const { queues } = this.#context.balancer;
+    if (!queues.isEmpty) queues.serve(this.#terms.queueName);
     const cause = this.#terms.takePlace();
     if (cause === undefined) this.#advance({ kind: 'begun' });
-    else {
-      const attention = this.#work.attention?.() ?? (this.#work.isRequest ? 'waits' : 'may close');
-      const queueMs = this.limits.lastConnectMs ?? this.limits.connectMs;
-      this.#advance({ kind: 'begun', noRoom: { attention, cause, queueMs, waitedMs } });
-    }
+    else this.#withoutRoom({ cause, isCrowded: queues.isCrowded(this.#terms.queueName), waitedMs: 0 });
+  }
+
+  #withoutRoom(soFar: Pick<NoRoom, 'cause' | 'isCrowded' | 'waitedMs'>): void {
+    const attention = this.#work.attention?.() ?? (this.#work.isRequest ? 'waits' : 'may close');
+    const queueMs = this.limits.lastConnectMs ?? this.limits.connectMs;
+    this.#advance({ kind: 'begun', noRoom: { ...soFar, attention, queueMs } });
+  }
+
+  /** Stays in the queue for `ms` more, unless a place comes free. */
+  #awaitRoom(noRoom: NoRoom, ms: number): void {
+    const { balancer, clock } = this.#context;
+    const leave =
+      this.#queued?.leave ??
+      balancer.queues.add(this.#terms.queueName, () => {
+        if (this.#terms.takePlace() !== undefined) return false;
+        this.#leaveQueue();
+        this.#advance({ kind: 'begun' });
+        return true;
+      });
+    const timer = clock.after(ms, () => this.#withoutRoom({ ...noRoom, waitedMs: noRoom.waitedMs + ms }));
+    this.#queued = { leave, timer };
+  }
+
+  #leaveQueue(): void {
+    this.#queued?.leave();
+    this.#queued?.timer.cancel();
+    this.#queued = undefined;
   }
 
   /** Returns whether it has opened a leg. `lost` is the leg that the event is about. */
@@ -122,7 +150,7 @@ export class Attempts implements LegOwner, TimedLoop {
       if (leg !== undefined) return this.#open(leg) || this.#advance(event, lost);
       this.#advance({ kind: 'no candidate', cause: event.kind === 'lost' ? event.cause : '' });
     } else if (step.for === 'container') void this.#awaitContainer();
-    else if (step.for === 'room') this.#context.clock.after(step.ms, () => this.#begin(step.waitedMs));
+    else if (step.for === 'room') this.#awaitRoom(step.noRoom, step.ms);
     return false;
   }
 
@@ -169,7 +197,7 @@ export class Attempts implements LegOwner, TimedLoop {
     if (!isReported) return this.abort({ kind: 'denied', cause: this.#journey.denial!.cause });
     this.#journey.startOver();
     this.#candidates = new Candidates(this.#context, this.#plan, this.target);
-    this.#begin(0);
+    this.#begin();
   }
 
   /** Ends the work if an intention denies it now. */
@@ -243,6 +271,9 @@ export class Attempts implements LegOwner, TimedLoop {
     journey.isOver = true;
     this.#deadlines.stop();
     this.#leave?.();
+    this.#leaveQueue();
+    const { queues } = this.#context.balancer;
+    if (!queues.isEmpty) queues.vacated(this.#terms.queueName);
     this.#abandon(this.legs);
     for (const leg of this.legs) {
       if (leg.silentMs > 0 && (this.#isDue || this.#work.isOwed?.(leg))) leg.attempt?.unserved();

@@ -13,16 +13,17 @@ const deliveriesMax = 2;
 /** Limits the work for one client while most instances of a large service are down. */
 const legsMax = 32;
 /** A client may connect again before its instance has closed the last connection, or may be about to close. */
-const roomWaitMs = 500;
-const roomPauseMs = { min: 10, max: 250 } as const;
+const briefWaitMs = 500;
 
 /** A limit on connections has no place for the work. */
 export interface NoRoom {
   readonly cause: string;
   readonly waitedMs: number;
   readonly attention: Attention;
-  /** How long the work may wait if its client has closed. */
+  /** How long the work may wait. */
   readonly queueMs: number;
+  /** The queue was already long when the work came. */
+  readonly isCrowded: boolean;
 }
 
 export type Event =
@@ -76,8 +77,8 @@ export interface Opening {
 export type Step =
   | Opening
   | { readonly kind: 'wait'; readonly for: 'leg' | 'container' }
-  /** `waitedMs` includes this pause. */
-  | { readonly kind: 'wait'; readonly for: 'room'; readonly ms: number; readonly waitedMs: number }
+  /** Until a place comes free, for at most `ms`. */
+  | { readonly kind: 'wait'; readonly for: 'room'; readonly ms: number; readonly noRoom: NoRoom }
   | { readonly kind: 'give up'; readonly failure: Failure };
 
 type Kind = Pick<Work, 'repeat'>;
@@ -122,13 +123,15 @@ function mayRepeat({ loss, wasDelivered, wasHeard }: Event & { kind: 'lost' }, {
   return repeat === 'safe' || (repeat === 'idempotent' && loss !== 'timeout' && !wasHeard);
 }
 
-/** A refusal would not reach a client that has closed, and its data would be lost. So it is queued, as in HAProxy. */
-function withoutRoom({ attention, cause, queueMs, waitedMs }: NoRoom): Step {
-  const leftMs =
-    { waits: 0, 'may close': roomWaitMs, 'has closed': Math.max(queueMs, roomWaitMs) }[attention] - waitedMs;
-  if (leftMs <= 0) return { kind: 'give up', failure: { kind: 'full', cause } };
-  const ms = Math.min(leftMs, roomPauseMs.max, roomPauseMs.min + waitedMs);
-  return { kind: 'wait', for: 'room', ms, waitedMs: waitedMs + ms };
+/**
+ * A client that sends its data and closes does not notice a refusal, and nothing shows beforehand whether a client
+ * will do that. So each one that might is queued, as in HAProxy.
+ */
+function withoutRoom(noRoom: NoRoom): Step {
+  const { attention, cause, isCrowded, queueMs, waitedMs } = noRoom;
+  const longMs = Math.max(queueMs, briefWaitMs);
+  const ms = { waits: 0, 'may close': isCrowded ? briefWaitMs : longMs, 'has closed': longMs }[attention] - waitedMs;
+  return ms > 0 ? { kind: 'wait', for: 'room', ms, noRoom } : { kind: 'give up', failure: { kind: 'full', cause } };
 }
 
 function withoutCandidate(cause: string, { repeat }: Kind, { denial, failure, openLegs }: Progress): Step {

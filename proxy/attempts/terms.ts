@@ -70,6 +70,12 @@ export class Terms {
     return max === undefined || this.#balancer.openAt(this.#service!, max) < max;
   }
 
+  /** Names the limit that `takePlace` applies. Clients with the same name wait in one queue. */
+  get queueName(): string {
+    const isRuled = this.#plan.limits.fixed?.maxConnections === undefined && this.#rules.maxConnections !== undefined;
+    return isRuled ? `service ${this.#balancer.labelOf(this.#service!)}` : `route ${this.#plan.route}`;
+  }
+
   /** Finds a place for the first leg, or returns why there is none. A client comes before the hedge of another. */
   takePlace(): string | undefined {
     const cause = this.#plan.takePlace?.();

@@ -21,6 +21,7 @@ import { affinityOf, byTagHeader, type Client, labelOf, rulesOf } from './destin
 import { followDialedPort } from './dialed-port.ts';
 import { speaksGrpc, speaksHttp } from './http-services.ts';
 import type { InstanceLoad } from './instance-load.ts';
+import { RoomQueues } from './room-queues.ts';
 import { type Method, priorityValueMax, Rotation, type Wish } from './rotation.ts';
 import type { SavedInstance } from './saved-instance.ts';
 import { restoredInstance } from './saved-instance.ts';
@@ -47,6 +48,7 @@ const sweepSlack = 64;
 const noQuery = { kind: 'no query' } as const;
 
 export class Balancer {
+  readonly queues: RoomQueues;
   readonly #options: BalancerOptions;
   /** By the label of the service; in another datacenter, followed by a dot and its name. */
   readonly #services = new Map<string, ServiceLoad>();
@@ -58,6 +60,7 @@ export class Balancer {
   constructor(options: BalancerOptions) {
     this.#options = options;
     this.#warmups = new Warmups(options.clock);
+    this.queues = new RoomQueues(options.clock);
   }
 
   /** Call this after changes of the registry, so that a slow start counts from the arrival of an instance. */
@@ -94,6 +97,11 @@ export class Balancer {
     };
     const total = sumOf(services);
     return total < max ? total : sumOf(services.flatMap((service) => [...service.loads()].filter(counts)));
+  }
+
+  /** The same for all destinations that `openAt` counts together. */
+  labelOf(destination: Destination): string {
+    return labelOf(this.#options.resolver, destination);
   }
 
   /** Ends one hedge of the service. Returns false if it has none. */

@@ -75,7 +75,7 @@ test('the proxy waits for the report of a new container before it refuses that',
     const work = { repeat: 'unprocessed', open, abort: ({ kind }) => events.push([sender, kind]), ended() {} };
     new Attempts({ balancer, clock, gate }, work, {
       target: { service: 'db' },
-      limits: limitsFor('tcp'),
+      limits: limitsFor('tcp', { connectTimeoutMs: 1_000 }),
       sender,
     }).start();
   }

@@ -5,6 +5,7 @@ import { Attempts } from '../../../proxy/attempts/attempts.ts';
 import type { Leg } from '../../../proxy/attempts/leg.ts';
 import { type Limits, limitsFor } from '../../../proxy/attempts/limits.ts';
 import type { Failure, Repeat } from '../../../proxy/attempts/work.ts';
+import { patientClientsMax } from '../../../proxy/balance/room-queues.ts';
 import { limitsOf } from '../../../proxy/routes/route.ts';
 import { Dialogue } from '../../../proxy/sockets/dialogue.ts';
 import { type Registered, Registry, splitOf } from '../routes/registry.ts';
@@ -291,7 +292,9 @@ test("a route's own max-connections comes before the rule", async (t) => {
   const { clock, registry, start } = world({ 'web/a': {} });
   registry.setRules({ web: { maxConnections: 1 } });
   const clients = [start(), start(), start('max-connections=5')];
-  await clock.runFor(600);
+  clients[0]!.legs[0]!.connected();
+  clients[2]!.legs[0]!.connected();
+  await clock.runFor(131_000);
   t.deepEqual(
     clients.map(({ failure }) => failure?.kind),
     [undefined, 'full', undefined],
@@ -320,7 +323,37 @@ test('at max-connections, one client gets the place of a connection that is just
   await clock.runFor(500);
   t.deepEqual(
     next.map(({ failure, legs }) => failure?.kind ?? legs.length),
-    [1, 'full'],
+    [1, 0],
+  );
+});
+
+test('at max-connections, clients get places in the order of their arrival, until their connect-timeout', async (t) => {
+  const { clock, join, registry, start } = world({ 'web/a': {} });
+  registry.setRules({ web: { maxConnections: 1 } });
+  const [holder, gone, first, hasty, second] = [join(), start(), start(), start('connect-timeout=3s'), start()];
+  const states = () => [first, hasty, second].map(({ failure, legs }) => failure?.kind ?? legs.length);
+  await clock.runFor(60_000);
+  gone.attempts.finish();
+  holder.attempts.finish();
+  const late = start();
+  t.deepEqual([gone.legs, states(), late.legs], [[], [1, 'full', 0], []]);
+  first.attempts.finish();
+  await clock.runFor(2);
+  t.deepEqual([states(), late.legs], [[1, 'full', 1], []]);
+  registry.setRules({ web: { maxConnections: 2 } });
+  await clock.runFor(300);
+  t.deepEqual([late.legs.length, registry.balancer.queues.isEmpty], [1, true]);
+});
+
+test('the queue at max-connections has a limit', async (t) => {
+  const { clock, join, registry, start } = world({ 'web/a': {} });
+  registry.setRules({ web: { maxConnections: 1 } });
+  join();
+  const clients = Array.from({ length: patientClientsMax + 2 }, () => start());
+  await clock.runFor(600);
+  t.deepEqual(
+    clients.filter(({ failure }) => failure?.kind === 'full'),
+    clients.slice(-2),
   );
 });
 

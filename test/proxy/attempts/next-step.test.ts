@@ -11,7 +11,10 @@ const begun = { kind: 'begun' };
 const slow = { kind: 'slow' };
 const late = { kind: 'late', hasRoom: true };
 const none = { kind: 'no candidate', cause: '' };
-const full = (attention, waitedMs) => ({ kind: 'begun', noRoom: { attention, cause: '', waitedMs, queueMs: 5_000 } });
+const full = (attention, waitedMs, isCrowded = false) => ({
+  kind: 'begun',
+  noRoom: { attention, cause: '', isCrowded, waitedMs, queueMs: 5_000 },
+});
 const missed = (loss) => ({ kind: 'lost', loss, wasDelivered: false, wasHeard: false, cause: loss });
 const lost = (loss, wasHeard = false) => ({ ...missed(loss), wasDelivered: true, wasHeard });
 
@@ -24,11 +27,12 @@ const table = [
   ['new work after 32 denied legs', begun, get, { legCount: 32, ...final }, 'give up: denied'],
 
   ['a request without room', full('waits', 0), get, {}, 'give up: full'],
-  ['a connection without room', full('may close', 0), tcp, {}, 'wait: room, 10 ms'],
-  ['a connection near the end of its wait', full('may close', 310), tcp, {}, 'wait: room, 190 ms'],
-  ['a connection that has waited', full('may close', 500), tcp, {}, 'give up: full'],
-  ['a connection whose client has sent and closed', full('has closed', 500), tcp, {}, 'wait: room, 250 ms'],
-  ['a POST whose client may be about to close', full('may close', 0), post, {}, 'wait: room, 10 ms'],
+  ['a connection without room', full('may close', 0), tcp, {}, 'wait: room, 5000 ms'],
+  ['a POST whose client may close', full('may close', 0), post, {}, 'wait: room, 5000 ms'],
+  ['a connection that has waited', full('may close', 5_000), tcp, {}, 'give up: full'],
+  ['a connection at a long queue', full('may close', 0, true), tcp, {}, 'wait: room, 500 ms'],
+  ['that connection, after its wait', full('may close', 500, true), tcp, {}, 'give up: full'],
+  ['that connection, if its client has sent and closed', full('has closed', 500, true), tcp, {}, 'wait: room, 4500 ms'],
   ['the end of that wait', full('has closed', 5_000), tcp, {}, 'give up: full'],
 
   ['a refused connection', missed('refused'), post, { legCount: 1 }, 'connect: untried slow'],

@@ -1,42 +1,78 @@
 // Who gets a place under `max-connections`, on real sockets.
 
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import test from 'ava';
-import { loadKernelTcp } from '../../../common/port/listener/kernel-tcp.ts';
 import { eventually } from '../../harness/eventually.ts';
-import { nextEvent } from '../../harness/next-event.ts';
-import { testUnless } from '../../harness/tools.ts';
-import { ask, httpInstance, startPort } from '../http/port.ts';
+import { ask, httpInstance, startPort, web } from '../http/port.ts';
 import { openClient, Routed, startServer } from '../routes/routed.ts';
 
-const onLinux = testUnless(process.platform === 'linux' ? undefined : 'only on Linux');
+/** Clients that connect now, and finish when the result is called. Each delivers `before` and `after`. */
+function slowSenders(port: number, before: string, after: string): () => void {
+  const open = (text: string): Socket => {
+    const socket = connect(port, '127.0.0.1').on('error', () => {});
+    socket.write(text);
+    return socket;
+  };
+  const [late, partial, early, halfClosing] = [open(''), open(before), open(before + after), open(before)];
+  return () => {
+    late.write(before + after, () => late.destroy());
+    partial.write(after, () => partial.destroy());
+    early.destroy();
+    halfClosing.resume().end(after);
+  };
+}
+
+/** Lasts longer than a client would wait that is taken for one that notices a refusal. */
+const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 700));
 
 for (const limit of ['rule', 'route']) {
-  onLinux(
-    `a client that sends and closes at the limit of a ${limit} is queued, and one that waits is reset`,
-    async (t) => {
-      await loadKernelTcp();
-      const got = [];
-      const server = await startServer(t, (socket) =>
-        socket.on('data', (it) => got.push(`${it}`)).on('end', () => socket.end()),
-      );
-      const routed = await Routed.start(t, [server], limit === 'route' ? 'max-connections=1' : '');
-      if (limit === 'rule') routed.registry.setRules({ web: { maxConnections: 1 } });
-      const first = await openClient(t, routed.port);
-      first.write('first');
-      await eventually('the first client', () => got.length === 1);
-      const closing = connect(routed.port, '127.0.0.1').on('error', () => {});
-      await new Promise((resolve) => closing.write('line', resolve));
-      closing.destroy();
-      const waiting = await openClient(t, routed.port);
-      waiting.resume().write('question');
-      t.like((await nextEvent(waiting, 'error'))[0], { code: 'ECONNRESET' });
-      first.end();
-      await eventually('the line', () => got.length === 2);
-      t.deepEqual(got, ['first', 'line']);
-    },
-  );
+  test(`slow senders at the limit of a ${limit} are queued, however they close`, async (t) => {
+    const got: string[] = [];
+    const server = await startServer(t, (socket) => {
+      const at = got.push('') - 1;
+      socket.on('data', (it) => (got[at] += it)).on('end', () => socket.end());
+    });
+    const routed = await Routed.start(t, [server], limit === 'route' ? 'max-connections=1' : '');
+    if (limit === 'rule') routed.registry.setRules({ web: { maxConnections: 1 } });
+    const first = await openClient(t, routed.port);
+    first.write('first');
+    await eventually('the first client', () => got[0] === 'first');
+    const finish = slowSenders(routed.port, 'li', 'ne');
+    await pause();
+    finish();
+    t.deepEqual(got, ['first']);
+    first.end();
+    await eventually(
+      () => `the lines, not ${got}`,
+      () => got.join() === 'first,line,line,line,line',
+    );
+  });
 }
+
+test('slow senders of a POST are queued, however they close, and a GET is refused', async (t) => {
+  const got: string[] = [];
+  let release: (() => void) | undefined;
+  const proxy = await startPort(t);
+  proxy.serve(
+    await httpInstance(t, (request, response) => {
+      if (request.method === 'GET') release = () => response.end();
+      else request.on('data', (it) => got.push(`${it}`)).on('end', () => response.end());
+    }),
+  );
+  proxy.registry.setRules({ web: { maxConnections: 1 } });
+  const first = ask(proxy.port);
+  await eventually('the first request', () => release !== undefined);
+  const finish = slowSenders(proxy.port, `POST / HTTP/1.1\r\nHost: ${web}\r\nContent-Length: 4\r\n\r\n`, 'line');
+  await pause();
+  finish();
+  t.like(await ask(proxy.port), { status: 503 });
+  release!();
+  await first;
+  await eventually(
+    () => `the bodies, not ${got}`,
+    () => got.join('') === 'line'.repeat(4),
+  );
+});
 
 test('a hedge gives its place to a new client', async (t) => {
   const open = new Set();

@@ -183,7 +183,7 @@ test('without an instance, connections are closed, and the cause is logged once'
 });
 
 test('a route has at most max-connections', async (t) => {
-  const routed = await Routed.start(t, [await startServer(t, echoAs('a'))], 'max-connections=2');
+  const routed = await Routed.start(t, [await startServer(t, echoAs('a'))], 'max-connections=2&connect-timeout=1s');
   const open = [await openClient(t, routed.port), await openClient(t, routed.port)];
   const [route] = routed.table.routes();
   await eventually('two connections', () => route!.connections === 2);
