@@ -99,6 +99,11 @@ export class AskedQuery implements Watched, DatedRead {
     uses.ofService({ query, resolution: this.#resolver.resolve(query, false) }, 'query').count(this.#context.req);
   }
 
+  /** Differs whenever the explanation of the query may. */
+  definitionState(): string {
+    return JSON.stringify([this.#found()?.query, callerOf(this.#context).stamp?.rights]);
+  }
+
   state(): string {
     const execution = this.#found();
     if (execution === undefined) return '';

@@ -92,13 +92,15 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
     const asked = new AskedQuery(registry, context.params.name!, context);
     await asked.readDefinitions();
     const read = readQuery(context.query);
+    const watched = { subject: `explain ${asked.subject}`, state: () => asked.definitionState() };
+    await waits.whileKnown(context, watched);
     const age = new ReadAge({ bases: () => [{ source: asked.origin() }], prepare: () => asked.readDefinitions() });
     await age.limit(read);
+    context.set('X-Consul-Index', String(waits.indexOf(watched)));
     const [{ query }, caller] = [asked.execution(), callerOf(context)];
     const datacenter = asked.origin().name;
     if (caller.access.isEnforced && isUnnamed(query)) caller.permit({ ...toWrite('acl'), datacenter });
     permitReading(caller, query, datacenter);
-    context.set('X-Consul-Index', '1');
     context.set(ageHeaders(context, read, { ageMs: age.ageMs, lostForMs: asked.origin().lostForMs }));
     answerJson(context, { Query: queryShape(query) });
   });

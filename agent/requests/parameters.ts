@@ -42,15 +42,15 @@ interface Uses {
   readonly ignores?: readonly Parameter[];
 }
 
-const all = Object.keys(narrowing) as readonly Parameter[];
+export const narrowingParameters = Object.keys(narrowing) as readonly Parameter[];
 const ofInstances = ['node-meta', 'tag', 'passing'] as const;
 /** Go's client sends the options that a program has set with its reads, and with its calls to the agent. */
 const ofAnyRead = ['filter', 'peer', 'sameness-group', 'sg', ...ofInstances] as const;
 
 const uses: readonly Uses[] = [
   // These lists are empty, so every part of them is.
-  { route: /^GET (health\/(connect|ingress)|catalog\/(connect|gateway-services))/, applies: all },
-  { route: /^GET (peerings|coordinate|connect|config)/, applies: all },
+  { route: /^GET (health\/(connect|ingress)|catalog\/(connect|gateway-services))/, applies: narrowingParameters },
+  { route: /^GET (peerings|coordinate|connect|config)/, applies: narrowingParameters },
   // `policy` is our own parameter there, which catalog-routes.ts judges.
   { route: /^GET health\/service/, applies: ['filter', 'peer', 'policy', ...ofInstances] },
   { route: /^GET catalog\/service\//, applies: ['filter', 'policy', 'node-meta', 'tag'], ignores: ['passing'] },
@@ -78,7 +78,7 @@ const uses: readonly Uses[] = [
 /** `pattern`: that of the route, such as `/v1/kv{/*key}`. Throws a Refusal. */
 export function refuseUnapplied(method: string, pattern: string, query: QueryFields): void {
   if (!pattern.startsWith('/v1/')) return;
-  for (const name of all) {
+  for (const name of narrowingParameters) {
     const value = first(query[name]);
     if (value === undefined || (value === '' && !switches.includes(name))) continue;
     // `consul members` asks for all segments.

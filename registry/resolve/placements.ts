@@ -26,16 +26,19 @@ export interface PlacementsOptions {
 
 export class Placements {
   readonly byLabel = new Map<string, Placement>();
+  /** Shared by all services that are too unknown to have a placement. It exceeds each version that they have had. */
+  absentVersion: number;
   readonly #options: PlacementsOptions;
   readonly #subscribers = new Subscribers();
   #version = 0;
 
   constructor(options: PlacementsOptions) {
     this.#options = options;
+    this.absentVersion = this.#nextVersion();
   }
 
   /** It is the wall clock in ms or more, so it also increases over a restart. */
-  nextVersion(): number {
+  #nextVersion(): number {
     this.#version = Math.max(this.#version + 1, Math.floor(this.#options.clock.wallMs()));
     return this.#version;
   }
@@ -70,8 +73,10 @@ export class Placements {
   /** Calls `listener` when the policy of the service has changed, or what it gives. */
   subscribe(service: string, listener: () => void): () => void {
     const label = labelOfService(service);
+    const isAbsent = this.of(service, label, true) === undefined;
     const unsubscribe = this.#subscribers.add(label, listener);
-    this.of(service, label, true);
+    // That somebody waits for a service changes no answer.
+    if (isAbsent) this.#open(service, label).version = this.absentVersion;
     return unsubscribe;
   }
 
@@ -129,7 +134,7 @@ export class Placements {
       policy,
       split: () => this.#options.sources.home.catalog.routing.rules.splitOf(label),
       places: this.placesOf(service, label, policy),
-      nextVersion: () => this.nextVersion(),
+      nextVersion: () => this.#nextVersion(),
       onReview: (isTimed) => {
         this.#subscribers.touch(label);
         this.#subscribers.callTouched();
@@ -141,7 +146,10 @@ export class Placements {
   }
 
   #drop(label: string): void {
-    this.byLabel.get(label)?.close();
+    const placement = this.byLabel.get(label);
+    if (placement === undefined) return;
+    if (placement.version > this.absentVersion) this.absentVersion = this.#nextVersion();
+    placement.close();
     this.byLabel.delete(label);
   }
 }

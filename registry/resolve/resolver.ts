@@ -152,7 +152,7 @@ export class Resolver implements Versioned {
     const label = labelOfService(query.service);
     const datacenter = this.#pinnedTo(query);
     if (datacenter !== undefined) return this.#sourceOf(datacenter)?.catalog.serviceRevision(label) ?? 0;
-    return this.#placements.of(query.service, label, true)?.version ?? this.#placements.nextVersion();
+    return this.#placements.of(query.service, label, true)?.version ?? this.#placements.absentVersion;
   }
 
   /**

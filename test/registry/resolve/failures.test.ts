@@ -112,6 +112,31 @@ for (const follow of ['all', 'used'] as const) {
     t.deepEqual(await reader.ask('web'), []);
   });
 
+  test(title('the index of an absent service changes only with its answer, whoever waits for it'), async (t) => {
+    const world = new World();
+    const { clock } = world;
+    world.keeper();
+    const reader = world.reader(follow);
+    reader.resolver.follow({ service: 'later' });
+    await clock.runFor(5_000);
+    const index = (): number => reader.resolver.indexOf({ service: 'later' });
+    const absent = index();
+    let wakes = 0;
+    const unsubscribe = reader.resolver.subscribe({ service: 'later' }, () => wakes++);
+    await clock.runFor(30_000);
+    t.deepEqual([index(), wakes], [absent, 0]);
+    world.put('later', 1);
+    await clock.runFor(1_000);
+    const present = index();
+    t.true(present > absent && wakes > 0);
+    unsubscribe();
+    world.etcd.delete('/rollcall/services/later/i1');
+    await clock.runFor(30_000);
+    t.is(reader.resolver.placements.size, 0);
+    t.true(index() > present);
+    t.is(index(), index());
+  });
+
   test(title('each changed answer has a greater index, in whatever order watches deliver'), async (t) => {
     for (let seed = 1; seed <= 15; seed++) {
       const world = new World(seed);
