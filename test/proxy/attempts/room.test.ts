@@ -17,7 +17,7 @@ function slowSenders(port: number, before: string, after: string): () => void {
   return () => {
     late.write(before + after, () => late.destroy());
     partial.write(after, () => partial.destroy());
-    early.destroy();
+    early.write('', () => early.destroy());
     halfClosing.resume().end(after);
   };
 }
