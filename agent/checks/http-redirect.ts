@@ -1,5 +1,6 @@
 // Which request follows a redirect of an HTTP check. The rules are those of Go's client, and so of
-// Consul's checks, except that no `Referer` is sent: the query of a check may have a secret. Pure.
+// Consul's checks, except for what may have a secret: no `Referer` is sent, and no other origin gets
+// the check's headers or its body. Pure.
 
 import { isIP } from 'node:net';
 import type { HttpAnswer } from '../../common/http/answer-reader.ts';
@@ -17,7 +18,6 @@ export interface HttpHop {
 /** RFC 9110 section 15.4. */
 const repeatingCodes: readonly number[] = [307, 308];
 const fetchingCodes: readonly number[] = [301, 302, 303];
-const credentialHeader = /^(?:(?:proxy-)?authorization|(?:www|proxy)-authenticate|cookie2?)$/i;
 const bodyHeader = /^content-(?:encoding|language|location|type)$/i;
 
 /** Undefined if the response is the result. `first` is the URL of the check. What one hop drops stays dropped. */
@@ -29,19 +29,18 @@ export function redirected(hop: HttpHop, { code, location = '' }: HttpAnswer, fi
   if (!URL.canParse(reference, hop.url.href)) return undefined;
   const url = new URL(reference, hop.url);
   if (url.protocol !== 'http:' && url.protocol !== 'https:') return undefined;
-  const isOwnDomain = `.${url.hostname}`.endsWith(`.${first.hostname}`);
+  const isUpgrade = url.hostname === first.hostname && first.protocol === 'http:' && url.protocol === 'https:';
+  const isTrusted = url.origin === first.origin || isUpgrade;
   const namesHost = URL.canParse(reference) || url.host !== hop.url.host;
   const isDropped = (name: string): boolean =>
-    (!isOwnDomain && credentialHeader.test(name)) ||
-    (!isRepeat && bodyHeader.test(name)) ||
-    (namesHost && name.toLowerCase() === 'host');
+    !isTrusted || (!isRepeat && bodyHeader.test(name)) || (namesHost && name.toLowerCase() === 'host');
   // Go asks every server for the check's name, which a server with another name could not prove.
   const hasOtherName = url.hostname !== first.hostname && isIP(hostOf(url)) === 0;
   return {
     url,
     method: isRepeat || hop.method === 'HEAD' ? hop.method : 'GET',
     headers: Object.fromEntries(Object.entries(hop.headers).filter(([name]) => !isDropped(name))),
-    body: isRepeat ? hop.body : '',
+    body: isRepeat && isTrusted ? hop.body : '',
     tlsServerName: hasOtherName ? undefined : hop.tlsServerName,
   };
 }

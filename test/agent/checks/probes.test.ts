@@ -145,20 +145,22 @@ test('a response without an end counts by its code when the time is up, as does 
   await answer;
 });
 
-test('a redirect repeats the request or becomes a GET, and credentials stay with their host', async (t) => {
+test('a redirect repeats the request or becomes a GET, and no other origin gets its headers or its body', async (t) => {
   let seen = '';
-  const url = await httpServer(t, async (request, response) => {
+  const serve = async (request, response) => {
     const { headers, method } = request;
     const { pathname, searchParams } = new URL(request.url!, 'http://any');
     seen = [method, Buffer.concat(await request.toArray()), headers.authorization, headers['x-a']].join('|');
     response.writeHead(Number(pathname.slice(1)), { location: searchParams.get('to') ?? '' }).end();
-  });
+  };
+  const url = await httpServer(t, serve);
   const check = { method: 'POST', body: 'ping', headers: { Authorization: ['secret'], 'X-A': ['1'], 'x-a': ['2'] } };
   for (const [path, expected] of [
     ['/307?to=/200', 'POST|ping|secret|1, 2'],
     ['/303?to=/200', 'GET||secret|1, 2'],
     ['/302?to=/308?to=/200', 'GET||secret|1, 2'],
-    [`/308?to=${url.replace('127.0.0.1', 'localhost')}/307?to=${url}/200`, 'POST|ping||1, 2'],
+    [`/308?to=${url.replace('127.0.0.1', 'localhost')}/307?to=${url}/200`, 'POST|||'],
+    [`/307?to=${await httpServer(t, serve)}/200`, 'POST|||'],
   ]) {
     t.deepEqual([(await probe(url + path, check)).status, seen], ['passing', expected], path);
   }
