@@ -272,6 +272,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['server/storage/last-backup.ts', 'a file'],
   ['server/storage/new-data-directory.ts', 'directories'],
   ['server/storage/second-log.ts', 'directories'],
+  ['server/storage/rocksdb-logs.ts', "RocksDB's files"],
   ['server/storage/rocksdb-store.ts', 'RocksDB'],
   ['server/storage/spool-file.ts', 'temporary files'],
   ['server/storage/wal/log-worker.ts', "the log's disk"],

@@ -85,6 +85,7 @@ export interface CoreNode extends Omit<NodeService, 'stop'>, Pick<State, 'store'
 
 /**
  * Opens the member's state (creating it at the first start), replays its log and starts consensus.
+ * Resolves only after the replay, so that no client sees the older state of the store.
  */
 export async function openCoreNode(options: CoreNodeOptions): Promise<CoreNode> {
   const { logDisk, store, bootstrap, log, clock, leaseCheckpointMs, openInterruptedStore } = options;
@@ -99,15 +100,20 @@ export async function openCoreNode(options: CoreNodeOptions): Promise<CoreNode> 
     retainedEntries,
     openInterruptedStore,
   });
+  const failure = new FirstFailure();
+  let node: CoreNode;
   try {
-    const failure = new FirstFailure();
     const stateOptions = { ...budgets, clock, leaseCheckpointMs, onFailure: failure.report };
     const state = await State.load(durable.store, stateOptions, durable.facts);
-    return startNode({ options, budgets, durable, state, stateOptions, failure });
+    node = startNode({ options, budgets, durable, state, stateOptions, failure });
   } catch (error) {
     await durable.log.close();
     throw error;
   }
+  const error = await Promise.race([node.replica.start(), failure.first]);
+  if (error === undefined) return node;
+  await node.stop();
+  throw error;
 }
 
 interface LoadedNode extends Pick<OpenReplicaOptions, 'options' | 'budgets' | 'durable' | 'state' | 'stateOptions'> {
@@ -185,7 +191,6 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
   };
   let stopping: Promise<void> | undefined;
 
-  replica.start();
   // Continue a compaction that was interrupted by a crash.
   compactor.scrub().catch(onFailure);
   return {

@@ -108,8 +108,8 @@ async function openChecked(options: DurableStateOptions): Promise<DurableState> 
   let facts = await loadMeta(store);
   const logOptions = { disk, ...(segmentBytes === undefined ? {} : { segmentBytes }) };
   const isFirstStart = !(await logExists(disk));
-  if (isFirstStart && appliedPosition(facts).index > 0) {
-    const { index } = appliedPosition(facts);
+  const { index } = reachedBy(store, facts);
+  if (isFirstStart && index > 0) {
     throw new StartError(
       `the state store holds entries up to ${index}, but ${disk.path} has no write-ahead log; ${wayOut}`,
     );
@@ -133,7 +133,20 @@ async function openChecked(options: DurableStateOptions): Promise<DurableState> 
     ({ store, facts } = await finishSwitch(options, opened.snapshot));
   }
   const applied = appliedPosition(facts);
+  const reached = reachedBy(store, facts);
   refuseMismatch(opened, applied, disk.path);
+  if (reached.index > applied.index) {
+    refuseMismatch(opened, reached, disk.path);
+    logger.info('replaying entries that the state store had not flushed', {
+      from: applied.index + 1,
+      to: reached.index,
+    });
+    // An entry that was applied is committed, although the log may not have recorded that yet.
+    opened = {
+      ...opened,
+      hardState: { ...opened.hardState, commit: Math.max(opened.hardState.commit, reached.index) },
+    };
+  }
   if (bootstrap.forceNewCluster === true && !isFirstStart) {
     logger.warn('starting a new cluster with only this member; remove --force-new-cluster before the next start', {
       member: identity.memberId.toString(16),
@@ -150,6 +163,12 @@ async function openChecked(options: DurableStateOptions): Promise<DurableState> 
     store,
     firstMembers: first?.members ?? [],
   };
+}
+
+/** The last entry that is known to have been applied, even if a crash has taken its rows. */
+function reachedBy(store: KeyValueStore, facts: MetaFacts): LogPosition {
+  const applied = appliedPosition(facts);
+  return store.reached.index > applied.index ? store.reached : applied;
 }
 
 /**

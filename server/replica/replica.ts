@@ -28,6 +28,7 @@ import { MemberLag } from './member-lag.ts';
 import type { DriverMessage } from './peers.ts';
 import { Proposer } from './proposer.ts';
 import { ReadRounds } from './read-rounds.ts';
+import { Replay } from './replay.ts';
 import type { ReplicaOptions } from './replica-options.ts';
 import { Ticks } from './ticks.ts';
 
@@ -52,6 +53,7 @@ export class Replica {
   readonly #logRelease: LogRelease;
   readonly #applyLoop: ApplyLoop;
   readonly #commitNews: CommitNews;
+  readonly #replay: Replay;
   readonly #timers: Timer[] = [];
   /** The leader whose connection has broken, until it is heard again. */
   #lostLeader: bigint | undefined;
@@ -67,6 +69,7 @@ export class Replica {
     this.knownLeader = new KnownLeader(options);
     this.lag = new MemberLag(options);
     this.#logRelease = new LogRelease(options);
+    this.#replay = new Replay(raft, () => this.#pump());
     this.#commitNews = new CommitNews(clock, (message) => peers.sendMessage(message));
     const appliedIndex = (): number => raft.log.appliedIndex;
     this.#applyLoop = new ApplyLoop({
@@ -100,15 +103,14 @@ export class Replica {
     this.#questions = new LeaderQuestions({ ...shared, forwarder, retryMs, linearizer: this.#linearizer });
   }
 
-  /** Starts ticking. The only voter of a cluster becomes leader as soon as its vote is on disk. */
-  start(): void {
-    const { clock, tickMs, members } = this.options;
+  /** Replays the log and starts ticking; see replay.ts. Never settles if the node fails or stops first. */
+  start(): Promise<void> {
+    const { clock, tickMs } = this.options;
     this.#logRelease.discardApplied(this.#raft.log.appliedIndex);
-    this.#timers.push(clock.every(tickMs, () => this.#tick()));
-    this.#timers.push(clock.every(expireEveryMs, () => this.#expire()));
-    this.#pump();
-    if (members().voters.length === 1) this.#raft.campaign();
-    this.#pump();
+    return this.#replay.run(() => {
+      this.#timers.push(clock.every(tickMs, () => this.#tick()));
+      this.#timers.push(clock.every(expireEveryMs, () => this.#expire()));
+    });
   }
 
   /** The figures of this member's commands, for metrics and the quota. */
@@ -384,6 +386,7 @@ export class Replica {
     this.#proposer.applied(entry, results);
     this.#reads.applied(entry.index);
     this.#forwarder.applied(entry.index);
+    this.#replay.applied(entry.index);
     if (!this.leading && this.#raft.role === 'leader' && entry.term === this.#raft.currentTerm) {
       this.leading = true;
       this.options.onLeading(true);

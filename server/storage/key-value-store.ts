@@ -1,8 +1,10 @@
 // The store of the state machine: ordered rows, changed in atomic batches. Two implementations
 // (rocksdb-store.ts, memory-store.ts) share one contract suite. The store does not know what a row
-// means (keys.ts does) or when to flush (the replica does). Keys are ordered bytewise. The caller
+// means (keys.ts does), apart from the applied position, or when to flush (the replica does). Keys are ordered bytewise. The caller
 // must not change a buffer that it has passed in until the call's promise settles; a buffer that
 // the store returns belongs to the caller.
+
+import type { LogPosition } from './wal/log-entry.ts';
 
 export type RowChange =
   | { readonly kind: 'put'; readonly key: Buffer; readonly value: Buffer }
@@ -47,9 +49,15 @@ export interface KeyValueSnapshot extends KeyValueReader {
 
 export interface KeyValueStore extends KeyValueReader {
   /**
+   * An entry that had been applied before a crash, although the rows may no longer have it. The
+   * write-ahead log must contain it. Index 0 if none is known.
+   */
+  readonly reached: LogPosition;
+  /**
    * Applies the changes in order and atomically, even across a crash. Calls take effect in call
    * order. The changes are visible to reads once the promise resolves, and durable after the next
-   * flush (a crash keeps a prefix of the batches). A failure is final: every later call rejects.
+   * flush. Of the batches since then, the next open finds a prefix, which is often empty, even after
+   * `close`. A failure is final: every later call rejects.
    */
   write(changes: readonly RowChange[]): Promise<void>;
   /** A consistent view of whole batches: all those whose write had resolved. */

@@ -1,7 +1,7 @@
 // KeyValueStore in memory, for the simulator and for tests. The rows are in one sorted array, which
-// is copied on every write, so readers keep the version they started with. A crash keeps what was
-// flushed plus any prefix of the later batches, as with RocksDB. Deterministic: results are
-// delivered through the given scheduler.
+// is copied on every write, so readers keep the version they started with. A crash leaves what RocksDB
+// leaves: tables with a prefix of the batches, and logs with any of the later ones. Deterministic:
+// results are delivered through the given scheduler.
 
 import type { Random } from '../../common/runtime/random.ts';
 import type {
@@ -12,6 +12,8 @@ import type {
   RowChange,
   ScanOptions,
 } from './key-value-store.ts';
+import { furthest, noPosition, positionKeys } from './reached-position.ts';
+import type { LogPosition } from './wal/log-entry.ts';
 
 /** Runs tasks later, in the given order: the simulator's disk latency. */
 export type Schedule = (task: () => void) => void;
@@ -20,6 +22,7 @@ const rowsPerBatch = 128;
 const empty = Buffer.alloc(0);
 
 export class MemoryStore implements KeyValueStore {
+  readonly reached: LogPosition;
   readonly #schedule: Schedule;
   #rows: readonly Row[];
   #durable: readonly Row[];
@@ -28,7 +31,8 @@ export class MemoryStore implements KeyValueStore {
   #failure: Error | null = null;
   #closed = false;
 
-  constructor(schedule: Schedule = queueMicrotask, rows: readonly Row[] = []) {
+  constructor(schedule: Schedule = queueMicrotask, rows: readonly Row[] = [], reached = noPosition) {
+    this.reached = reached;
     this.#schedule = schedule;
     this.#rows = rows;
     this.#durable = rows;
@@ -87,14 +91,23 @@ export class MemoryStore implements KeyValueStore {
   }
 
   /**
-   * The store as a restart finds it: what was flushed, plus the first few batches since. This
-   * instance is unusable afterwards.
+   * The store as a restart finds it. The tables have what was flushed, and perhaps the first few
+   * batches since, because RocksDB also flushes by itself. After a power loss, the logs may lack any
+   * of the other batches. This instance is unusable afterwards.
    */
-  crash(random: Random): MemoryStore {
-    const kept = random.below(this.#unflushed.length + 1);
-    const rows = this.#unflushed.slice(0, kept).reduce(applied, this.#durable);
+  crash(random: Random, ending: 'kill' | 'powerLoss' = 'powerLoss'): MemoryStore {
+    const inTables = random.below(2) === 0 ? 0 : random.below(this.#unflushed.length + 1);
+    const tables = this.#unflushed.slice(0, inTables).reduce(applied, this.#durable);
+    const later = this.#unflushed.slice(inTables);
+    const withLogs = (ending === 'kill' ? later : survivors(later, random)).reduce(applied, tables);
     this.fail(new Error('the store crashed'));
-    return new MemoryStore(this.#schedule, rows);
+    const reached = furthest(this.reached, getRows(withLogs, positionKeys));
+    return new MemoryStore(this.#schedule, this.recovered({ tables, withLogs }), reached);
+  }
+
+  /** The rule of rocksdb-logs.ts. */
+  private recovered({ tables }: Readonly<Record<'tables' | 'withLogs', readonly Row[]>>): readonly Row[] {
+    return tables;
   }
 
   #checkUsable(): void {
@@ -127,6 +140,17 @@ export class MemoryStore implements KeyValueStore {
       );
     }
   }
+}
+
+/** Divides the batches among several logs, each of which keeps only its beginning, or nothing. */
+function survivors<T>(batches: readonly T[], random: Random): T[] {
+  const kept: T[] = [];
+  for (let start = 0; start < batches.length; ) {
+    const length = 1 + random.below(batches.length - start);
+    kept.push(...batches.slice(start, start + random.below(length + 1)));
+    start += length;
+  }
+  return kept;
 }
 
 /** Index of the first row whose key is >= key. */

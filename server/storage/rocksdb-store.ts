@@ -1,20 +1,19 @@
 // KeyValueStore on RocksDB: the only file that imports the binding. Writes are unsynced and
 // ordered: one batch is written at a time, and queued ones are combined into the next. flush()
-// makes them durable. RocksDB's own recovery stops at the first bad record of its log, so a crash
-// keeps a prefix of the batches. That is enough for a state machine whose commands are replayed
-// from the write-ahead log.
+// makes them durable. A store opens with its tables only, because RocksDB's own logs may have gaps
+// after a crash (rocksdb-logs.ts). The node replays the rest from the write-ahead log.
 //
 // The binding (3.18) does not offer synced writes, compression (none is compiled in), or a block
 // cache of any size other than 32 MiB.
 
-import * as fs from 'node:fs/promises';
-import * as path from 'node:path';
 import type RocksDB from 'rocksdb';
-import type { NativeIterator } from 'rocksdb';
+import type { NativeIterator, OpenOptions } from 'rocksdb';
+import { assert } from '../../common/runtime/assert.ts';
 import { ensureDirectory } from '../../common/runtime/durable-files.ts';
-import { StartError } from '../../common/runtime/role.ts';
 import type { KeyValueSnapshot, KeyValueStore, Row, RowChange, ScanOptions } from './key-value-store.ts';
-import { DataDirectoryLocked, StoreCorrupted } from './key-value-store.ts';
+import { explainLoadFailure, explainOpenFailure, explainReadFailure, messageOf } from './rocksdb-errors.ts';
+import { discardLogs, pruneInfoLogs } from './rocksdb-logs.ts';
+import type { LogPosition } from './wal/log-entry.ts';
 
 export interface RocksdbStoreOptions {
   /** Created if it does not exist. */
@@ -45,8 +44,6 @@ const keysPerRead = 1024;
 /** A value may have 1.5 MiB, so the first rows of a scan decide how many later reads may have. */
 const firstRows = 4;
 const bytesPerRead = 2 * mebibyte;
-/** Info logs of earlier starts to keep; RocksDB itself would keep a thousand. */
-const oldInfoLogsMax = 5;
 /**
  * Values of at least this size are stored in files of their own (RocksDB's blob files). The tree
  * then has only references to them, so its compactions no longer copy them: without this, a value
@@ -69,8 +66,7 @@ export async function openRocksdbStore(options: RocksdbStoreOptions): Promise<Ke
   const { default: Native } = await import('rocksdb').catch((error: unknown) => {
     throw explainLoadFailure(error);
   });
-  const db = new Native(options.path, {
-    createIfMissing: options.createIfMissing ?? true,
+  const tuning = {
     maxBackgroundJobs: 2,
     maxOpenFiles: 512,
     bytesPerSync: mebibyte,
@@ -86,53 +82,36 @@ export async function openRocksdbStore(options: RocksdbStoreOptions): Promise<Ke
     minBlobSize: blobBytesMin,
     blobFileSize: 64 * mebibyte,
     blobGarbageCollectionAgeCutOff: blobShareCopied,
+  };
+  const open = async (mode: OpenOptions): Promise<RocksDB> => {
+    const db = new Native(options.path, { ...tuning, createIfMissing: false, ...mode });
+    await db.ready().catch((error: unknown) => {
+      throw explainOpenFailure(error, options.path);
+    });
+    return db;
+  };
+  const reached = await discardLogs(options.path, {
+    // The binding cannot take the lock alone. RocksDB refuses to open a store without its default
+    // column family, after it has taken the lock and before it reads a log.
+    checkLock: () =>
+      open({ columnFamily: new Native.ColumnFamily('none'), createMissingColumnFamilies: false }).then(
+        () => assert(false, 'RocksDB has opened a store without its default column family'),
+        (error: Error) => {
+          if (!error.message.includes('Default column family not specified')) throw error;
+        },
+      ),
+    readWithLogs: async (keys) => {
+      const db = await open({ readOnly: true });
+      return readMany(db, keys, options.path).finally(() => db.close());
+    },
   });
-  try {
-    await db.ready();
-  } catch (error) {
-    throw explainOpenFailure(error, options.path);
-  }
+  const db = await open({ createIfMissing: options.createIfMissing ?? true });
   await pruneInfoLogs(options.path);
-  return new RocksdbStore(db, Native.constants, options);
-}
-
-/** The binding needs system libraries that slim container images and older systems lack. */
-export function explainLoadFailure(error: unknown): Error {
-  const reasons: string[] = [];
-  for (let at = error; at instanceof Error; at = at.cause) reasons.push(at.message);
-  const reason = reasons.join(': ');
-  const missing = /Cannot find (?:module|package) '?(rollcall-store-[a-z0-9-]+)/.exec(reason)?.[1];
-  if (missing !== undefined) {
-    const advice = `npm install -g rollcall ${missing}`;
-    return new StartError(`this installation has no store, which a core node needs; install it: ${advice}`);
-  }
-  const version = /version [`'](GLIBC(?:XX)?_[\d.]+)' not found/.exec(reason)?.[1];
-  if (version !== undefined) {
-    const advice = version.startsWith('GLIBCXX')
-      ? 'use the archive rollcall-VERSION-linux-ARCH.tar.gz, which has its own libstdc++'
-      : 'use the container image';
-    return new StartError(
-      `a core node needs glibc 2.34 and the libstdc++ of GCC 12 or newer, but this system lacks ${version}; ` +
-        `${advice}: see docs/reference/packages.md`,
-    );
-  }
-  const advice = reason.includes('libatomic') ? '; install libatomic1 (apt-get install libatomic1)' : '';
-  return new Error(`the RocksDB binding cannot be loaded${advice}: ${reason}`, { cause: error });
-}
-
-/** RocksDB distinguishes kinds of failure only in the message text. */
-export function explainOpenFailure(error: unknown, directory: string): Error {
-  const message = messageOf(error);
-  if (/lock hold by current process|While lock file/.test(message)) {
-    return new DataDirectoryLocked(`${directory} is in use by another process (or by this one)`, { cause: error });
-  }
-  if (isCorruption(message)) {
-    return new StoreCorrupted(`the state store ${directory} is damaged: ${message}`, { cause: error });
-  }
-  return new Error(`the state store ${directory} cannot be opened: ${message}`, { cause: error });
+  return new RocksdbStore(db, Native.constants, options, reached);
 }
 
 class RocksdbStore implements KeyValueStore {
+  readonly reached: LogPosition;
   readonly #db: RocksDB;
   readonly #constants: typeof RocksDB.constants;
   readonly #path: string;
@@ -145,7 +124,13 @@ class RocksdbStore implements KeyValueStore {
   #failure: Error | null = null;
   #closing: Promise<void> | null = null;
 
-  constructor(db: RocksDB, constants: typeof RocksDB.constants, { path, onWrite }: RocksdbStoreOptions) {
+  constructor(
+    db: RocksDB,
+    constants: typeof RocksDB.constants,
+    { path, onWrite }: RocksdbStoreOptions,
+    reached: LogPosition,
+  ) {
+    this.reached = reached;
     this.#db = db;
     this.#constants = constants;
     this.#path = path;
@@ -403,31 +388,4 @@ function destroyed(iterator: NativeIterator): Promise<void> {
     if (iterator.destroyed) resolve();
     else iterator.once('close', () => resolve()).destroy();
   });
-}
-
-function explainReadFailure(error: unknown, directory: string): Error {
-  const message = messageOf(error);
-  return isCorruption(message)
-    ? new StoreCorrupted(`the state store ${directory} is damaged: ${message}`, { cause: error })
-    : new Error(`the state store ${directory} cannot be read: ${message}`, { cause: error });
-}
-
-function isCorruption(message: string): boolean {
-  return /corrupt|checksum|mismatch|CURRENT file|MANIFEST|truncated|bad (block|magic|entry)/i.test(message);
-}
-
-/**
- * The binding wraps the reason: in the cause of a write error, in the first error of a read error's
- * list.
- */
-function messageOf(error: unknown): string {
-  if (error instanceof AggregateError) return messageOf(error.errors.find((each) => each !== undefined));
-  if (error instanceof Error) return error.cause instanceof Error ? messageOf(error.cause) : error.message;
-  return String(error);
-}
-
-async function pruneInfoLogs(directory: string): Promise<void> {
-  const names = await fs.readdir(directory);
-  const old = names.filter((name) => name.startsWith('LOG.old.')).sort();
-  for (const name of old.slice(0, -oldInfoLogsMax)) await fs.rm(path.join(directory, name), { force: true });
 }

@@ -41,7 +41,12 @@ declare module 'rocksdb' {
     autoDestroy: true;
   }
 
-  interface OpenOptions {
+  export interface OpenOptions {
+    /** Takes no lock, and replays the logs into memory only. */
+    readOnly?: boolean;
+    /** Replaces the default column family. */
+    columnFamily?: object;
+    createMissingColumnFamilies?: boolean;
     createIfMissing?: boolean;
     maxBackgroundJobs?: number;
     maxOpenFiles?: number;
@@ -74,6 +79,9 @@ declare module 'rocksdb' {
     static RibbonFilterPolicy: new (
       bloomEquivalentBitsPerKey: number,
       bloomBeforeLevel?: number,
+    ) => object;
+    static ColumnFamily: new (
+      name: string,
     ) => object;
     static constants: {
       garbageCollectionPolicy: { FORCE: number };

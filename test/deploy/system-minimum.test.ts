@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { usersLibraryPath } from '../../bin/library-path.ts';
 import { architectures } from '../../deploy/package/parts.ts';
-import { explainLoadFailure } from '../../server/storage/rocksdb-store.ts';
+import { explainLoadFailure } from '../../server/storage/rocksdb-errors.ts';
 import { admittedGlibc, newestVersion, root } from './symbol-versions.ts';
 
 /** The release of GCC that introduced GLIBCXX_3.4.N. */

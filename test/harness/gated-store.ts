@@ -21,6 +21,10 @@ export class GatedStore implements KeyValueStore {
     this.#store = store;
   }
 
+  get reached(): KeyValueStore['reached'] {
+    return this.#store.reached;
+  }
+
   /** Holds up all calls of this kind from now on. */
   hold(call: GatedCall): void {
     if (!this.#held.has(call)) this.#held.set(call, []);

@@ -7,7 +7,7 @@ import type { NextStore } from '../../server/node/snapshot-exchange.ts';
 import { MemoryStore, type Schedule } from '../../server/storage/memory-store.ts';
 import { SimulatedLogDisk } from '../server/storage/wal/simulated-log-disk.ts';
 
-/** How a process ends: `kill` loses no written data, `powerLoss` loses unsynced data. */
+/** How a process ends: `kill` loses no file's data, `powerLoss` loses unsynced data. */
 export type Ending = 'kill' | 'powerLoss';
 
 export class SimDataDirectory {
@@ -53,11 +53,9 @@ export class SimDataDirectory {
   /** The process has ended: leaves what the next one will find. */
   end(ending: Ending): void {
     const { random } = this;
-    const keepsAll: Random = { ...random, below: (bound) => bound - 1 };
-    const mercy = ending === 'kill' ? keepsAll : random;
     this.disk = ending === 'kill' ? this.disk.afterKill() : this.disk.afterPowerLoss();
-    this.store = this.store.crash(mercy);
-    this.next = this.next?.crash(mercy);
+    this.store = this.store.crash(random, ending);
+    this.next = this.next?.crash(random, ending);
     if (this.isSwitching && random.below(2) === 0) {
       this.store = this.next!;
       this.next = undefined;

@@ -204,6 +204,16 @@ export const mutations: readonly SimulatedMutation[] = [
     world: powerLosses,
   },
   {
+    title: "the store recovers batches from RocksDB's logs, which may have gaps (facebook/rocksdb#12488)",
+    target: MemoryStore,
+    member: 'recovered',
+    mutate:
+      () =>
+      (...args: never[]) =>
+        (args[0] as unknown as Inside).withLogs,
+    world: powerLosses,
+  },
+  {
     title: 'the revision is only stored in rows that compaction removes (etcd-io/etcd#17780)',
     target: MvccStore,
     member: 'persistRevision',

@@ -2,7 +2,7 @@
 // BIN fill the data directories of all roles, kills it, and packs them with a snapshot and with
 // what it answered. It uses every feature that the release has.
 
-import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join, resolve } from 'node:path';
 import { SignJWT } from 'jose';
@@ -142,6 +142,13 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
   const at = await Installation.at(t, { bin, directory });
   const isFirstRelease = !(await at.run('dns', '--help')).stdout.includes('--data-dir');
   const cheapPasswords = isFirstRelease ? [] : ['--bcrypt-cost=4'];
+  // Since 0.7.0, a start after a crash leaves the file `reached` in the store.
+  const crashing = await at.start('server', ...cheapPasswords);
+  const store = join(directory, 'server/member/state/00000001');
+  await eventually('a batch is in a log of the store', () =>
+    readdirSync(store).some((name) => name.endsWith('.log') && statSync(join(store, name)).size > 0),
+  );
+  await crashing.end('SIGKILL');
   // After a clean stop, these keys are in the store's tables. The later ones are in the logs.
   const first = await at.start('server', ...cheapPasswords);
   const past = await fillStore(at);

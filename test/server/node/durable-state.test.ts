@@ -4,7 +4,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { type Random, seededRandom } from '../../../common/runtime/random.ts';
 import { UsageError } from '../../../common/runtime/role.ts';
-import { openCoreNode } from '../../../server/node/core-node.ts';
+import { type CoreNode, openCoreNode } from '../../../server/node/core-node.ts';
 import { type Bootstrap, type DurableState, openDurableState } from '../../../server/node/durable-state.ts';
 import { encodeSafeU64 } from '../../../server/storage/keys.ts';
 import { encodeIdentity } from '../../../server/storage/log-identity.ts';
@@ -207,4 +207,48 @@ test('a normal start logs nothing', async (t) => {
   const logger = new RecordingLogger();
   await open(await served(), testBootstrap(), logger);
   t.deepEqual(logger.lines, []);
+});
+
+/** A store whose batches were all lost in a crash. */
+const storeReached = (index: number, term: number): MemoryStore => new MemoryStore(queueMicrotask, [], { index, term });
+
+test('the log must have the entries that a crash took from the store', async (t) => {
+  await refuses(t, { ...(await served()), store: storeReached(6, 2) }, /ahead of its log: it holds entries up to 6/);
+  await refuses(t, { ...(await served()), store: storeReached(5, 3) }, /different histories/);
+  await refuses(t, { ...empty(), store: storeReached(5, 2) }, /up to 5, but \/simulated has no write-ahead log/);
+});
+
+test('entries that a crash took from the store count as committed', async (t) => {
+  const unknown = await open({ ...(await served()), store: new MemoryStore() });
+  const known = await open({ ...(await served()), store: storeReached(5, 2) });
+  t.deepEqual([unknown.hardState.commit, known.hardState.commit], [4, 5]);
+});
+
+/** Opens a node whose replay must wait for the store after each entry. */
+function replaying(disk: SimulatedLogDisk, store: GatedStore, clock: SimulatedClock): Promise<CoreNode> {
+  const budgets = { unwrittenBytesMax: 1, segmentBytes: 64 * 1024 * 1024 };
+  const log = new RecordingLogger();
+  return openCoreNode({ ...testSettings, budgets, store, logDisk: disk, clock, random: keepAll, log });
+}
+
+test('a node is open only when it has replayed its log, and the only voter even its last entry', async (t) => {
+  const [clock, store] = [new SimulatedClock(), new GatedStore(new MemoryStore())];
+  store.hold('write');
+  let revision: number | undefined;
+  const opening = replaying((await served()).disk, store, clock).then((node) => {
+    revision = node.store.currentRevision;
+  });
+  await clock.runUntil(() => store.waiting('write') > 0, 10_000);
+  t.is(revision, undefined);
+  store.open('write');
+  await clock.outcome(opening);
+  t.is(revision, 3);
+});
+
+test('a store that fails during the replay fails the start, and leaves neither timers nor an open log', async (t) => {
+  const [clock, store, { disk }] = [new SimulatedClock(), new GatedStore(new MemoryStore()), await served()];
+  store.fault = (call) => (call === 'write' ? new Error('ENOSPC: simulated') : null);
+  await t.throwsAsync(clock.outcome(replaying(disk, store, clock)), { message: 'ENOSPC: simulated' });
+  t.true(disk.closed);
+  t.is(clock.pendingTimers, 0);
 });

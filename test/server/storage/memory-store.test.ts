@@ -1,6 +1,8 @@
 import test from 'ava';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { encodeSafeU64 } from '../../../server/storage/keys.ts';
 import { MemoryStore } from '../../../server/storage/memory-store.ts';
+import { furthest, noPosition, positionKeys } from '../../../server/storage/reached-position.ts';
 
 async function keysOf(store: MemoryStore): Promise<string[]> {
   const keys: string[] = [];
@@ -31,6 +33,19 @@ test('a crash preserves flushed data and a prefix of the later batches, only com
     [...seen].sort((a, b) => a - b),
     [4, 6, 8, 10, 12],
   );
+});
+
+test('after a crash, a store knows an entry that it had reached, even if its rows are older', async (t) => {
+  const outcomes = new Set<string>();
+  for (let seed = 1; seed <= 200; seed++) {
+    const store = new MemoryStore();
+    for (const index of [1, 2])
+      await store.write(positionKeys.map((key) => ({ kind: 'put', key, value: encodeSafeU64(index) })));
+    const survivor = store.crash(seededRandom(seed));
+    outcomes.add(`${furthest(noPosition, await survivor.getMany(positionKeys)).index} of ${survivor.reached.index}`);
+    t.deepEqual(survivor.crash(seededRandom(seed)).reached, survivor.reached);
+  }
+  t.deepEqual([...outcomes].sort(), ['0 of 0', '0 of 1', '0 of 2', '1 of 1', '1 of 2', '2 of 2']);
 });
 
 test('a crashed store refuses everything', async (t) => {

@@ -9,7 +9,8 @@ import { fileURLToPath } from 'node:url';
 import type { ExecutionContext } from 'ava';
 import test from 'ava';
 import type { KeyValueStore } from '../../../server/storage/key-value-store.ts';
-import { explainLoadFailure, explainOpenFailure, openRocksdbStore } from '../../../server/storage/rocksdb-store.ts';
+import { explainLoadFailure, explainOpenFailure } from '../../../server/storage/rocksdb-errors.ts';
+import { openRocksdbStore } from '../../../server/storage/rocksdb-store.ts';
 import { nextEvent } from '../../harness/next-event.ts';
 
 const writerProgram = fileURLToPath(new URL('./store-writer.js', import.meta.url));
@@ -119,7 +120,7 @@ test('a single batch may have any number of rows: one deletion can be of million
   t.deepEqual(await store.getMany([key]), [key]);
 });
 
-test('after eight kills during writes, the store has a prefix of complete batches, including all acknowledged ones', async (t) => {
+test('after eight kills during writes, the store has a prefix of complete batches, including all flushed ones', async (t) => {
   const directory = await newDirectory(t);
   let next = 0;
   for (let kill = 0; kill < 8; kill++) {
@@ -130,15 +131,15 @@ test('after eight kills during writes, the store has a prefix of complete batche
     let text = '';
     writer.stdout.on('data', (chunk: Buffer) => {
       text += chunk.toString();
-      if (text.split('\n').length > 20 + 30 * kill) writer.kill('SIGKILL');
+      if (text.includes('flushed') && text.split('\n').length > 20 + 30 * kill) writer.kill('SIGKILL');
     });
     await exited;
-    const acknowledged = text.split('\n').slice(0, -1).map(Number);
+    const flushed = [...text.matchAll(/^flushed (\d+)\n/gm)].map(([, batch]) => Number(batch));
     const store = await openRocksdbStore({ path: directory });
     const rowsOfBatch = await countRows(store);
     await store.close();
     t.deepEqual([...new Set(rowsOfBatch.values())], [50]);
-    for (const batch of acknowledged) t.true(rowsOfBatch.has(batch), `batch ${batch} is missing`);
+    for (const batch of flushed) t.true(rowsOfBatch.has(batch), `batch ${batch} is missing`);
     const last = Math.max(...rowsOfBatch.keys());
     t.is(rowsOfBatch.size, last + 1, 'a prefix has no holes');
     next = last + 1;

@@ -1,6 +1,6 @@
 // A process for tests to kill: writes batches of 50 rows without end, with three in progress at a
-// time, flushes occasionally, and prints the number of each acknowledged batch. Every row of batch
-// n contains n.
+// time, flushes occasionally, and prints the number of each written and each flushed batch. Every
+// row of batch n contains n.
 
 import * as fs from 'node:fs';
 import { openRocksdbStore } from '../../../server/storage/rocksdb-store.ts';
@@ -21,7 +21,9 @@ async function writeForEver(): Promise<void> {
       })),
     );
     fs.writeSync(1, `${batch}\n`);
-    if (batch % 40 === 0) await store.flush();
+    if (batch % 40 !== 0) continue;
+    await store.flush();
+    fs.writeSync(1, `flushed ${batch}\n`);
   }
 }
 
