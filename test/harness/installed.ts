@@ -2,12 +2,16 @@
 
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { refuseOtherVersion } from './open-source-versions.ts';
 
 /** Set by a plain `npm test`, which uses no other products and shortens the longest loops. */
 export const isQuick = process.env.ROLLCALL_TEST_QUICK !== undefined;
 
+/** Throws if the program on PATH has a version that the tests must not use. */
 export function isInstalled(program: string): boolean {
-  return !isQuick && pathOf(program) !== undefined;
+  const path = isQuick ? undefined : pathOf(program);
+  if (path !== undefined) refuseOtherVersion(program, path);
+  return path !== undefined;
 }
 
 /** Where a shell would find the program. */

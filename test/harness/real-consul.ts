@@ -6,7 +6,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually, Hopeless } from './eventually.ts';
 import { freePorts } from './free-ports.ts';
-import { execute, type Scope, spawnProgram, temporaryDirectory } from './rollcall.ts';
+import { refuseOtherVersion } from './open-source-versions.ts';
+import { type Scope, spawnProgram, temporaryDirectory } from './rollcall.ts';
 
 export const consulServerNode = 'consul-server';
 
@@ -128,8 +129,7 @@ export async function startFederation(t: Scope, rootToken: string) {
 }
 
 async function spawnAgent(t: Scope, flags: readonly string[], offPorts: object, settings: object) {
-  const { stdout } = await execute('consul', ['version']);
-  if (!stdout.startsWith('Consul v1.14.')) throw new Error(`run .ci/build-consul, because this is ${stdout}`);
+  refuseOtherVersion('consul', 'consul');
   const [http, dns, serf, server] = await freePorts(4);
   const file = join(temporaryDirectory(t), 'consul.json');
   const common = {

@@ -5,6 +5,7 @@ import { Resolver } from 'node:dns/promises';
 import { Agent, request } from 'node:http';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
+import { refuseOtherVersion } from '../../harness/open-source-versions.ts';
 import { spawnProgram, startRollcall, temporaryDirectory } from '../../harness/rollcall.ts';
 import { each } from '../filling.ts';
 import { type LoadTime, runForRate, runLoad } from '../load.ts';
@@ -114,6 +115,7 @@ const recorded: Partial<Readonly<Record<keyof typeof rows, number>>> = {
 };
 
 export async function startConsul({ cleanup }: Run): Promise<Parts> {
+  refuseOtherVersion('consul', 'consul');
   const [http, dns, server, lan, wan] = (await freePorts(5)) as [number, number, number, number, number];
   const ports = { http, dns, server, serf_lan: lan, serf_wan: wan, grpc: -1, grpc_tls: -1 };
   const { pid } = spawnProgram(cleanup, [
