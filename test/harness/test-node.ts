@@ -186,9 +186,9 @@ export class TestNode {
     this.#abandon(this.disk.afterPowerLoss(), this.store.crash(this.#random));
   }
 
-  /** The process dies: its whole log remains, synced or not, and what its store has flushed. */
+  /** The process dies: its whole log remains, synced or not, and its store happens to have just flushed. */
   kill(): void {
-    this.#abandon(this.disk.afterKill(), this.store.crash(this.#random, 'kill'));
+    this.#abandon(this.disk.afterKill(), this.store.crash({ ...this.#random, below: (bound) => bound - 1 }));
   }
 
   #abandon(disk: SimulatedLogDisk, store: MemoryStore): void {

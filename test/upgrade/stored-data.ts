@@ -79,7 +79,10 @@ export async function routingData(at: Installation): Promise<unknown> {
 /** `headers` has a management token. */
 export async function accessData(at: Installation, headers: Record<string, string>): Promise<unknown> {
   const paths = ['acl/policy/name/shop', 'acl/roles', 'acl/tokens', 'query', 'agent/service/api-1'];
-  return Promise.all(paths.map((path) => at.agent(`GET /v1/${path}`, undefined, headers)));
+  const answers = await Promise.all(paths.map((path) => at.agent(`GET /v1/${path}`, undefined, headers)));
+  // A host lists tokens in the order in which it has learned of them, which a restart changes.
+  (answers[paths.indexOf('acl/tokens')] as { CreateIndex: number }[]).sort((a, b) => a.CreateIndex - b.CreateIndex);
+  return answers;
 }
 
 /** `headers` has a management token. */

@@ -101,7 +101,7 @@ async function fillRouting(at: Installation): Promise<Running> {
 }
 
 /** What came with 0.3.0: named ports, a usage report, ACLs and a prepared query. */
-async function fillAccess(at: Installation): Promise<NonNullable<Expected['access']>> {
+async function fillAccess(at: Installation): Promise<{ headers: Record<string, string> }> {
   const Ports = [
     { Name: 'http', Port: 8080, Default: true },
     { Name: 'admin', Port: 9090 },
@@ -114,7 +114,7 @@ async function fillAccess(at: Installation): Promise<NonNullable<Expected['acces
   await at.agent('PUT /v1/acl/role', { Name: 'shops', Policies: [{ Name: 'shop' }] }, headers);
   await at.agent('PUT /v1/acl/token', { Description: 'shop', Roles: [{ Name: 'shops' }] }, headers);
   await at.agent('POST /v1/query', { Name: 'new-api', Service: { Service: 'api', Tags: ['v2'] } }, headers);
-  return { headers, data: await accessData(at, headers) };
+  return { headers };
 }
 
 /** What came with 0.4.0: a login, an event, a retired service, a link to the dashboard and the edit of a key. */
@@ -168,6 +168,7 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
   const access = (await at.run('acl', '--help')).code === 0 ? await fillAccess(at) : undefined;
   const hasLogins = (await at.run('dashboard', '--help')).code === 0;
   const logins = access !== undefined && hasLogins ? await fillLogins(at, access.headers) : undefined;
+  const ofAccess = access && { ...access, data: await accessData(at, access.headers) };
   const ofAgent = await agentData(at);
   await agent.end('SIGKILL');
   await dns?.end('SIGTERM');
@@ -176,7 +177,7 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
   const expected: Expected = {
     ...(isFirstRelease ? {} : { rootPassword, history: await history(at) }),
     ...(proxy === undefined ? {} : { routing: await routingData(at) }),
-    ...(access === undefined ? {} : { access }),
+    ...(ofAccess === undefined ? {} : { access: ofAccess }),
     ...(logins === undefined ? {} : { logins }),
     endpoint: at.address('server'),
     revisions,
