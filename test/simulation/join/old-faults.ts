@@ -89,7 +89,7 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
   },
   'used-token-readmits': {
     rule: /rule 2: a token that was used up/,
-    seed: 1,
+    seed: 540,
     edits: [
       ['access/identity/judge-token', 'use !== shared)', 'use !== shared && use[kind] !== key.slice(0, keyChars))'],
       [admitHost, ' || wasRemoved', ''],
