@@ -186,7 +186,7 @@ export class TestNode {
     this.#abandon(this.disk.afterPowerLoss(), this.store.crash(this.#random));
   }
 
-  /** The process dies: everything that it wrote remains, synced or not. */
+  /** The process dies: its whole log remains, synced or not, and its store happens to have just flushed. */
   kill(): void {
     this.#abandon(this.disk.afterKill(), this.store.crash({ ...this.#random, below: (bound) => bound - 1 }));
   }

@@ -2,7 +2,7 @@
 // BIN fill the data directories of all roles, kills it, and packs them with a snapshot and with
 // what it answered. It uses every feature that the release has.
 
-import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join, resolve } from 'node:path';
 import { SignJWT } from 'jose';
@@ -101,7 +101,7 @@ async function fillRouting(at: Installation): Promise<Running> {
 }
 
 /** What came with 0.3.0: named ports, a usage report, ACLs and a prepared query. */
-async function fillAccess(at: Installation): Promise<NonNullable<Expected['access']>> {
+async function fillAccess(at: Installation): Promise<{ headers: Record<string, string> }> {
   const Ports = [
     { Name: 'http', Port: 8080, Default: true },
     { Name: 'admin', Port: 9090 },
@@ -114,7 +114,7 @@ async function fillAccess(at: Installation): Promise<NonNullable<Expected['acces
   await at.agent('PUT /v1/acl/role', { Name: 'shops', Policies: [{ Name: 'shop' }] }, headers);
   await at.agent('PUT /v1/acl/token', { Description: 'shop', Roles: [{ Name: 'shops' }] }, headers);
   await at.agent('POST /v1/query', { Name: 'new-api', Service: { Service: 'api', Tags: ['v2'] } }, headers);
-  return { headers, data: await accessData(at, headers) };
+  return { headers };
 }
 
 /** What came with 0.4.0: a login, an event, a retired service, a link to the dashboard and the edit of a key. */
@@ -142,6 +142,13 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
   const at = await Installation.at(t, { bin, directory });
   const isFirstRelease = !(await at.run('dns', '--help')).stdout.includes('--data-dir');
   const cheapPasswords = isFirstRelease ? [] : ['--bcrypt-cost=4'];
+  // Since 0.7.0, a start after a crash leaves the file `reached` in the store.
+  const crashing = await at.start('server', ...cheapPasswords);
+  const store = join(directory, 'server/member/state/00000001');
+  await eventually('a batch is in a log of the store', () =>
+    readdirSync(store).some((name) => name.endsWith('.log') && statSync(join(store, name)).size > 0),
+  );
+  await crashing.end('SIGKILL');
   // After a clean stop, these keys are in the store's tables. The later ones are in the logs.
   const first = await at.start('server', ...cheapPasswords);
   const past = await fillStore(at);
@@ -161,6 +168,7 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
   const access = (await at.run('acl', '--help')).code === 0 ? await fillAccess(at) : undefined;
   const hasLogins = (await at.run('dashboard', '--help')).code === 0;
   const logins = access !== undefined && hasLogins ? await fillLogins(at, access.headers) : undefined;
+  const ofAccess = access && { ...access, data: await accessData(at, access.headers) };
   const ofAgent = await agentData(at);
   await agent.end('SIGKILL');
   await dns?.end('SIGTERM');
@@ -169,7 +177,7 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
   const expected: Expected = {
     ...(isFirstRelease ? {} : { rootPassword, history: await history(at) }),
     ...(proxy === undefined ? {} : { routing: await routingData(at) }),
-    ...(access === undefined ? {} : { access }),
+    ...(ofAccess === undefined ? {} : { access: ofAccess }),
     ...(logins === undefined ? {} : { logins }),
     endpoint: at.address('server'),
     revisions,
