@@ -56,7 +56,7 @@ export const olderSetup = 'dpkg-deb -x older.deb older; older/usr/bin/rollcall r
 
 /** Follows the upgrade notes on a machine that 0.6.0 has set up. */
 export async function repairsOlderSetup(t: ExecutionContext, site: Site): Promise<void> {
-  t.regex((await site.guest.run('rollcall doctor')).stdout, /^warning +resolver .* is of 0\.6\.0/m);
+  t.regex((await site.guest.run('rollcall doctor')).stdout, /^warning +resolver: .* is of 0\.6\.0/m);
   await site.follow('reference/upgrading: From 0.6.0');
   t.notRegex((await site.guest.run('rollcall doctor')).stdout, /of 0\.6\.0/);
   t.notRegex(await site.guest.shell('ip address'), /169\.254/);
