@@ -67,7 +67,7 @@ export function forwarderUnit(program: string, responder: Responder, listing: Li
     '# It is listed only while it runs. Programs otherwise ask the other name servers directly.',
     `ExecStartPost=timeout 20 sh -c 'until ${isListening}; do sleep 0.1; done'`,
     ...listing.add.map((command) => `ExecStartPost=-+sh -c '${command}'`),
-    ...[...listing.remove, releaseAddresses].map((command) => `ExecStopPost=-+sh -c '${command}'`),
+    ...[releaseAddresses, ...listing.remove].map((command) => `ExecStopPost=-+sh -c '${command}'`),
     'Restart=always',
     'RestartSec=1s',
     'ProtectSystem=strict',

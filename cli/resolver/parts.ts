@@ -88,13 +88,6 @@ const table = {
         'systemctl try-restart "rollcall-resolved*" "rollcall-virtual*"; fi',
     ],
   },
-  forwarder: {
-    ...forwarder,
-    // Only the earlier text knows how the unit has listed itself.
-    beforeWrite: [`systemctl stop ${forwarder.unit} 2> /dev/null || true`],
-    // After a power failure, the lines may be there although the unit does not run.
-    beforeDelete: [...forwarderListing.remove, ...forwarder.beforeDelete!, releaseAddresses],
-  },
   dnsmasq: settingsPart('/etc/dnsmasq.d/rollcall.conf', { of: 'dnsmasq', reload: restart('dnsmasq') }),
   plugin: settingsPart('/etc/NetworkManager/dnsmasq.d/rollcall.conf', {
     of: 'NetworkManager',
@@ -108,6 +101,14 @@ const table = {
   },
   dhclient: { path: '/etc/dhcp/dhclient-enter-hooks.d/rollcall' },
   listing: { path: '/etc/rollcall/added-nameserver', afterWrite: localListing.add, beforeDelete: localListing.remove },
+  // It lists itself. A lease that is renewed during its start must find the hook that is meant for it.
+  forwarder: {
+    ...forwarder,
+    // Only the earlier text knows how the unit has listed itself.
+    beforeWrite: [`systemctl stop ${forwarder.unit} 2> /dev/null || true`],
+    // After a power failure, the lines may be there although the unit does not run.
+    beforeDelete: [...forwarderListing.remove, ...forwarder.beforeDelete!, releaseAddresses],
+  },
 } satisfies Record<string, Part>;
 
 export type PartName = keyof typeof table;
