@@ -1,7 +1,8 @@
 // What `doctor` says about this machine's resolver: whether it forwards our names, and whether its set-up harms
 // other programs. Pure.
 
-import { type Files, forwarderServers, isMarked, type PartName, parts } from '../resolver/parts.ts';
+import { fallbackInUse, type Machine } from '../resolver/choice.ts';
+import { forwarderServers, isMarked, type PartName, parts } from '../resolver/parts.ts';
 import { type Finding, ok, warning } from './finding.ts';
 
 export interface Resolution {
@@ -48,13 +49,22 @@ const olderParts: readonly OlderPart[] = [
   },
 ];
 
-/** `hasKubelet`: a kubelet gives /etc/resolv.conf to its pods. */
-export function resolverSetupFindings(files: Files, hasKubelet: boolean): Finding[] {
+/** What an older release has set up, and what has changed on the machine since its set-up. */
+export function resolverSetupFindings(machine: Machine): Finding[] {
+  const { enabled, files, hasKubelet, resolved } = machine;
   if (hasKubelet && [files.forwarder, files.listing, files.profile].some(isMarked)) {
     const text = 'a kubelet gives /etc/resolv.conf to its pods, which cannot use the name server that the set-up lists';
     const advice =
       'give the kubelet a file of its own with --resolv-conf, or run "rollcall resolver setup --undo" and use systemd-resolved';
     return [warning('resolver', text, advice)];
+  }
+  if (isMarked(files.forwarder) && enabled.includes('dnsmasq.service')) {
+    const advice = 'disable the unit dnsmasq, or run "rollcall resolver setup --undo", start it, and set up again';
+    return [warning('resolver', 'the units dnsmasq and rollcall-dnsmasq both want port 53', advice)];
+  }
+  if (isMarked(files.fallback) && resolved !== undefined && fallbackInUse(machine).length === 0) {
+    const text = 'this machine has other name servers now, but its lookups still go to those of FallbackDNS too';
+    return [warning('resolver', text, 'run "rollcall resolver setup" as root, which ends that')];
   }
   const older = olderParts.filter(({ isOlder, name }) => isOlder(files[name] ?? ''));
   return older

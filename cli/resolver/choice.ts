@@ -97,8 +97,20 @@ export function choose(facts: Machine, responder: Responder): Choice | Refusal {
   if (servers.some((server) => !isLoopback(server)) && wordsOf(machine.resolvConf, 'options').includes('rotate'))
     return { refusal: '/etc/resolv.conf has "options rotate", so lookups would skip its first server; remove that' };
   const choice = withResolved(machine, responder) ?? withDnsmasq(machine, responder);
-  if ('refusal' in choice || !machine.active.includes('systemd-networkd.service')) return choice;
-  return { ...choice, files: { ...choice.files, networkd: unmanagedLinks } };
+  if ('refusal' in choice) return choice;
+  const networkd = machine.active.includes('systemd-networkd.service') && { networkd: unmanagedLinks };
+  const warnings = [...choice.warnings, ...searchWarnings(machine, responder)];
+  return { ...choice, files: { ...choice.files, ...networkd }, warnings };
+}
+
+/** A library gives up its search at a domain for which no answer comes. */
+function searchWarnings({ resolvConf }: Machine, { domains }: Responder): string[] {
+  const isOurs = (domain: string): boolean =>
+    domains.some((own) => `.${domain.replace(/\.$/, '')}`.endsWith(`.${own}`));
+  const searched = wordsOf(resolvConf, 'search');
+  const ours = searched.find((domain, index) => isOurs(domain) && !searched.slice(index).every(isOurs));
+  if (ours === undefined) return [];
+  return [`while the host is stopped, short names fail in the search domains after ${ours}; put that domain last`];
 }
 
 /** Undefined if programs do not use systemd-resolved. */
@@ -125,7 +137,7 @@ function withResolved(machine: Machine, responder: Responder): Choice | Refusal 
   const warnings = [
     !asksStub && `dig, containers and static programs bypass systemd-resolved here; to change that, ${useStub}`,
     fallback.length > 0 &&
-      `systemd-resolved would drop its FallbackDNS, so ${fallback.join(', ')} becomes its DNS; run this command again if the machine gets other name servers`,
+      `beside our server, systemd-resolved would withhold its FallbackDNS from containers, and in older versions from all programs, so ${fallback.join(', ')} becomes its DNS; run this command again if the machine gets other name servers`,
   ];
   return {
     resolver: 'systemd-resolved',
@@ -142,7 +154,7 @@ function canDelegate(resolved: Resolved | undefined, { domains }: Responder): bo
 }
 
 /** The fallback servers, if systemd-resolved has no others but those of an earlier set-up. */
-function fallbackInUse({ files, resolved }: Machine): readonly string[] {
+export function fallbackInUse({ files, resolved }: Machine): readonly string[] {
   const ours = [files.resolved, files.delegate, files.fallback].join(' ').split(/[\s=]+/);
   return resolved?.servers.every((server) => ours.includes(server)) ? resolved.fallback : [];
 }
@@ -219,6 +231,9 @@ function withForwarder(machine: Machine, responder: Responder): Choice | Refusal
     'c-ares, as in gRPC and dns.resolve of Node.js, misses services for a while after several seconds without an answer',
     oldMuslWarning,
   );
+  const [primary, ...others] = serversIn(machine.resolvConf).filter((server) => server !== localServer);
+  if (others.length > 0)
+    warnings.push(`while ${primary} is down, each lookup waits up to five seconds for the next server`);
   return { resolver: 'the unit rollcall-dnsmasq', files, warnings, server: forwarderServers[0] };
 }
 

@@ -146,7 +146,7 @@ async function readProcesses(names: readonly string[]): Promise<Process[]> {
 }
 
 /** Whether a kubelet runs or has run here, and has no resolv.conf of its own. */
-export async function hasKubelet(): Promise<boolean> {
+async function hasKubelet(): Promise<boolean> {
   const commandLines = (await readProcesses(kubelets)).map(({ commandLine }) => commandLine);
   if (commandLines.length === 0 && !existsSync('/var/lib/kubelet/pods')) return false;
   const settings = [...commandLines, ...(await Promise.all(kubeletSettings.map(textOf)))].join('\n');

@@ -19,7 +19,7 @@ export function delegateFile({ addresses, domains }: Responder): string {
 
 export function fallbackFile(servers: readonly string[]): string {
   return marked([
-    "# These are the servers of FallbackDNS, which systemd-resolved drops when it learns of Rollcall's server.",
+    "# These are the servers of FallbackDNS, which systemd-resolved drops from its list when it learns of Rollcall's server.",
     '[Resolve]',
     `DNS=${servers.join(' ')}`,
   ]);
@@ -36,7 +36,8 @@ const forgetConnection = `nmcli connection delete ${profileId} > /dev/null 2>&1 
 
 /** NetworkManager lists the servers of all active connections, the lowest positive priority first. */
 export const connectionListing: Listing = {
-  after: 'NetworkManager.service',
+  // While the machine has no address, its name would get that of this connection.
+  after: 'NetworkManager.service network-online.target',
   add: [
     forgetConnection,
     `nmcli connection add save no con-name ${profileId} type dummy ifname ${profileId} ipv6.method disabled ` +
@@ -52,9 +53,10 @@ export function forwarderUnit(program: string, responder: Responder, listing: Li
   return marked([
     '[Unit]',
     'Description=Forwards the domains of Rollcall to it, and other names to the servers of /etc/resolv.conf',
-    'Wants=nss-lookup.target',
-    ...(listing.after === undefined ? [] : [`After=${listing.after}`]),
-    'Before=nss-lookup.target rollcall-host.service',
+    ...(listing.after === undefined
+      ? ['Wants=nss-lookup.target', 'Before=nss-lookup.target']
+      : [`After=${listing.after}`]),
+    'Before=rollcall-host.service',
     'StartLimitIntervalSec=0',
     '[Service]',
     'Type=exec',

@@ -80,7 +80,7 @@ import { type ListedInstance, readRegistry, readRowsIfAllowed } from '../reads/r
 import { readSpaceReport } from '../reads/space-read.ts';
 import { readSyncs } from '../reads/sync-read.ts';
 import { hostReleases, type RunningRelease } from '../releases.ts';
-import { hasKubelet, readFiles } from '../resolver/machine-facts.ts';
+import { readFiles, readMachine } from '../resolver/machine-facts.ts';
 import { journalEnd, readJournalIfPossible } from '../service/journal-read.ts';
 import { probePorts } from '../service/port-probes.ts';
 import { judgedServices } from '../service/service-rows.ts';
@@ -413,6 +413,8 @@ async function resolverCheck(
 }
 
 async function resolverSetupCheck(): Promise<Finding[]> {
-  const files = await readFiles();
-  return Object.keys(files).length === 0 ? [] : resolverSetupFindings(files, await hasKubelet());
+  if (Object.keys(await readFiles()).length === 0) return [];
+  return readMachine().then(resolverSetupFindings, (error: unknown) => [
+    warning('resolver', `its set-up cannot be read: ${messageOf(error)}`, 'run doctor as root'),
+  ]);
 }

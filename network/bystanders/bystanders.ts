@@ -33,6 +33,8 @@ export interface Observer {
 export interface Observation extends Surroundings {
   /** The domains in which a name server has answered for a new name, if only that it does not exist. */
   readonly answered: readonly string[];
+  /** The servers that have answered for none of them. */
+  readonly silent: readonly string[];
 }
 
 /** Reserved by RFC 2606. Unlike `test` and `invalid`, no resolver answers it without asking another server. */
@@ -47,15 +49,18 @@ export async function observe({ random, senses }: Observer): Promise<Observation
   const servers = serversIn(surroundings.resolvConf).slice(0, serversReadMax);
   const searched = wordsOf(surroundings.resolvConf, 'search').filter((domain) => domain !== '.');
   const domains = [...new Set([outsideDomain, ...searched.slice(0, searchDomainsMax)])];
-  const answeredIn = async (domain: string): Promise<string[]> => {
+  const ask = (host: string, domain: string): Promise<{ host: string; domain: string }[]> =>
     // No cache has a new name.
-    const name = `rollcall-check-${random.bits64().toString(16)}.${domain}`;
-    return Promise.any(servers.map((host) => senses.ask([{ host, port: 53 }], name))).then(
-      () => [domain],
+    senses.ask([{ host, port: 53 }], `rollcall-check-${random.bits64().toString(16)}.${domain}`).then(
+      () => [{ host, domain }],
       () => [],
     );
+  const answers = (await Promise.all(servers.flatMap((host) => domains.map((domain) => ask(host, domain))))).flat();
+  return {
+    ...surroundings,
+    answered: domains.filter((domain) => answers.some((answer) => answer.domain === domain)),
+    silent: servers.filter((host) => !answers.some((answer) => answer.host === host)),
   };
-  return { ...surroundings, answered: (await Promise.all(domains.map(answeredIn))).flat() };
 }
 
 /** Resolves with what has become worse since `before`, for people, or with undefined. */
@@ -78,8 +83,12 @@ export async function lasting(
 }
 
 export function harmOf(before: Observation, after: Observation): string | undefined {
-  const silent = before.answered.find((domain) => !after.answered.includes(domain));
-  if (silent !== undefined) return `no name server answers for other domains, such as ${silent}`;
+  const unanswered = before.answered.find((domain) => !after.answered.includes(domain));
+  if (unanswered !== undefined) {
+    const dead = before.silent.find((server) => !isLoopback(server));
+    const cause = dead === undefined ? '' : `, probably because ${dead} is down; remove that server, or list it last`;
+    return `other domains, such as ${unanswered}, get no answer in time${cause}`;
+  }
   const kept = serversOfContainers(after.resolvConf, after.uplinkConf);
   const lost = serversOfContainers(before.resolvConf, before.uplinkConf).filter((server) => !kept.includes(server));
   if (lost.length > 0) return `containers lose the name server ${lost.join(', ')}`;

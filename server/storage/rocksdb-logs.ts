@@ -6,6 +6,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { replaceFile, syncDirectory } from '../../common/runtime/durable-files.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
 import { StoreCorrupted } from './key-value-store.ts';
 import { furthest, noPosition, positionKeys } from './reached-position.ts';
 import type { LogPosition } from './wal/log-entry.ts';
@@ -34,7 +35,10 @@ export async function discardLogs(directory: string, store: ClosedStore): Promis
     throw error;
   });
   const reached = furthest(await readReached(directory), rows);
-  await replaceFile(path.join(directory, reachedFile), `${reached.index} ${reached.term}\n`);
+  const file = path.join(directory, reachedFile);
+  await replaceFile(file, `${reached.index} ${reached.term}\n`).catch((error: unknown) => {
+    throw new Error(`${file} cannot be written, so the store stays as it is: ${messageOf(error)}`, { cause: error });
+  });
   // Newest first, so that an interruption leaves no new gap for an earlier release.
   for (const log of logs.reverse()) {
     await fs.rm(log, { force: true });

@@ -147,6 +147,16 @@ test('a set-up of the resolver names the libraries that it serves badly', (t) =>
   ]);
 });
 
+test('a set-up of the resolver warns of a slower failover, and of other names that would wait for the host', (t) => {
+  const further = (lines) =>
+    choose({ ...plain, resolvConf: upstream + lines }, responder)
+      .warnings.slice(1)
+      .join();
+  t.regex(further('nameserver 10.0.0.54'), /^while 10\.0\.0\.53 /);
+  t.regex(further('search service.consul corp'), /after service\.consul; put that domain last/);
+  t.is(further(`${local}search corp service.consul node.consul`), '');
+});
+
 test("systemd-resolved's servers are read with their ports and names", (t) => {
   const ipv6 = '10 16 38 32 0 254 0 0 0 0 0 0 0 0 0 0 0 9';
   t.deepEqual(serversOfProperty(`a(iiayqs) 3 0 2 4 9 9 9 9 0 "dns.quad9.net" 0 ${ipv6} 0 "" 7 2 4 127 0 0 1 8600 ""`), [
@@ -161,7 +171,14 @@ const [card, link] = [
   { address: '10.0.0.4', link: 'eth0' },
   { address: '198.51.100.86', link: 'rollcall' },
 ];
-const seen = { ownName: [card.address], addresses: [card], resolvConf: upstream, uplinkConf: '', answered: ['corp'] };
+const seen = {
+  ownName: [card.address],
+  addresses: [card],
+  resolvConf: upstream,
+  uplinkConf: '',
+  answered: ['corp'],
+  silent: [],
+};
 const linked = { addresses: [card, link] };
 const stub = { resolvConf: resolved.resolvConf, uplinkConf: upstream };
 const rotating = ['10.0.0.4', '10.0.0.5'];
@@ -182,6 +199,7 @@ const harms: [string, object, object, RegExp?][] = [
   ['a repaired own name', { ...linked, ownName: [link.address] }, linked],
   ['our address first in the list', {}, { addresses: [link, card] }, /first address/],
   ['other names without an answer', {}, { answered: [] }, /such as corp/],
+  ['a forwarder that waits for a dead server', { silent: ['10.0.0.52'] }, { answered: [] }, /10\.0\.0\.52 is down/],
   ['other names that had no answer before', { answered: [] }, { answered: [] }],
   ["our servers before the network's", {}, { resolvConf: forwarders + upstream }],
   ["our server in place of the network's", {}, { resolvConf: local }, /containers lose .* 10\.0\.0\.53/],
@@ -254,7 +272,7 @@ test('dnsmasq runs before it is listed, and is listed no more when it stops', as
 
 test('a set-up of the resolver that ends the answers for other names is undone', async (t) => {
   const { connect, ran } = world(resolved, { answers: ['host', 'resolver'] });
-  await t.throwsAsync(connect(), { message: /no name server answers for other domains.*earlier settings are back$/ });
+  await t.throwsAsync(connect(), { message: /other domains.* get no answer.*earlier settings are back$/ });
   t.true(ran.includes('rm -f /etc/systemd/system/rollcall-resolved.service'));
 });
 
@@ -267,8 +285,8 @@ test('a resolver that does not forward over TCP is reported with the remedy, als
   t.regex(said.join(), /does not forward over TCP.*semanage port -a -t dns_port_t -p tcp 8600.*nothing to change/s);
 });
 
-test('doctor reports each older set-up of the resolver once, and the present ones only beside a kubelet', (t) => {
-  const texts = (files, hasKubelet = false) => resolverSetupFindings(files, hasKubelet).map(({ text }) => text);
+test('doctor reports each older set-up of the resolver once, and the present ones only if the machine has changed', (t) => {
+  const texts = (files, facts = {}) => resolverSetupFindings({ ...plain, ...facts, files }).map(({ text }) => text);
   const address = 'ip address replace 169.254.255.86/32';
   t.regex(
     texts({ resolved: `\nExecStart=ip link add rollcall up type bridge\n${address}` }).join('\n'),
@@ -278,7 +296,11 @@ test('doctor reports each older set-up of the resolver once, and the present one
   for (const files of [{ resolved: address }, { profile: address }, { forwarder }])
     t.regex(texts(files).join(), /is of 0\.6\.0/);
   for (const [, facts] of choices) t.deepEqual(texts(choose({ ...plain, ...facts }, responder).files ?? {}), []);
-  t.regex(texts(installed.files, true).join(), /kubelet/);
+  t.regex(texts(installed.files, kubelet).join(), /kubelet/);
+  t.regex(texts(installed.files, { enabled: ['dnsmasq.service'] }).join(), /both want port 53/);
+  const { files } = choose({ ...plain, ...resolvedWith({ servers: [] }) }, responder);
+  t.deepEqual(texts(files, resolvedWith({ servers: ['9.9.9.9', '127.0.0.1:8600'] })), []);
+  t.regex(texts(files, resolvedWith({ servers: ['9.9.9.9', '10.0.0.53'] })).join(), /FallbackDNS/);
 });
 
 test('a set-up of the resolver is repeated only if it is broken, or would be after a reboot', async (t) => {

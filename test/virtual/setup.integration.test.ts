@@ -69,7 +69,7 @@ testUnless(missingIsolation('dnsmasq')).serial('a range that hides the name serv
     const before = await machine.shell('nft list ruleset; ip -4 route; ip -brief -4 address');
     const { code, stderr } = await setup('198.19.0.0/16');
     t.is(code, 1);
-    t.regex(stderr, /no name server answers for other domains.*the earlier settings are back/);
+    t.regex(stderr, /other domains.* get no answer.*the earlier settings are back/);
     t.is(await machine.shell('nft list ruleset; ip -4 route; ip -brief -4 address'), before);
   }
 });
