@@ -87,6 +87,7 @@ export async function systemTree(
   tree.file('usr/share/rollcall/service-settings.json', await read('deploy/schema/service-settings.json'));
   tree.file('usr/lib/sysusers.d/rollcall.conf', await read('deploy/package/sysusers.conf'));
   tree.file('usr/lib/udev/rules.d/86-rollcall.rules', await read('deploy/package/links.rules'));
+  tree.file('usr/lib/NetworkManager/conf.d/86-rollcall.conf', await read('deploy/package/links.conf'));
   tree.file(`${home}/bin/separate-users`, separateUsersLauncher, 0o755);
   tree.file(`${home}/separate-users.js`, await separateUsersModule());
   for (const [shell, path] of completions) {

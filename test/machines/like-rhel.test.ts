@@ -76,6 +76,8 @@ step(
     systemctl restart systemd-resolved NetworkManager`);
     t.regex(await guest.shell('rollcall resolver setup'), /^systemd-resolved forwards/m);
     t.is(await guest.shell('systemctl restart NetworkManager; nm-online -sq; ls /etc/NetworkManager/dnsmasq.d'), '');
+    t.regex(await guest.shell('NetworkManager --print-config'), /^\[device-rollcall\]$/m);
+    t.regex(await guest.shell('nmcli --terse device'), /^rollcall-peer:\w+:unmanaged/m);
     await reachesWeb(t, guest);
     await resolvesOthers(t, guest);
   },
