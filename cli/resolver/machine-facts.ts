@@ -84,8 +84,11 @@ async function readResolved(): Promise<Resolved | undefined> {
 
 /** busctl prints link, family, number of octets, octets, port and name of each: `a(iiayqs) 1 0 2 4 10 0 0 53 0 ""`. */
 export function serversOfProperty(line: string): string[] {
-  return [...line.replace(/^\S+ \d+/, '').matchAll(/ ([-\d ]+) "([^"]*)"/g)].map(([, numbers, name]) => {
-    const [, , , ...octets] = numbers!.split(' ').map(Number);
+  // Numbers and names alternate between the quotes.
+  const pieces = line.split(' ').slice(2).join(' ').split('"');
+  return Array.from({ length: pieces.length >> 1 }, (_, index) => {
+    const [numbers, name] = [pieces[2 * index]!, pieces[2 * index + 1]!];
+    const [, , , ...octets] = numbers.trim().split(' ').map(Number);
     const port = octets.pop()!;
     const host = octets.length === 4 ? octets.join('.') : ipv6Text(Buffer.from(octets));
     return (port === 0 ? host : formatHostPort({ host, port })) + (name === '' ? '' : `#${name}`);
