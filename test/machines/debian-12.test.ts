@@ -69,7 +69,7 @@ step('the host starts without a network, and registers when dhcpcd brings one', 
 });
 
 step("a Docker that is installed later gives the network's name server to its containers", async (t, { guest }) => {
-  await guest.shell(`apt install -y docker.io; ${boxImage('docker')}`);
+  await guest.shell(`apt install -y docker.io apparmor; ${boxImage('docker')}`);
   const { container } = await viewOf(guest, 'docker');
   t.deepEqual(container!.match(/^nameserver .*/gm), [`nameserver ${outsideAddress}`]);
   await guest.shell('systemctl disable --now docker.socket docker containerd');

@@ -23,7 +23,7 @@ export const debian13: Recipe = {
 export const debian12: Recipe = {
   suite: 'bookworm',
   packages: ['ifupdown', 'isc-dhcp-client', 'nftables'],
-  downloads: [...dependencies, 'dnsmasq', 'dhcpcd-base', 'resolvconf', 'docker.io'],
+  downloads: [...dependencies, 'dnsmasq', 'dhcpcd-base', 'resolvconf', 'docker.io', 'apparmor'],
   settings: `printf 'auto lo\\niface lo inet loopback\\nallow-hotplug ens3\\niface ens3 inet dhcp\\n' > /etc/network/interfaces
     touch /etc/resolv.conf
     sed -i '/hook input/s/$/ policy drop; iif lo accept; ct state established,related accept;/' /etc/nftables.conf
