@@ -55,7 +55,8 @@ function absolute(line: string): string {
 
 /** One question and the zone-file lines of its ANSWER section; `+` lines are ADDITIONAL. */
 const positive: Readonly<Record<string, readonly string[]>> = {
-  'web.service A': ['web.service.@ 5 IN A 10.0.0.1', 'web.service.@ 5 IN A 10.0.0.2'],
+  // The weights differ, so these addresses are not to be cached.
+  'web.service A': ['web.service.@ 0 IN A 10.0.0.1', 'web.service.@ 0 IN A 10.0.0.2'],
   'web.service AAAA': ['web.service.@ 5 IN AAAA fd00::6'],
   'web.service SRV': [
     'web.service.@ 5 IN SRV 1 3 8080 web-1.web.instance.@',
@@ -88,7 +89,7 @@ const positive: Readonly<Record<string, readonly string[]>> = {
     '+ dns-1.dns.instance.@ 5 IN A 10.0.0.10',
   ],
   '_dns._udp SRV': ['_dns._udp.@ 5 IN SRV 1 1 53 dns-1.dns.instance.@', '+ dns-1.dns.instance.@ 5 IN A 10.0.0.10'],
-  '_web._tcp.service A': ['_web._tcp.service.@ 5 IN A 10.0.0.1', '_web._tcp.service.@ 5 IN A 10.0.0.2'],
+  '_web._tcp.service A': ['_web._tcp.service.@ 0 IN A 10.0.0.1', '_web._tcp.service.@ 0 IN A 10.0.0.2'],
   '_web._v2.service A': ['_web._v2.service.@ 5 IN A 10.0.0.1'],
   '_eu-west._tcp.web.service SRV': [
     '_eu-west._tcp.web.service.@ 5 IN SRV 1 3 8080 web-1.web.instance.@',
@@ -192,7 +193,7 @@ const positive: Readonly<Record<string, readonly string[]>> = {
   ' ANY': ['@ 5 IN SOA ns.@ hostmaster.@ 100 3600 600 86400 1'],
   '_ns.service A': ['_ns.service.@ 5 IN A 192.0.2.53'],
   'ns A': ['ns.@ 5 IN A 192.0.2.53'],
-  'web.service ANY': ['web.service.@ 5 IN A 10.0.0.1', 'web.service.@ 5 IN A 10.0.0.2'],
+  'web.service ANY': ['web.service.@ 0 IN A 10.0.0.1', 'web.service.@ 0 IN A 10.0.0.2'],
   '_dns._udp.service ANY': ['_dns._udp.service.@ 5 IN A 10.0.0.10'],
 };
 

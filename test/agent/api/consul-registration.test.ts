@@ -40,7 +40,7 @@ test('checks are translated: targets, durations in text and nanoseconds, thresho
     ],
   });
   t.deepEqual(problems, []);
-  t.deepEqual(ignored, ['Checks[0].OutputMaxSize']);
+  t.deepEqual(ignored, ['Checks[0].OutputMaxSize', 'Checks[0].TLSSkipVerify']);
   t.deepEqual(definition!.checks, [
     {
       ...{ id: 'service:web-1:1', name: 'Up', notes: 'n' },
