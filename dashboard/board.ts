@@ -7,17 +7,17 @@ import type { ServiceEntry } from '../registry/catalog/service-entry.ts';
 import { goneForMs } from '../registry/journal/explanation.ts';
 import { dnsLabel, serviceOctetsMax } from '../registry/model/dns-label.ts';
 import { rejectedDefinitions } from '../registry/model/node.ts';
+import { coarseStrip } from '../registry/overview/coarse-strip.ts';
+import { flappingOf } from '../registry/overview/flapping.ts';
+import type { History } from '../registry/overview/history.ts';
 import { isUnchecked } from '../registry/overview/instance-state.ts';
 import type { ServiceRow } from '../registry/overview/rows.ts';
 import { serviceRow } from '../registry/overview/service-row.ts';
+import type { Troubles } from '../registry/overview/trouble-follower.ts';
+import type { Vacancies } from '../registry/overview/vacancy-follower.ts';
 import { asAnswered } from '../registry/resolve/selector.ts';
 import { BoardParts } from './board-parts.ts';
-import { coarseStrip } from './coarse-strip.ts';
-import { flappingOf } from './flapping.ts';
-import type { History } from './history.ts';
 import type { NodeRow } from './messages.ts';
-import type { Troubles } from './trouble-follower.ts';
-import type { Vacancies } from './vacancy-follower.ts';
 
 /** How long a node that fell silent is listed, unless it comes back. */
 const goneNodesForMs = 86_400_000;

@@ -9,21 +9,21 @@ import type { TaskEnvironment } from '../common/runtime/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
+import { JournalFollower } from '../registry/overview/journal-follower.ts';
 import { timelineOf } from '../registry/overview/past.ts';
 import type { Timeline } from '../registry/overview/rows.ts';
+import { TroubleFollower, type Troubles } from '../registry/overview/trouble-follower.ts';
+import { type Vacancies, VacancyFollower } from '../registry/overview/vacancy-follower.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
 import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { Board, renewalMs } from './board.ts';
 import { type ClusterSource, ClusterWatch } from './cluster-watch.ts';
 import { DashboardUsage } from './dashboard-usage.ts';
 import type { ActionAccess } from './instance-actions.ts';
-import { JournalFollower } from './journal-follower.ts';
 import type { KeyAccess } from './key-access.ts';
 import type { Hello, SiteFacts } from './messages.ts';
 import { type PageSource, PageStreams, pagesMax } from './page-streams.ts';
 import { siteFacts } from './site-facts.ts';
-import { TroubleFollower, type Troubles } from './trouble-follower.ts';
-import { type Vacancies, VacancyFollower } from './vacancy-follower.ts';
 
 /** After a keeper has died, there is another one within this time. */
 const electionMaxMs = 10_000;

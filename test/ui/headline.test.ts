@@ -1,9 +1,9 @@
 // The sentence at the top of the page: true in every state, and never better than what is known.
 
 import test from 'ava';
-import { flappingOf } from '../../dashboard/flapping.ts';
 import type { Update } from '../../dashboard/messages.ts';
 import { conditionOf, deliberateNote } from '../../registry/overview/condition.ts';
+import { flappingOf } from '../../registry/overview/flapping.ts';
 import type { ServiceRow } from '../../registry/overview/rows.ts';
 import { type Connection, headline, headlineAt } from '../../ui/model/headline.ts';
 import { emptyOverview, type Overview, withUpdate } from '../../ui/model/overview.ts';

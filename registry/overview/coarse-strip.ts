@@ -1,8 +1,8 @@
 // The last hour of a service as the page draws it: parts of half a minute, each with the worst that
 // happened in it. A service that fails and recovers all the time needs few of them. Pure.
 
-import { type Condition, conditionRank } from '../registry/overview/condition.ts';
-import type { ConditionChange } from '../registry/overview/rows.ts';
+import { type Condition, conditionRank } from './condition.ts';
+import type { ConditionChange } from './rows.ts';
 
 /** One pixel of the strip. */
 export const partMs = 30_000;

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { coarseStrip, partMs } from '../../dashboard/coarse-strip.ts';
-import type { ConditionChange } from '../../registry/overview/rows.ts';
-import { stripParts, stripText, stripWidth } from '../../ui/model/strip.ts';
+import { coarseStrip, partMs } from '../../../registry/overview/coarse-strip.ts';
+import type { ConditionChange } from '../../../registry/overview/rows.ts';
+import { stripParts, stripText, stripWidth } from '../../../ui/model/strip.ts';
 
 const hourMs = 3_600_000;
 /** A whole number of parts. */

@@ -1,7 +1,7 @@
 // Whether a service flaps: it fails and recovers again and again, so its present state says little.
 // It has calmed down when its condition stays the same for a while.
 
-import type { Condition } from '../registry/overview/condition.ts';
+import type { Condition } from './condition.ts';
 
 /** This many failures in this time are flapping; a rolling restart of a few instances is not. */
 const flapsMin = 4;

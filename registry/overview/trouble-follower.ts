@@ -1,9 +1,9 @@
 // The instances that fail for proxies, by service, while a page is open. Instances of other
 // datacenters are left out, because the overview does not list them.
 
-import { labelOfService } from '../registry/model/dns-label.ts';
-import { TroubleFeed, type TroubleFeedOptions } from '../registry/usage/trouble-feed.ts';
-import type { Trouble } from '../registry/usage/troubles.ts';
+import { labelOfService } from '../model/dns-label.ts';
+import { TroubleFeed, type TroubleFeedOptions } from '../usage/trouble-feed.ts';
+import type { Trouble } from '../usage/troubles.ts';
 
 export interface ServiceTroubles {
   /** Differs whenever the page would show something else. */

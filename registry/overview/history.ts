@@ -1,14 +1,14 @@
 // What the journal tells the overview: instances and nodes whose leases expired, and how each
 // service was in the last hour. Entries are kept by service, because a change concerns only one.
 
-import { goneForMs } from '../registry/journal/explanation.ts';
-import { goneInstances } from '../registry/journal/journal-queries.ts';
-import type { Instance } from '../registry/model/instance.ts';
-import { isLost, type JournalEntry, type RecordedState, recordedState } from '../registry/model/journal-entry.ts';
-import { hasNoResult } from '../registry/model/verdict.ts';
-import { type Condition, conditionOf } from '../registry/overview/condition.ts';
-import { letterOf, stateOf } from '../registry/overview/instance-state.ts';
-import type { ConditionChange } from '../registry/overview/rows.ts';
+import { goneForMs } from '../journal/explanation.ts';
+import { goneInstances } from '../journal/journal-queries.ts';
+import type { Instance } from '../model/instance.ts';
+import { isLost, type JournalEntry, type RecordedState, recordedState } from '../model/journal-entry.ts';
+import { hasNoResult } from '../model/verdict.ts';
+import { type Condition, conditionOf } from './condition.ts';
+import { letterOf, stateOf } from './instance-state.ts';
+import type { ConditionChange } from './rows.ts';
 
 export const stripMs = 3_600_000;
 /** For each service: changes of its instances, and instances about which there is an entry. */

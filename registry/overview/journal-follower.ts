@@ -1,10 +1,10 @@
 // The journal for the dashboard, in memory while a page is open. Without the permission to read it,
 // the dashboard goes on without a history.
 
-import type { TaskEnvironment } from '../common/runtime/task.ts';
-import type { Service } from '../common/wire/api/generated/service.ts';
-import { JournalFeed } from '../registry/journal/journal-feed.ts';
-import type { JournalEntry } from '../registry/model/journal-entry.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { JournalFeed } from '../journal/journal-feed.ts';
+import type { JournalEntry } from '../model/journal-entry.ts';
 import { History } from './history.ts';
 
 export interface JournalFollowerOptions extends TaskEnvironment {
