@@ -23,6 +23,8 @@ export interface DataDirectory {
   readonly fileVersions: FileVersionStore;
   readonly deliveries: DeliveryStore;
   readonly memory?: ClusterMemory;
+  /** `DataHome.id`; undefined if it is not known. */
+  readonly home?: string | undefined;
   /** Undefined without a data directory. */
   readonly files: DataFiles | undefined;
 }
@@ -55,6 +57,7 @@ export async function openDataDirectory(
   const store = await SavedEntries.open({ files, clock, random, home: home.id, address01: address });
   return {
     files,
+    home: home.id || undefined,
     store,
     journal: await openLeaseJournal(files, { home, node }, log),
     states: await openCheckStates({ files, home, clock, log, random, reported: reportsIn(store.all()) }),

@@ -197,7 +197,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     udpPorts,
     waitsLimit: waitsLimit(setup.httpPlaces.length),
     descriptors: apiDescriptors(setup.httpPlaces.length),
-    machine: { hostName: hostname(), process: ownProcess(), release: productVersion },
+    machine: { hostName: hostname(), process: ownProcess(), release: productVersion, home: data.home },
     isRunning,
     service: client,
     leaseTtlMs: values.leaseTtl,

@@ -9,6 +9,7 @@ const unabbreviated: readonly string[] = [
   'export',
   'kv',
   'node remove',
+  'node reset',
   'node show',
   'profile',
   'status',

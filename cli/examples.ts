@@ -51,6 +51,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'node drain': ['host-a', 'host-a --undo'],
   'node forget': ['host-a'],
   'node remove': ['host-a'],
+  'node reset': ['--data-dir /srv/rollcall'],
   'intention allow': ['billing db', '10.9.0.0/24 db'],
   'intention revoke': ['billing db'],
   'intention mode': ['db enforce'],

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { readEnvironmentFile } from '../common/files/environment-file.ts';
 import { attempt } from '../common/runtime/attempt.ts';
 
-const packageData = '/var/lib/rollcall';
+export const packageData = '/var/lib/rollcall';
 /** RocksDB keeps this file open (server/storage/data-directory.ts). */
 const storeLock = /^(\/.*)\/member\/state\/\d{8}\/LOCK$/;
 

@@ -21,6 +21,7 @@ import { intentionVerify } from './intentions/verify.ts';
 import { authPasswords } from './join/auth-passwords.ts';
 import { certRotate } from './join/cert-rotate.ts';
 import { joinTokenCreate, joinTokenList, joinTokenRevoke } from './join/join-token.ts';
+import { nodeReset } from './join/node-reset.ts';
 import { joinTokenPrepare } from './join/prepare-tokens.ts';
 import { kvDelete, kvImport, kvPut } from './kv/changes.ts';
 import { kvExport, kvGet, kvList } from './kv/reads.ts';
@@ -101,6 +102,7 @@ export const registryVerbs: readonly Verb[] = [
   nodeDrain,
   nodeForget,
   nodeRemove,
+  nodeReset,
   nodeList,
   nodeShow,
   serviceCallers,

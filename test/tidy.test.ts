@@ -259,6 +259,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['server/join/keeper-thread.ts', 'the thread of the keeper'],
   ['server/join/keeper-worker.ts', 'the thread of the keeper'],
   ['cli/own-machine.ts', 'the process table, and the files of a joined machine'],
+  ['cli/join/node-reset.ts', 'the process table, and the files of a joined machine'],
   ['dashboard/page-files.ts', 'the files of the dashboard'],
   ['server/node-tls.ts', 'certificates that the node makes'],
   ['server/bootstrap/node-names.ts', 'name lookups'],

@@ -1,6 +1,7 @@
 // What the decisions about a host are given, what they return, and the parts that they share. Pure.
 
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
+import type { HolderPlace } from '../../registry/model/lease-record.ts';
 import type { HostRecord, HostRights } from '../trust/join-records.ts';
 import { hostRecordKey, removalKey } from '../trust/join-records.ts';
 import type { HostRequest } from '../trust/join-routes.ts';
@@ -16,6 +17,8 @@ export interface HostCase {
   readonly records: KnownRecords;
   /** Those of these names under which a host is registered, whether it has joined or not. */
   readonly live: readonly string[];
+  /** The leases of the agents that run under the name that the key has. */
+  readonly agents: readonly HolderPlace[];
   /** The role of the name that the key has. */
   readonly role: readonly Permission[];
   /** The requested name has a user. */
@@ -65,6 +68,13 @@ export function belongsToOther(node: string, other: string): JoinRefused {
   return new JoinRefused(
     `the name "${node}" belongs to another host; remove that with "rollcall node forget ${other}"`,
   );
+}
+
+/** Whether the caller's key is in use on another machine. Undefined if an older release leaves that open. */
+export function hasTwin({ agents, request: { home } }: HostCase): boolean | undefined {
+  if (home === undefined) return undefined;
+  if (agents.some((agent) => (agent.home ?? home) !== home)) return true;
+  return agents.length > 0 && agents.every((agent) => agent.home === home) ? false : undefined;
 }
 
 /** The records may be older than what the host has been told. */

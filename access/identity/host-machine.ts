@@ -18,6 +18,10 @@ export interface HostState extends Omit<HostAnswer, 'renewAfterMs'> {
   readonly dueMs: number;
   /** The `DataHome.id` in which it last ran under this name. */
   readonly home: string;
+  /** A hardware address of the machine that has got this name. */
+  readonly mac?: string | undefined;
+  /** It has started on other hardware, or met a twin. Its past under this name may then be that of its original. */
+  readonly mayBeCopy?: true | undefined;
   /** PEM. 0.3.0 has the key only in `key.pem`. */
   readonly key?: string;
   /** A new key that the cluster may have recorded already. A copy with another name must not use it. */
@@ -33,6 +37,7 @@ export interface HostSelf {
   readonly node: string;
   readonly token: JoinToken | undefined;
   readonly home: string;
+  readonly macs: readonly string[];
 }
 
 /** What the running host sees of its cluster. */
@@ -48,6 +53,14 @@ export interface Sight {
 export interface HostAsk {
   readonly key: 'own' | 'next';
   readonly token: boolean;
+}
+
+/** What a process saves when it starts. */
+export function atStart(state: HostState, { home, macs, node }: HostSelf): HostState {
+  if (state.node !== node) return state;
+  const { mac = macs[0] } = state;
+  const isMoved = macs.length > 0 && !macs.includes(mac!);
+  return { ...state, home, mac, mayBeCopy: state.home === home ? state.mayBeCopy : isMoved || undefined };
 }
 
 export function isDue(state: HostState, { node }: HostSelf, { authority, isShutOut, nowMs }: Sight): boolean {
@@ -92,6 +105,7 @@ export function afterRefusal(
     return ask.token ? { state } : { state: rest, next: { key: 'own', token: token !== undefined } };
   }
   if (kind === 'new-key') return { state, next: { key: 'next', token: true } };
+  if (kind === 'copy' && state && !state.mayBeCopy) return { state: { ...state, mayBeCopy: true }, next: ask };
   if (kind === 'removed' && state?.node === node) return { state: { ...state, isRemoved: true } };
   // A token that admits nobody takes nothing from a host that is known.
   return state !== undefined && ask.token && kind === undefined
@@ -120,11 +134,13 @@ export function requestOf(state: HostState | undefined, self: HostSelf, ask: Hos
   return {
     node,
     ...(state.isRemoved && !isRenamed && 'usedSecret' in shown ? { wasRemoved: true } : shown),
+    home,
+    mayBeCopy: state.mayBeCopy,
     uses: state.signer,
     clusterId: state.clusterId,
     tokenTurn: state.tokenTurn ?? 0,
     endsTurn: state.dueMs === 0 && !hasNewToken(state, self),
-    ...(isRenamed && { formerNode: state.node, isFormerOver: state.home === home }),
+    ...(isRenamed && { formerNode: state.node, isFormerOver: state.home === home && !state.mayBeCopy }),
   };
 }
 
@@ -144,6 +160,7 @@ export function afterAnswer(
   const { renewAfterMs, tokenId, ...rest } = answer;
   // 0.3.0 does not say so, but it takes a token only from a stranger.
   const isStranger = request.uses === undefined && self.token !== undefined;
+  const isRenewal = request.uses !== undefined && state?.node === self.node;
   return {
     ...rest,
     kind: 'host',
@@ -153,6 +170,7 @@ export function afterAnswer(
     issuedMs: nowMs,
     dueMs: nowMs + renewAfterMs,
     home: self.home,
+    ...(isRenewal ? { mac: state.mac, mayBeCopy: state.mayBeCopy } : { mac: self.macs[0] }),
     key,
     reported: answer.reported ?? answer.signer,
     detour: state?.detour,

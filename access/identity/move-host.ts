@@ -5,7 +5,7 @@ import { isSyncNode } from '../../registry/model/node-name.ts';
 import type { FormerName, HostRecord } from '../trust/join-records.ts';
 import { JoinDelayed, JoinRefused } from '../trust/join-routes.ts';
 import type { HostCase, HostStep, ShownToken } from './host-case.ts';
-import { belongsToOther, claimOf, clearingOf, isRestored, isValid, refuseLive } from './host-case.ts';
+import { belongsToOther, claimOf, clearingOf, hasTwin, isRestored, isValid, refuseLive } from './host-case.ts';
 import { grantedIn, noRights } from './host-rights.ts';
 import { removal } from './removal.ts';
 
@@ -22,6 +22,8 @@ export function moveHost(facts: HostCase, token: ShownToken, holder: string): Ho
   const host = records.hosts.get(holder)!;
   if (isSyncNode(node) || isSyncNode(holder)) throw new JoinRefused(`this key is that of "${holder}"`);
   const isSameMachine = request.isFormerOver === true && formerNode === holder;
+  // A copy that has run under the name of its original takes that for its own past.
+  if (isSameMachine && hasTwin(facts)) throw new JoinRefused(`"${holder}" also runs on another machine`, 'copy');
   const earlier = earlierKind(facts, host);
   // With a new key, the original would leave what an operator has granted it to its copy.
   const isReturn = earlier === 'taken' && !isTakenByOther(facts, holder);
@@ -32,7 +34,7 @@ export function moveHost(facts: HostCase, token: ShownToken, holder: string): Ho
   const remedy = request.uses === undefined ? `${copy}; ${withoutKey}` : copy;
   if (earlier === undefined || earlier === 'copy')
     throw new JoinRefused(`this host has the key of "${holder}"; ${remedy}`);
-  if (!isSameMachine && !isReturn && live.includes(holder)) {
+  if ((!isSameMachine || hasTwin(facts) === undefined) && !isReturn && live.includes(holder)) {
     if (request.wasRemoved === true) {
       const text = `the host "${node}" was removed, and "${holder}" has its key; to join again, it needs a new token`;
       throw new JoinRefused(text, 'removed');

@@ -11,6 +11,7 @@ import type { HostAsk, HostSelf, HostState } from '../identity/host-machine.ts';
 import {
   afterAnswer,
   afterRefusal,
+  atStart,
   detourOf,
   firstAsk,
   hasNewToken,
@@ -77,10 +78,10 @@ export class HostIdentity {
           ? await files.key()
           : createPrivateKey(state.key)
         : sharedKey(token);
-    const self = { node, token, home: await files.home() };
+    const self = { node, token, home: await files.home(), macs: files.macs() };
     const identity = new HostIdentity(options, { files, key, self, state });
     if (state === undefined) await identity.#attempt(askUntilDecided);
-    else await identity.#keep(state.node === node ? { ...state, home: self.home } : state);
+    else await identity.#keep(atStart(state, self));
     return identity;
   }
 
@@ -151,7 +152,7 @@ export class HostIdentity {
       } catch (error) {
         const refusal = error instanceof StartError ? error.cause : error;
         if (!(refusal instanceof JoinRefused)) throw error;
-        if (ask.key === 'own' && refusal.kind !== undefined) this.exclusion = refusal;
+        if (ask.key === 'own' && refusal.kind !== undefined && refusal.kind !== 'copy') this.exclusion = refusal;
         if (ask.token && refusal.kind === undefined) problem = { error, message: refusal.message };
         const { next, state } = afterRefusal(this.#state, this.self, { ask, kind: refusal.kind });
         if (state !== this.#state) await this.#keep(state!);

@@ -47,6 +47,10 @@ export interface HostRequest {
   readonly formerNode?: string | undefined;
   /** The process that ran as `formerNode` has ended, although its lease may still be there. */
   readonly isFormerOver?: boolean | undefined;
+  /** The `DataHome.id` of the caller, which the records of its own leases have too. No host before 0.7.0 sends it. */
+  readonly home?: string | undefined;
+  /** `HostState.mayBeCopy`. */
+  readonly mayBeCopy?: boolean | undefined;
   /** It was told of its removal, which a restored cluster may have forgotten. */
   readonly wasRemoved?: boolean | undefined;
   /** A host that was set up by hand proves with its user that the name is its own. */
@@ -132,8 +136,9 @@ export interface RefusalBody {
  * - `removed`: an operator has removed it, or another machine has its name.
  * - `unknown`: the cluster has no record of its key. A restore may bring that back.
  * - `new-key`: its token admits it, but as another machine.
+ * - `copy`: it wants to rename a host that runs on another machine, and asks again as a possible copy.
  */
-export type RefusalKind = 'removed' | 'unknown' | 'new-key';
+export type RefusalKind = 'removed' | 'unknown' | 'new-key' | 'copy';
 
 /** The cluster has decided: asking again or elsewhere would not help. Status 403. */
 export class JoinRefused extends Error {

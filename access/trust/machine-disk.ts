@@ -2,6 +2,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
+import { hardwareAddresses } from '../../common/host/host-network.ts';
 import { dataHome } from '../../common/runtime/data-home.ts';
 import { makeDirectory, removeFile, replaceFiles } from '../../common/runtime/durable-files.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
@@ -22,6 +23,8 @@ export interface MachineDisk {
   use(contents: FileContents): void;
   /** `DataHome.id`. */
   home(dataDir: string): Promise<string>;
+  /** The hardware addresses of the machine, of which a copy of its disk has others. */
+  macs?(): readonly string[];
 }
 
 export function machineDisk(environment: CredentialsEnvironment): MachineDisk {
@@ -42,5 +45,6 @@ export function machineDisk(environment: CredentialsEnvironment): MachineDisk {
     remove: removeFile,
     use: (contents) => holdFiles(contents, environment),
     home: async (dataDir) => (await dataHome(dataDir)).id,
+    macs: hardwareAddresses,
   };
 }

@@ -65,6 +65,10 @@ export class MachineFiles<State extends { readonly kind: MachineKind }> {
     return this.#disk.home(this.#dataDir);
   }
 
+  macs(): readonly string[] {
+    return this.#disk.macs?.() ?? [];
+  }
+
   /** Undefined if the machine has not joined. */
   async state(): Promise<State | undefined> {
     const text = await this.#disk.read(this.pathOf(stateFile));

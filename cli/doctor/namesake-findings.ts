@@ -8,6 +8,9 @@ import { type Finding, problem, shortened } from './finding.ts';
 /** For the clocks of hosts, and for an election, which extends all leases. */
 const toleranceMs = 5_000;
 const placesShownMax = 5;
+const advice =
+  'on each copy of a machine, run "rollcall node reset", and start it with a host name or --node of its own and a valid join token; ' +
+  'run the same command on a machine before you make an image of it';
 
 export function namesakeFindings(leases: readonly LeaseRecord[], nowMs: number): Finding[] {
   const ofAgents = leases.filter(({ holder }) => holder === 'agent');
@@ -17,7 +20,7 @@ export function namesakeFindings(leases: readonly LeaseRecord[], nowMs: number):
     if (agents.length < 2) return [];
     const places = agents.slice(0, placesShownMax).map(placeText).sort().join(', ');
     const text = `${agents.length} agents use the node name ${agents[0]!.node}: ${places}`;
-    return problem('nodes', text, 'give each one a --node of its own, such as its whole host name, and restart it');
+    return problem('nodes', text, advice);
   });
   return shortened(findings);
 }

@@ -1,4 +1,5 @@
-// What is wrong with zones, other datacenters and policies. A cluster without them has no findings.
+// What is wrong with zones, other datacenters and policies. A cluster without them has no findings,
+// unless its hosts disagree about its name.
 
 import { accessPath } from '../../access/trust/remote-access.ts';
 import type { RoutingTable } from '../../registry/catalog/routing-table.ts';
@@ -63,7 +64,7 @@ function linkFindings(session: Session, { datacenters }: RoutingTable): Promise<
 
 function nameFindings({ datacenters }: RoutingTable, agents: readonly Node[]): Finding[] {
   const names = [...new Set(agents.map(({ datacenter = defaultDatacenter }) => datacenter))];
-  if (datacenters.size === 0 || (names.length <= 1 && !names.some((name) => datacenters.has(name)))) return [];
+  if (names.length <= 1 && !names.some((name) => datacenters.has(name))) return [];
   const text = names.map((name) => {
     const hosts = agents.filter(({ datacenter = defaultDatacenter }) => datacenter === name);
     return `${name} (${someNames(hosts)})`;

@@ -30,6 +30,8 @@ export const guestBridge =
 
 /** Connecting a UDP socket sends nothing but requires a port; this is the discard port. */
 const routePort = 9;
+/** That of loopback and of tunnels. */
+const noMac = '00:00:00:00:00:00';
 
 export const hostNetwork: HostNetwork = {
   addresses: () => addressesOn((name) => name !== virtualBridge),
@@ -56,6 +58,13 @@ export const hostNetwork: HostNetwork = {
       socket.connect(routePort, destination);
     }),
 };
+
+/** Those of the active interfaces, without the bridges, whose addresses may follow from the contents of the disk. */
+export function hardwareAddresses(): readonly string[] {
+  const all = Object.entries(attempt(networkInterfaces) ?? {});
+  const own = all.flatMap(([name, list = []]) => (name === virtualBridge || guestBridge.test(name) ? [] : list));
+  return own.map(({ mac }) => mac).filter((mac) => mac !== noMac);
+}
 
 function addressesOn(isWanted: (name: string) => boolean): string[] {
   // This process may lack the permission, or have too many open files.

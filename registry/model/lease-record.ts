@@ -19,6 +19,8 @@ export interface HolderPlace {
   /** Identifies the process to others on the same machine. */
   readonly process?: string | undefined;
   readonly release?: string | undefined;
+  /** The `DataHome.id` of the process, which tells a machine from its copy. No agent before version 0.7 says so. */
+  readonly home?: string | undefined;
 }
 
 export interface LeaseRecord extends HolderPlace {
@@ -63,9 +65,15 @@ export function formatLeaseRecord(record: LeaseRecord): string {
   });
 }
 
-function placeIn({ address, hostName, process, release }: Partial<Record<keyof HolderPlace, unknown>>): HolderPlace {
+function placeIn({
+  address,
+  home,
+  hostName,
+  process,
+  release,
+}: Partial<Record<keyof HolderPlace, unknown>>): HolderPlace {
   return Object.fromEntries(
-    Object.entries({ address, hostName, process, release }).filter(([, it]) => typeof it === 'string'),
+    Object.entries({ address, hostName, process, release, home }).filter(([, it]) => typeof it === 'string'),
   );
 }
 

@@ -1,6 +1,6 @@
 // Log texts for when two processes want the same key. Instances always have keys of their own, but
 // the key of a node record has only the node's name: if two hosts have the same name, `<name>.node`
-// leads to the one that started last.
+// leads to the one that started first.
 
 import { parseKey } from '../model/key-layout.ts';
 import { parseNodeValue } from '../model/node.ts';
@@ -18,5 +18,5 @@ export function adviceFor(key: string): string {
   const parsed = parseKey(key);
   if (parsed.kind !== 'node') return '';
   const name = JSON.stringify(parsed.name);
-  return `: another agent has the same node name ${name}. Services are not affected, but set a different --node on each host`;
+  return `: another agent has the same node name ${name}. Services are not affected, but set a different --node on each host; "rollcall doctor" says how`;
 }

@@ -9,6 +9,7 @@ import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import { type ChangeNote, noteOperation } from '../model/change-note.ts';
 import { holderText } from '../model/holder-text.ts';
+import { parseKey } from '../model/key-layout.ts';
 import { isReaderRecord } from '../model/reader-record.ts';
 import { auditKeys, seemsIntact } from './audit.ts';
 import { withAdvice } from './denied-key.ts';
@@ -16,7 +17,7 @@ import type { DesiredRecord } from './desired-record.ts';
 import { adviceFor, isSameNode } from './key-conflict.ts';
 import type { LeaseHolder } from './own-lease-record.ts';
 import type { Publication, Publications } from './reconcile.ts';
-import { deleteOwned, keysOfLease, type PutOutcome, type RecordPut, recordPutter } from './record-calls.ts';
+import { deleteOwned, keysOfLease, type PutOutcome, type RecordPut, readKeys, recordPutter } from './record-calls.ts';
 import type { RetiredLeases } from './retired-leases.ts';
 import { SharedRecords, type SharedRecordsOptions } from './shared-records.ts';
 import { putSuccessor } from './successor-put.ts';
@@ -41,6 +42,8 @@ export interface PublishedKeysOptions extends SharedRecordsOptions {
   readonly onDoubt: () => void;
   /** Such a write has brought back a key that was deleted. */
   readonly onStray: () => void;
+  /** A put has found its key in use, and audits must find out when that ends. */
+  readonly onYield: () => void;
   readonly counters: { puts: number; deletes: number; audits: number; repairs: number };
 }
 
@@ -110,6 +113,7 @@ export class PublishedKeys {
   async put(put: Put): Promise<void> {
     const { key, record } = put;
     const isNew = !this.#known.has(key);
+    if (isNew && parseKey(key).kind === 'node' && (await this.#yieldsNode(put))) return;
     if (isNew && this.#doubtful.has(key) && !this.#shared.has(key)) this.#shared.forget(key);
     const outcome = await this.#put(put).catch((error: unknown) => {
       const isDenied = isApiError(error, 'permissionDenied');
@@ -123,6 +127,24 @@ export class PublishedKeys {
     this.#denied.delete(key);
     this.#options.written.at(outcome.modRevision, key);
     if (isNew) this.#logClaim(put, record, outcome);
+  }
+
+  /** A machine keeps the record of its node for as long as its lease lives, so that a clone cannot take it. */
+  async #yieldsNode({ key, leaseId, record }: Put): Promise<boolean> {
+    const { onYield, retired, service } = this.#options;
+    const found = (await readKeys(service, [key])).get(key);
+    if (found === undefined || found.leaseId === 0n || found.leaseId === leaseId || retired.has(found.leaseId))
+      return false;
+    if (isSameNode(key, [found.value.toString(), record.value])) return false;
+    this.#yield(key, found.leaseId);
+    onYield();
+    return true;
+  }
+
+  #yield(key: string, leaseId: bigint): void {
+    this.#known.set(key, { kind: 'yielded', leaseId });
+    const message = `another agent or process registered this key; leaving it alone until it is deleted${adviceFor(key)}`;
+    this.#options.log.warn(message, { key, lease: leaseId.toString(16) });
   }
 
   /**
@@ -228,13 +250,7 @@ export class PublishedKeys {
       if (known?.kind === 'held' && rewritten.has(key)) this.#known.set(key, { ...known, ...unknownValue });
       else this.#known.delete(key);
     }
-    for (const [key, leaseId] of taken) {
-      this.#known.set(key, { kind: 'yielded', leaseId });
-      log.warn(`another agent or process registered this key; leaving it alone until it is deleted${adviceFor(key)}`, {
-        key,
-        lease: leaseId.toString(16),
-      });
-    }
+    for (const [key, leaseId] of taken) this.#yield(key, leaseId);
     if (damaged.length > 0) {
       counters.repairs += damaged.length;
       const keys = damaged.slice(0, keysLoggedMax).join(' ');

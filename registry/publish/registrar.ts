@@ -76,6 +76,7 @@ export class Registrar {
       counters: this.counters,
       onChanged: () => this.#audits.want(),
       onDoubt: () => this.#audits.hasten(),
+      onYield: () => this.#audits.plan(true),
       onStray: () => {
         this.#audits.hasten();
         this.#audits.want();

@@ -24,6 +24,7 @@ import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { claimsPrefix, failedNodesPrefix } from '../../registry/model/key-kinds.ts';
 import { nodeKey } from '../../registry/model/key-layout.ts';
+import { agentHolder, leaseRecordsOf, parseLeaseRecord } from '../../registry/model/lease-record.ts';
 import { readerRecordsOf } from '../../registry/model/reader-record.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { CoreIdentity } from './core-identity.ts';
@@ -36,6 +37,7 @@ import type { JoinView } from './join-view.ts';
 const stepsMax = 12;
 /** Their keys fit one transaction. */
 const namesMax = 12;
+const leasesMax = 1_000;
 
 export interface HostParts extends RoleParts, RoleEnvironment {
   readonly node: Pick<CoreNode, 'hasUsers' | 'service' | 'identity'>;
@@ -58,8 +60,10 @@ export async function answerHost(
     const isRenewal =
       holder === node && [undefined, records.hosts.get(node)!.tokenId].includes(idOf(secret ?? usedSecret));
     const isStranger = holder === undefined && !records.hosts.has(node);
-    const [role = [], roles, ownsName] = await Promise.all([
-      holder === undefined || isRenewal ? [] : store.permissionsOf(agentUser(holder)),
+    const isChange = holder !== undefined && !isRenewal;
+    const [agents, role = [], roles, ownsName] = await Promise.all([
+      isChange ? agentsOf(store, holder) : [],
+      isChange ? store.permissionsOf(agentUser(holder)) : [],
       holder === node ? undefined : store.rolesOf(agentUser(node)),
       // Only who has a token may try a password here.
       isStranger && records.tokens.has(idOf(secret) ?? '') && ownsByHand(parts, request),
@@ -67,7 +71,7 @@ export async function answerHost(
     const terms = { signer: identity.signer.digest, clusterId: clusterIdOf(parts), nowMs: clock.wallMs() };
     return [
       records,
-      admitHost({ request, records, live, role, hasUser: roles !== undefined, ownsByHand: ownsName, ...terms }),
+      admitHost({ request, records, live, agents, role, hasUser: roles !== undefined, ownsByHand: ownsName, ...terms }),
     ];
   });
   return certified(parts, node, host, publicKey);
@@ -145,6 +149,12 @@ async function readAbout(
     [...records.hosts.values()].some(({ tokenId }) => !tokens.includes(tokenId));
   if (isViewBehind && records.hosts.get(node)?.key !== key) throw changing();
   return { records, live: names.filter((name) => records.has(nodeKey(name)) || records.hasBelow(readersOf(name))) };
+}
+
+async function agentsOf({ call, service }: JoinStore, node: string): Promise<HostCase['agents']> {
+  const request = m.RangeRequest.create({ ...prefixRange(leaseRecordsOf(node)), limit: leasesMax });
+  const records = (await service.range(request, call())).kvs.flatMap(({ value }) => parseLeaseRecord(value) ?? []);
+  return records.filter(({ holder }) => holder === agentHolder);
 }
 
 function idOf(secret: string | undefined): string | undefined {

@@ -51,6 +51,8 @@ export function hostRequest(fields: Fields): join.HostRequest {
     formerNode: optional(fields.formerNode, 'formerNode', nodeName),
     canChangeKey: fields.canChangeKey === true,
     isFormerOver: fields.isFormerOver === true,
+    home: optional(fields.home, 'home'),
+    mayBeCopy: fields.mayBeCopy === true,
     wasRemoved: fields.wasRemoved === true,
     endsTurn: fields.endsTurn === true,
     tokenTurn: optionalCount(fields.tokenTurn, 'tokenTurn'),

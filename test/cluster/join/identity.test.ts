@@ -3,6 +3,7 @@
 import { cpSync, writeFileSync } from 'node:fs';
 import test from 'ava';
 import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
+import { runToEnd } from '../../cli/verb-run.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { call, foundCluster, hostNode } from '../../harness/joined-cluster.ts';
 
@@ -137,4 +138,41 @@ test.serial('ephemeral hosts leave only their reports of use, and one that was c
   await core.run('node', 'forget', 'auto-3');
   await frozen!.logs(/does not ask again/);
   t.regex(await core.run('join-token', 'list'), /FORGET-AFTER\n.* 10s\n/);
+});
+
+test.serial('a copy that has booted under the name of its original takes nothing from it', async (t) => {
+  t.timeout(180_000);
+  const [core] = await foundCluster(t, 1);
+  const original = await (await hostNode(t, 'gold')).start(await core.token('--uses=1'));
+  await original.register('web');
+  await core.hasInstances('web/gold');
+  const { pid } = original.process.child;
+  const copy = await hostNode(t, 'gold');
+  cpSync(original.directory, copy.directory, { recursive: true });
+  const doctor = async () => (await runToEnd([...core.flags(), 'doctor'])).stdout;
+  const reset = () => runToEnd(['node', 'reset', `--data-dir=${copy.directory}`]);
+
+  await copy.start('--advertise=127.0.0.2');
+  await eventually('the advice', async () =>
+    /2 agents use the node name gold.*\n.*rollcall node reset/.test(await doctor()),
+  );
+  t.regex((await reset()).stderr, /the process \d+ uses .*; stop it first/);
+  await copy.process.end('SIGTERM');
+  await (await copy.start('--advertise=127.0.0.2', await core.token('--services=mail'))).logs(
+    /keeps its rights for now/,
+  );
+  await copy.process.end('SIGTERM');
+  await (await copy.start('--advertise=127.0.0.2', '--node=silver')).logs(/which is still registered/);
+  await copy.process.end('SIGINT');
+  await core.hasInstances('web/gold');
+  t.regex(await core.run('node', 'list'), /^gold +127.0.0.1 +up /m);
+  t.regex(await core.run('role', 'get', 'rollcall-agent-gold'), /services\/web/);
+
+  t.like(await reset(), { exitCode: 0, stderr: '' });
+  await copy.start('--advertise=127.0.0.2', '--node=silver', await core.token());
+  await core.hasInstances('web/gold', 'web/silver');
+  t.not(copy.file('tls/key.pem'), original.file('tls/key.pem'));
+  t.is(original.process.child.pid, pid);
+  t.notRegex(original.process.output(), /removed|renamed|joined the cluster.*joined the cluster/s);
+  t.regex((await runToEnd(['node', 'reset', `--data-dir=${core.directory}`])).stderr, /belongs to a core node/);
 });

@@ -710,7 +710,7 @@ test('an instance that moves to another key is never away, also while the cluste
 });
 
 test('two hosts with one node name are a warning, an agent that starts again is none', async (t) => {
-  const { clock, warnings, start } = world();
+  const { clock, cluster, warnings, start } = world();
   const key = '/rollcall/nodes/localhost';
   start().setDesired(records({ [key]: '10.0.0.1' }));
   await clock.runFor(100);
@@ -723,6 +723,7 @@ test('two hosts with one node name are a warning, an agent that starts again is 
   await clock.runFor(100);
   t.is(warnings.length, 1);
   t.regex(warnings[0]!, /another agent has the same node name "localhost"\..* set a different --node on each host/);
+  t.regex(cluster.contents().join(), /10\.0\.0\.1/, 'the first machine keeps its record');
 });
 
 const agentHolder = { node: 'host-a', name: 'agent', dropExpired: false };

@@ -242,6 +242,14 @@ const actions: Readonly<Record<string, readonly [weight: number, Action]>> = {
           original,
           pick([original.token, original.token, pick(hostTokens(scene.site)), undefined]),
         );
+        const ownName = copy.node;
+        if (pick([true, false, false])) {
+          // It boots with the name in its image, and gets its own a little later.
+          copy.node = original.node;
+          scene.world.timeline.after(pick([4_000, 30_000]), () => {
+            if (copy.isEnabled) change(scene, copy, `is called ${ownName}`, () => (copy.node = ownName));
+          });
+        }
         scene.world.timeline.after(1_000, () => copy.start());
       }
     },

@@ -20,7 +20,7 @@ import * as m from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { instancePrefix } from '../../../registry/model/instance-slot.ts';
 import { nodeKey } from '../../../registry/model/key-layout.ts';
-import { leaseRecordsOf } from '../../../registry/model/lease-record.ts';
+import { agentHolder, formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
 import { lost, SimConnection } from './connection.ts';
 import { balancer } from './core.ts';
 import { keyOf } from './handshake.ts';
@@ -168,14 +168,15 @@ export class SimHost extends Machine {
     const isAlive = this.#lease !== 0n && (await this.#renew(process, client));
     if (isAlive && !checksAll) return;
     if (!isAlive) this.#lease = (await client.leaseGrant(m.LeaseGrantRequest.create({ ttl: ttlSeconds }), call())).id;
-    const ensure = async (key: string, lease = this.#lease): Promise<void> => {
+    const ensure = async (key: string, lease = this.#lease, value = this.label): Promise<void> => {
       const { kvs } = await client.range(m.RangeRequest.create({ key: Buffer.from(key), serializable: true }), call());
       if (kvs[0]?.lease === lease || this.#client === undefined) return;
-      await client.put(m.PutRequest.create({ key: Buffer.from(key), value: Buffer.from(this.label), lease }), call());
+      await client.put(m.PutRequest.create({ key: Buffer.from(key), value: Buffer.from(value), lease }), call());
     };
     const unlessDenied = (error: unknown) =>
       isApiError(error, 'permissionDenied') ? undefined : Promise.reject(error);
-    await ensure(`${leaseRecordsOf(node)}${this.#lease.toString(16)}`);
+    const record = formatLeaseRecord({ node, holder: agentHolder, ttlSeconds, since: 0, home: this.home });
+    await ensure(leaseRecordKey(node, this.#lease), this.#lease, record);
     await ensure(nodeKey(node));
     for (const service of services) await ensure(`${instancePrefix(service, node)}${this.label}`).catch(unlessDenied);
     if (this.isThief) await ensure(`${instancePrefix('web', node)}false`, 0n).catch(unlessDenied);

@@ -206,6 +206,10 @@ export abstract class Machine {
     return process.receive(reply, 20_000, late);
   }
 
+  get home(): string {
+    return `${this.label} ${this.#boots}`;
+  }
+
   #disk(process: MachineProcess): MachineDisk {
     return {
       read: async (path) => this.files.get(path),
@@ -223,7 +227,8 @@ export abstract class Machine {
         if (cert !== undefined) this.used.add(`${keyOf(cert)} ${leafOf(cert).issuer}`);
         Object.assign(process.held, contents);
       },
-      home: async () => `${this.label} ${this.#boots}`,
+      home: async () => this.home,
+      macs: () => [this.label],
     };
   }
 }

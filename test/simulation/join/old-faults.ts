@@ -123,6 +123,14 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
       [moveHost, "earlier === 'copy'", 'formerNode === undefined'],
     ],
   },
+  'copy-renames-its-original': {
+    rule: /rule 3: a copy has evicted/,
+    seed: 1,
+    edits: [
+      [moveHost, 'isSameMachine && hasTwin(facts)', 'false'],
+      ['access/identity/host-machine', ' && !state.mayBeCopy })', ' })'],
+    ],
+  },
   'raw-service-names': {
     rule: /rule 4: .* has billing-/,
     seed: 3,

@@ -19,6 +19,7 @@ import type { DatacenterRecord } from '../../../registry/model/datacenter-record
 import { parseDatacenter } from '../../../registry/model/datacenter-record.ts';
 import { authorityKey, datacentersPrefix, hostsPrefix, servicesPrefix } from '../../../registry/model/key-kinds.ts';
 import { nodeKey } from '../../../registry/model/key-layout.ts';
+import { leaseRecordsOf } from '../../../registry/model/lease-record.ts';
 import { demand } from '../journal.ts';
 import type { SimCore } from './core.ts';
 import { asUser } from './core.ts';
@@ -211,6 +212,13 @@ export class Truth {
 
   #checkLoss(name: string, { delegate, key, tokenId }: HostRecord): void {
     const token = this.#site.tokens.find(({ id }) => id === tokenId);
+    const renamer = this.#site.hosts.find((host) => host.key === key && host.node === this.nameOf(key));
+    const leases = [...this.rows].flatMap(([at, { value }]) => (at.startsWith(leaseRecordsOf(name)) ? value : []));
+    const victim = this.#site.hosts.find(
+      (host) =>
+        host.node === name && host.key === key && host.copiedKey !== key && leases.join().includes(`"${host.home}"`),
+    );
+    demand(renamer?.copiedKey !== key || victim === undefined, () => `rule 3: a copy has evicted ${name}, which runs`);
     if (this.nameOf(key) !== undefined || (delegate !== undefined && this.#isRevoked(tokenId))) return;
     const { cause } = parseJoinRecord<RemovalRecord>(this.rows.get(removalKey(name))?.value) ?? {};
     const orders = this.#removing.filter(({ node }) => this.#names.get(key)!.has(node.toLowerCase()));

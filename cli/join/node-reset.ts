@@ -1,0 +1,87 @@
+// Adapter for `node reset`: removes what makes this machine one particular host, so that it, and each
+// copy of its disk, joins as a new one. It needs no cluster, so a copy cannot harm its original with it.
+
+import { existsSync, readdirSync, readFileSync, readlinkSync, realpathSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { readEnvironmentFile } from '../../common/files/environment-file.ts';
+import { runTool } from '../../common/host/run-tool.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { ExitError, exitCodes } from '../exit-error.ts';
+import { hostSettingsPath } from '../host-settings.ts';
+import { packageData } from '../own-machine.ts';
+import { usageError } from '../service-arguments.ts';
+import { defineVerb, textFlag, type Verb } from '../verb.ts';
+
+const roles = ['host', 'agent', 'dns', 'proxy'];
+/** In a data directory. `tls` shows that the machine has joined, so it goes last. */
+const identityFiles = ['node-id.json', 'client.env', 'tls'];
+const personalSetting = /^ROLLCALL_(?:HOST_|AGENT_)?(?:NODE|NODE_ID|ADVERTISE)$/;
+const stopMs = 60_000;
+
+export const nodeReset: Verb = {
+  ...defineVerb({
+    name: 'node reset',
+    usage: '[flags]',
+    summary: 'prepares this machine to become an image, or makes a copy of a machine a host of its own; needs root',
+    details:
+      'Stops the host, and deletes its key and its certificate. Services and settings stay. At its next start, each\n' +
+      'machine joins under its own name, and needs a valid join token for that. The cluster is not changed.',
+    options: {
+      'data-dir': textFlag('', 'DIR', 'the data directory of a host that systemd does not run; stop it first'),
+    },
+    async run({ args, session: { out }, values }) {
+      if (args.length > 0) throw usageError('node reset takes no arguments; it changes the machine on which it runs');
+      try {
+        const variables = values.dataDir === '' ? unitVariables() : {};
+        const directories = values.dataDir === '' ? await stopUnits(variables) : [realpathSync(values.dataDir)];
+        directories.forEach(refuseInUse);
+        const found = directories.flatMap((it) => identityFiles.map((name) => join(it, name))).filter(existsSync);
+        for (const path of found) rmSync(path, { recursive: true });
+        out.write(found.length === 0 ? 'This machine has no identity.\n' : `Deleted ${found.join(', ')}.\n`, { found });
+        out.write(
+          'Shut it down to make an image. Each machine that starts needs its own host name and a valid join token.\n',
+        );
+        for (const name of Object.keys(variables).filter((it) => personalSetting.test(it) && variables[it] !== ''))
+          out.complain(`Warning: ${name} is set in /etc/rollcall, and every copy would have the same value; remove it`);
+        return 0;
+      } catch (error) {
+        throw new ExitError(exitCodes.error, messageOf(error));
+      }
+    },
+  }),
+  isOffline: true,
+};
+
+function unitVariables(): Readonly<Record<string, string>> {
+  if (process.getuid?.() !== 0) throw new Error('only root can reset the host of this machine');
+  const paths = [hostSettingsPath, ...roles.map((role) => `/etc/rollcall/rollcall-${role}.env`)].filter(existsSync);
+  return Object.assign({}, ...paths.map((path) => readEnvironmentFile(readFileSync(path, 'utf8')).variables));
+}
+
+/** Resolves with their data directories. */
+async function stopUnits(variables: Readonly<Record<string, string>>): Promise<string[]> {
+  refuseCoreNode(variables.ROLLCALL_DATA_DIR ?? `${packageData}/server`);
+  const directories = roles
+    .map((role) => variables[`ROLLCALL_${role.toUpperCase()}_DATA_DIR`] ?? `${packageData}/${role}`)
+    .filter(existsSync);
+  if (directories.length === 0) throw new Error(`no host keeps its data in ${packageData}; name it with --data-dir`);
+  const argv = ['systemctl', 'stop', ...roles.map((role) => `rollcall-${role}.service`)];
+  if (existsSync('/run/systemd/system')) await runTool({ argv, timeoutMs: stopMs });
+  return [...new Set(directories.map((path) => realpathSync(path)))];
+}
+
+function refuseCoreNode(directory: string): void {
+  if (!existsSync(join(directory, 'member'))) return;
+  throw new Error(`${directory} belongs to a core node, which must not be copied; use a machine that is only a host`);
+}
+
+/** A running agent keeps files there open, and would go on with the key that it has in memory. */
+function refuseInUse(directory: string): void {
+  refuseCoreNode(directory);
+  const isInside = (link: string): boolean => attempt(() => readlinkSync(link))?.startsWith(`${directory}/`) === true;
+  const user = (attempt(() => readdirSync('/proc')) ?? []).find((pid) =>
+    attempt(() => readdirSync(`/proc/${pid}/fd`))?.some((descriptor) => isInside(`/proc/${pid}/fd/${descriptor}`)),
+  );
+  if (user !== undefined) throw new Error(`the process ${user} uses ${directory}; stop it first`);
+}
