@@ -17,7 +17,7 @@ export const sessionHeader = 'x-rollcall-session';
 export interface NodeRow {
   readonly name: string;
   readonly address: string;
-  /** When its lease expired; absent while it is alive. */
+  /** When its lease expired, or 0 if that is no longer known; absent while it is alive. */
   readonly gone?: number;
   /** The problems of its definitions; absent if it has none. */
   readonly rejected?: readonly string[];

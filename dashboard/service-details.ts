@@ -56,8 +56,9 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
   const entry = catalog.service(label);
   const answered = entry && asAnswered(entry, catalog.routing.policyOf(entry.label));
   const known = [...(answered?.members() ?? [])];
+  const failed = catalog.failed.instances(label).map(({ instance }) => instance);
   const { instances, gone } = explain({
-    service: entry?.name ?? label,
+    service: entry?.name ?? failed[0]?.service ?? label,
     instances: known.map((member) => ({
       instance: member.instance,
       leaseId: leases.get(member.instance.slot),
@@ -65,6 +66,7 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
       words: manualWords,
     })),
     entries,
+    failed,
     serviceNames: [],
     split: catalog.routing.rules.splitOf(label),
     nowMs,

@@ -35,6 +35,7 @@ import type { VirtualRange } from '../network/virtual/range.ts';
 import { VirtualAddresses } from '../network/virtual/virtual-addresses.ts';
 import { type RegistryValues, withSlash } from '../registry/catalog/registry-options.ts';
 import type { RawProbes } from '../registry/create-keeper.ts';
+import { registerHealthMetrics } from '../registry/health-counter.ts';
 import { HostRegistry } from '../registry/host-registry.ts';
 import { failsCheck } from '../registry/keeper/repeat-check.ts';
 import { probePort } from '../registry/keeper/tcp-reach.ts';
@@ -156,6 +157,7 @@ export async function startRoles({
     if (usesRegistry) registerRegistryMetrics(metrics, registry.home);
     if (usesRegistry) registerSiteMetrics(metrics, registry.resolver);
     registerVacancyMetric(metrics, () => registry.vacant);
+    registerHealthMetrics(metrics, () => registry.healthCounts());
     closers.add(registerProcessMetrics(metrics, clock));
     registerTaskMetrics(metrics, options);
     closers.add(options.limitList?.add(processDescriptors) ?? (() => {}));

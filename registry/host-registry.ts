@@ -18,6 +18,7 @@ import {
   openRegistryCopy,
   type RegistryCopyOptions,
 } from './follow/registry-copy.ts';
+import { HealthCounter, type HealthCounts } from './health-counter.ts';
 import type { Keeper } from './keeper/keeper.ts';
 import { labelOfService } from './model/dns-label.ts';
 import type { KeyLayout } from './model/key-layout.ts';
@@ -59,6 +60,8 @@ export class HostRegistry {
   readonly #options: HostRegistryOptions;
   readonly #reporter: UsageReporter | undefined;
   readonly #keeper: Keeper;
+  readonly #counter: HealthCounter;
+  #counts: HealthCounts | undefined;
   readonly #own: OwnInstances;
   readonly #listeners = new Set<() => void>();
   /** Reports each change of an answer or of its freshness, until the result is called. */
@@ -112,11 +115,30 @@ export class HostRegistry {
     const { probes, ...rest } = options;
     const named = { ...rest, name: reporterName(options.reporter), prefix };
     this.#keeper = createKeeper({ ...named, onVacant }, probes);
+    const onCounts = (counts: HealthCounts | undefined): void => {
+      this.#counts = counts;
+    };
+    const { clock, log, random, service } = options;
+    this.#counter = new HealthCounter({
+      clock,
+      log,
+      random,
+      service,
+      foreignLayouts: this.foreignLayouts,
+      isKeeper: () => this.#keeper.isKeeper,
+      onCounts,
+    });
     this.status = new StatusReport({ ...named, home: this.home, datacenters: this.datacenters });
     this.#reporter = values.reportUsage
       ? new UsageReporter({ ...options, prefix, datacenter: name, jitterMs: () => this.jitterMs })
       : undefined;
     this.usage = this.#reporter?.usage;
+  }
+
+  /** For the metrics. Undefined unless this process is the keeper, and was asked before. */
+  healthCounts(): HealthCounts | undefined {
+    this.#counter.want();
+    return this.#counts;
   }
 
   /** How many values could not be read so far. */
@@ -210,6 +232,7 @@ export class HostRegistry {
   }
 
   async close(): Promise<void> {
+    this.#counter.close();
     await this.leave();
     this.resolver.close();
     this.datacenters.close();

@@ -9,7 +9,7 @@ import { parseTaskProblem } from '../../registry/model/task-problems.ts';
 import { scriptWords, type Wording } from '../../registry/model/wording.ts';
 import type { UnreadableInstance } from '../reads/registry-read.ts';
 import { placeOf } from '../service/place.ts';
-import { type PortProbes, refusalAdvice } from '../service/port-probes.ts';
+import { type PortProbes, refusalAdvice, refusalText } from '../service/port-probes.ts';
 import { type Finding, ok, problem, shortened, warning } from './finding.ts';
 
 const futureToleranceMs = 5_000;
@@ -23,11 +23,12 @@ export function unreadableFindings(unreadable: readonly UnreadableInstance[]): F
 /** Answered instances on whose ports nothing listens. */
 export function portFindings({ probed, skipped }: PortProbes, words: Wording = scriptWords): Finding[] {
   const silent = probed.filter(({ isListening }) => !isListening);
-  const findings = silent.map(({ instance }) => {
+  const findings = silent.map((probe) => {
+    const { instance } = probe;
     const { id, node, service } = instance;
     const place = `${service}/${id} at ${placeOf(instance)}${node === '' ? '' : ` on ${node}`}`;
-    const text = `${place} is ${words('answered')}, but refuses connections from this host`;
-    return problem('ports', text, refusalAdvice(instance));
+    const text = `${place} is ${words('answered')}, but ${refusalText(probe)}`;
+    return problem('ports', text, refusalAdvice(probe));
   });
   const more = skipped === 0 ? '' : `; ${skipped} were not tried`;
   if (findings.length === 0)

@@ -6,10 +6,10 @@ const dayMs = 86_400_000;
 
 /**
  * `2026-03-01T13:00:00+01:00`, or `2026-03-01T12:00:00Z` where the local time is UTC; `-` if the
- * time is unknown. `parseMoment` reads the same zone.
+ * time is unknown or 0. `parseMoment` reads the same zone.
  */
 export function timeText(wallMs: number | undefined): string {
-  const time = new Date(wallMs ?? Number.NaN);
+  const time = new Date(wallMs || Number.NaN);
   if (Number.isNaN(time.getTime())) return '-';
   const offsetMinutes = -time.getTimezoneOffset();
   const local = new Date(time.getTime() + offsetMinutes * 60_000);

@@ -1,12 +1,15 @@
 // What `node list` shows: the nodes with an agent, those that only have instances, and those that
 // disappeared. Pure.
 
+import { goneForMs } from '../../registry/journal/explanation.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { hasEnded, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import type { LeaseRecord } from '../../registry/model/lease-record.ts';
 import { type Node, nodeNameOf, rejectedDefinitions } from '../../registry/model/node.ts';
 import { isSyncNode, syncHolder } from '../../registry/model/sync-records.ts';
 import { isInMaintenance, problemOf, verdictOf } from '../../registry/model/verdict.ts';
+import { failedHosts } from '../../registry/overview/health.ts';
+import { historyOf } from '../../registry/overview/history.ts';
 import { hostReleases } from '../releases.ts';
 
 export interface ListedNode {
@@ -36,7 +39,7 @@ export interface NodeFacts {
   readonly nodes: readonly Node[];
   readonly leases: readonly LeaseRecord[];
   readonly instances: readonly Instance[];
-  /** The journal of the time in which a node that is gone is worth mentioning. */
+  /** The recent journal. */
   readonly entries: readonly JournalEntry[];
   /** The last records of the nodes that are listed as failed. */
   readonly failed?: readonly Node[];
@@ -56,12 +59,11 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
   const failed = new Map(facts.failed?.map((node) => [node.name, node]));
   const last = new Map<string, JournalEntry>();
   for (const entry of entries) if (entry.kind === 'node') last.set(entry.name, entry);
-  const ends = new Map([...last].filter(([, entry]) => hasEnded(entry)));
+  const ends = new Map([...last].filter(([, entry]) => hasEnded(entry) && entry.atMs >= nowMs - goneForMs));
   // A sync has no record of its node.
   const syncs = new Set(leases.filter(({ holder }) => holder === syncHolder).map(({ node }) => node));
-  for (const entry of entries) {
-    if (entry.event === 'expired' && isSyncNode(entry.node) && !syncs.has(entry.node)) ends.set(entry.node, entry);
-  }
+  const isRegistered = (name: string): boolean => known.has(name) || syncs.has(name);
+  const failures = failedHosts({ history: historyOf(entries), listed: facts.failed ?? [], isRegistered, nowMs });
   const counts = new Map<string, { passing: number; total: number }>();
   const problems = new Map<string, string>();
   for (const instance of instances) {
@@ -72,10 +74,10 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
     else if (!problems.has(name)) problems.set(name, problemText(instance));
     counts.set(name, count);
   }
-  const names = new Set([...known.keys(), ...counts.keys(), ...ends.keys(), ...failed.keys(), ...drained, ...syncs]);
+  const names = new Set([...known.keys(), ...counts.keys(), ...ends.keys(), ...failures.keys(), ...drained, ...syncs]);
   return [...names].sort().map((name) => {
-    const end = known.has(name) ? undefined : ends.get(name);
-    const hasFailed = !known.has(name) && failed.has(name);
+    const end = known.has(name) ? undefined : (failures.get(name) ?? ends.get(name));
+    const hasFailed = failures.has(name);
     const rejected = rejectedDefinitions(known.get(name) ?? {});
     const why = end?.cause ?? (hasFailed ? 'its lease expired' : drained.has(name) ? undefined : problems.get(name));
     return {
@@ -84,9 +86,7 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
       status: end !== undefined || hasFailed ? 'gone' : known.has(name) || syncing.has(name) ? 'up' : 'no agent',
       since: end?.atMs ?? upSince(agents.get(name), last.get(name), nowMs),
       ...(counts.get(name) ?? { passing: 0, total: 0 }),
-      ...(end === undefined && !hasFailed
-        ? {}
-        : { end: hasFailed || end?.event === 'expired' ? 'expired' : 'deregistered' }),
+      ...(end === undefined && !hasFailed ? {} : { end: hasFailed ? 'expired' : 'deregistered' }),
       cause: [
         syncs.has(name) && !syncing.has(name) && 'no copy of this sync is working',
         why,

@@ -14,7 +14,13 @@ import {
   policiesPrefix,
   servicesPrefix,
 } from '../../registry/model/key-kinds.ts';
-import { instanceKey, parseKey, rollcallLayout, servicePrefix } from '../../registry/model/key-layout.ts';
+import {
+  instanceKey,
+  type KeyLayout,
+  parseKey,
+  rollcallLayout,
+  servicePrefix,
+} from '../../registry/model/key-layout.ts';
 import { isUnchecked } from '../../registry/overview/instance-state.ts';
 import { asAnswered } from '../../registry/resolve/selector.ts';
 import { askCluster } from '../cluster-call.ts';
@@ -48,14 +54,24 @@ export interface Rows {
   readonly revision: number;
 }
 
+/** What the catalog gets besides the instances: the keys below `prefixes`, and room for other `layouts`. */
+interface CatalogExtras {
+  readonly prefixes?: readonly string[];
+  readonly layouts?: readonly KeyLayout[];
+}
+
 /** Reads all services, or one, in key order; held instances come last. */
-export async function readRegistry(session: Session, service?: string): Promise<RegistryContent> {
+export async function readRegistry(
+  session: Session,
+  service?: string,
+  { layouts = [], prefixes = [] }: CatalogExtras = {},
+): Promise<RegistryContent & { readonly catalog: Catalog }> {
   const layout = rollcallLayout();
   const { rows, revision } = await readServiceRows(session, service);
   const routing = await Promise.all(
-    [policiesPrefix(), intentionsPrefix()].map((prefix) => readRowsIfAllowed(session, prefix, revision)),
+    [policiesPrefix(), intentionsPrefix(), ...prefixes].map((prefix) => readRowsIfAllowed(session, prefix, revision)),
   );
-  const catalog = new Catalog([layout]);
+  const catalog = new Catalog([layout, ...layouts]);
   catalog.load(layout, [...routing.flat(), ...rows], revision);
   const leases = new Map(rows.map(({ key, lease }) => [key.toString(), lease]));
   const answered = [...catalog.services()].flatMap((entry) => [
@@ -69,6 +85,7 @@ export async function readRegistry(session: Session, service?: string): Promise<
   });
   const places = new Map([...leases.keys()].map((key, place) => [key, place]));
   return {
+    catalog,
     instances: instances.sort((a, b) => places.get(a.key)! - places.get(b.key)!),
     unreadable: [...catalog.unreadable()]
       .filter(({ key }) => key.startsWith(servicesPrefix()))

@@ -1,6 +1,7 @@
 // Reads our registry together with those of other systems, for commands that only look. Commands
 // that change keys use registry-read.ts alone, because we never write to other layouts.
 
+import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import { dnsLabel, labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
@@ -9,11 +10,21 @@ import type { Session } from '../session.ts';
 
 /** Reads all services, or one. Instances of other layouts come last. */
 export async function readAllLayouts(session: Session, service?: string): Promise<RegistryContent> {
-  const layouts = foreignLayoutsOf(session.global);
-  const own = await readRegistry(session, service);
+  const own = await readRegistry(session, service, { layouts: foreignLayoutsOf(session.global) });
+  return withOtherLayouts(session, own, service);
+}
+
+/** Reads the other layouts of the catalog, and also loads them into it. */
+export async function withOtherLayouts(
+  session: Session,
+  own: RegistryContent & { readonly catalog: Catalog },
+  service?: string,
+): Promise<RegistryContent> {
   const [instances, unreadable] = [[...own.instances], [...own.unreadable]];
-  for (const layout of layouts) {
-    for (const { key: bytes, value, lease } of (await readRows(session, layout.prefix)).rows) {
+  for (const layout of own.catalog.layouts.slice(1)) {
+    const { revision, rows } = await readRows(session, layout.prefix);
+    own.catalog.load(layout, rows, revision);
+    for (const { key: bytes, value, lease } of rows) {
       const key = bytes.toString();
       const reading = layout.read(key, value);
       if (reading.kind === 'problem' && (service === undefined || key.split('/').includes(service))) {

@@ -4,9 +4,10 @@
 import { printableLine } from '../../common/printable-text.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import { appliedRules } from '../../registry/catalog/applied-rules.ts';
-import { type Explanation, explain as explainService, goneForMs } from '../../registry/journal/explanation.ts';
+import { type Explanation, explain as explainService } from '../../registry/journal/explanation.ts';
 import { appliedRulesText } from '../../registry/model/applied-rule.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
+import { failedTtlSeconds } from '../../registry/model/failed-records.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { deniedServices, type Node, rejectedDefinitions } from '../../registry/model/node.ts';
@@ -27,13 +28,13 @@ import { addressesOf, addressesText } from '../virtual/list.ts';
 import { readAllLayouts } from './all-layouts.ts';
 import { foundElsewhere } from './elsewhere.ts';
 import { explanationText } from './explanation-text.ts';
+import { readFailed, readHealth } from './health-read.ts';
 import { readJournalIfPossible } from './journal-read.ts';
 import { suggestion } from './known-names.ts';
 import { admissionText, readOwnAdmission } from './own-admission.ts';
 import { probePorts } from './port-probes.ts';
-import { judgedServices } from './service-rows.ts';
 import { syncNotes } from './sync-notes.ts';
-import { readTroubles, withTroubles } from './usage-read.ts';
+import { readTroubles } from './usage-read.ts';
 import { readVacancies } from './vacancy-read.ts';
 
 export const explain = defineVerb({
@@ -57,7 +58,8 @@ async function explainOne(session: Session, service: string, id: string | undefi
   const { instances, unreadable: allUnreadable } = await readAllLayouts(session, service);
   const unreadable = allUnreadable.filter(({ key }) => id === undefined || key.endsWith(`/${id}`));
   const nowMs = clock.wallMs();
-  const entries = await readJournalIfPossible(session, nowMs - goneForMs);
+  const failed = await readFailed(session, service);
+  const entries = await readJournalIfPossible(session, nowMs - failedTtlSeconds * 1_000);
   const serviceNames = instances.length === 0 ? await readServiceNames(session) : [];
   // As in DNS, the spelling of a name does not matter.
   const sameName = [...serviceNames, ...instances.map(({ instance }) => instance.service).slice(0, 1)].find(
@@ -74,14 +76,14 @@ async function explainOne(session: Session, service: string, id: string | undefi
   const routing = await readRoutingIfAllowed(session);
   const label = labelOfService(service);
   const [applied, split] = [appliedRules(routing.table.rules, label), routing.table.rules.splitOf(label)];
-  const explanation = explainService({ service, id, instances: known, entries, serviceNames, nowMs, split });
+  const explanation = explainService({ service, id, instances: known, entries, failed, serviceNames, nowMs, split });
   const policy = id === undefined ? placed.policy : undefined;
   const isElsewhere =
     policy !== undefined && placed.tiers.some((tier) => tier.instances.length > 0 || tier.problem === othersHidden);
   const isFound = isElsewhere || explanation.instances.length + explanation.gone.length + unreadable.length > 0;
   const explained = explanation.instances.map(({ instance }) => instance);
   const { probed } = await probePorts(session, explained, probesMax);
-  const refusing = new Set(probed.filter(({ isListening }) => !isListening).map(({ instance }) => instance));
+  const refusing = new Map(probed.filter(({ isListening }) => !isListening).map((probe) => [probe.instance, probe]));
   const troubles = (await readTroubles(session, explained)).filter(
     (trouble) =>
       labelOfService(trouble.service) === labelOfService(service) && (id === undefined || !trouble.datacenter),
@@ -96,7 +98,7 @@ async function explainOne(session: Session, service: string, id: string | undefi
   if (printer.format === 'json') {
     const placement = policy && placementJson(placed, explanation);
     const rules = applied.length === 0 ? undefined : applied;
-    const slots = [...refusing].map(({ slot }) => slot);
+    const slots = [...refusing.keys()].map(({ slot }) => slot);
     out.write(
       `${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement, rules, troubles, virtualAddresses, intention: admission, ...field(rejected) })}\n`,
     );
@@ -173,16 +175,8 @@ function asPlaced(instance: Instance, { tiers }: PlacedInstances): Instance {
 
 /** The services that have a problem. */
 async function explainAll(session: Session): Promise<number> {
-  const { clock, errorWords, out, printer, words } = session;
-  const { instances, unreadable } = await readAllLayouts(session);
-  const nowMs = clock.wallMs();
-  const entries = await readJournalIfPossible(session, nowMs - goneForMs);
-  const troubles = await readTroubles(
-    session,
-    instances.map(({ instance }) => instance),
-  );
-  const { rules } = (await readRoutingIfAllowed(session)).table;
-  const services = withTroubles(judgedServices(instances, entries, nowMs, words, rules), troubles);
+  const { errorWords, out, printer, words } = session;
+  const { services, troubles, unreadable } = await readHealth(session);
   const wrong = services.filter(({ problem }) => problem !== undefined);
   const rejected = rejections(await recordedNodes(session).catch(() => []));
   const more = '"rollcall explain NAME" says more';

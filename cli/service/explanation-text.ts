@@ -13,7 +13,7 @@ import { ageText, timeText } from '../format/wall-time.ts';
 import { entryHeader, entryRow } from './entry-text.ts';
 import { goneAdvice } from './gone-advice.ts';
 import { placeOf } from './place.ts';
-import { refusalAdvice } from './port-probes.ts';
+import { type ProbedInstance, refusalAdvice, refusalText } from './port-probes.ts';
 import { troubleAdvice, troubledName, troubleText } from './trouble-text.ts';
 
 /** The record of the instance has the whole output. */
@@ -27,8 +27,8 @@ export interface TextOptions {
   readonly id: string | undefined;
   readonly nowMs: number;
   readonly words: Wording;
-  /** Instances that are answered, but refuse connections from this host. */
-  readonly refusing: ReadonlySet<Instance>;
+  /** Instances that are answered, but accept no connection from this host. */
+  readonly refusing: ReadonlyMap<Instance, ProbedInstance>;
   /** Its instances that fail for proxies. */
   readonly troubles?: readonly Trouble[];
 }
@@ -38,7 +38,7 @@ export function explanationText({ service, instances, gone }: Explanation, optio
   const known = instances.map((explained) => instanceText(explained, options));
   if (options.id !== undefined) return [...known, ...gone.map(({ end }) => goneText(end, words))].join('\n');
   const answered = instances.filter(({ verdict }) => verdict.isServing).length;
-  const total = instances.length + gone.filter(({ end }) => isLost(end)).length;
+  const total = instances.length + gone.filter(({ isLost }) => isLost).length;
   const rows = gone.map(({ end }) => entryRow(end, words));
   const advice = [...new Set(gone.map(({ end }) => goneAdvice(end)))].filter((text) => text !== '');
   const ended = [columns(entryHeader, rows), ...advice.map((text) => `what to do: ${printableLine(text)}\n`)].join('');
@@ -72,8 +72,9 @@ function instanceText(explained: ExplainedInstance, { nowMs, refusing, troubles,
   else if (hiddenBy !== undefined && chain.every(({ state }) => state !== 'warning')) {
     lines.push(`  ${printableLine(verdict.broken!.evidence)}`);
   } else lines.push(...chain.flatMap((link) => linkLines(link, words)));
-  if (refusing.has(instance)) {
-    lines.push('  BUT it refuses connections from this host', `  what to do: ${refusalAdvice(instance)}`);
+  const probe = refusing.get(instance);
+  if (probe !== undefined) {
+    lines.push(`  BUT it ${printableLine(refusalText(probe))}`, `  what to do: ${refusalAdvice(probe)}`);
   }
   const trouble = troubles?.find(({ datacenter, slot }) => datacenter === undefined && slot === instance.slot);
   if (trouble !== undefined) lines.push(...troubleLines(trouble, nowMs));

@@ -6,8 +6,8 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { RangeRequest, RangeRequestSortOrder } from '../../common/wire/api/generated/messages.ts';
+import { ForgottenHosts } from '../../registry/journal/forgotten-hosts.ts';
 import { batchesSince, batchTime, parseBatch } from '../../registry/journal/journal-batch.ts';
-import { clusterActor } from '../../registry/model/change-note.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { forgottenNodesPrefix, journalPrefix } from '../../registry/model/key-kinds.ts';
 import { askCluster } from '../cluster-call.ts';
@@ -30,15 +30,10 @@ export async function readJournalIfPossible(session: Session, sinceMs: number): 
   try {
     const prefix = forgottenNodesPrefix();
     const [entries, rows] = await Promise.all([readJournal(session, sinceMs), readRowsIfAllowed(session, prefix)]);
-    const marks = new Map(rows.map(({ key, modRevision }) => [key.toString().slice(prefix.length), modRevision]));
-    const forgotten = new Map(marks);
-    for (const { actor, event, kind, node, revision } of entries.toSorted((a, b) => a.revision - b.revision)) {
-      // The keys of such a host are deleted after that entry, so its past lasts until the name is registered again.
-      if (kind === 'node' && actor === clusterActor) forgotten.set(node, Number.POSITIVE_INFINITY);
-      else if (event === 'registered' && forgotten.get(node) === Number.POSITIVE_INFINITY)
-        forgotten.set(node, Math.max(revision - 1, marks.get(node) ?? 0));
-    }
-    return entries.filter(({ node, revision }) => revision > (forgotten.get(node) ?? -1));
+    const forgotten = new ForgottenHosts();
+    forgotten.marks = new Map(rows.map(({ key, modRevision }) => [key.toString().slice(prefix.length), modRevision]));
+    for (const entry of entries.toSorted((a, b) => a.revision - b.revision)) forgotten.see(entry);
+    return entries.filter((entry) => !forgotten.hides(entry));
   } catch (error) {
     session.out.complain(`cannot read the journal: ${messageOf(error)}`);
     return [];

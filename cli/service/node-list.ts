@@ -12,7 +12,7 @@ import { readJournalIfPossible } from './journal-read.ts';
 export const nodeList = defineVerb({
   name: 'node list',
   usage: '[flags]',
-  summary: 'lists the nodes with their instances, and the agents that disappeared in the last day',
+  summary: 'lists the nodes with their instances, and the agents that have failed or have left in the last day',
   options: noOptions,
   async run({ args, session }) {
     if (args.length > 0) throw usageError('node list takes no arguments');

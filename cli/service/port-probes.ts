@@ -1,5 +1,7 @@
 // Tries whether the instances that clients get accept connections, as seen from this host.
 
+import { isIP } from 'node:net';
+import { messageOf } from '../../common/runtime/error-text.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import type { Session } from '../session.ts';
@@ -11,6 +13,8 @@ export const serviceName = /\.(?:service|instance|query)\./i;
 export interface ProbedInstance {
   readonly instance: Instance;
   readonly isListening: boolean;
+  /** Why its address, which is a name, does not resolve on this host. */
+  readonly lookupError?: string | undefined;
 }
 
 export interface PortProbes {
@@ -31,7 +35,9 @@ export async function probePorts(
   const probed: ProbedInstance[] = [];
   const probe = (instance: Instance) => async (): Promise<void> => {
     const reach = await session.reach(instance.address, instance.port);
-    if (reach !== 'unknown') probed.push({ instance, isListening: reach === 'alive' });
+    const lookup = reach === 'dead' && isIP(instance.address) === 0 ? session.lookUpHost(instance.address) : undefined;
+    const lookupError = await lookup?.then(() => undefined, messageOf);
+    if (reach !== 'unknown') probed.push({ instance, isListening: reach === 'alive', lookupError });
   };
   await runBounded(
     withPort
@@ -43,8 +49,14 @@ export async function probePorts(
   return { probed, skipped: withPort.length - probed.length };
 }
 
-/** What to do about an instance that is answered, but refuses connections. */
-export function refusalAdvice({ checks, origin }: Pick<Instance, 'checks' | 'origin'>): string {
+/** What is wrong with an instance that is answered, but is not listening. */
+export function refusalText({ lookupError }: ProbedInstance): string {
+  if (lookupError === undefined) return 'refuses connections from this host';
+  return `has a name that does not resolve on this host: ${lookupError}`;
+}
+
+export function refusalAdvice({ instance: { checks, origin }, lookupError }: ProbedInstance): string {
+  if (lookupError !== undefined) return 'correct the address where it is registered, or the resolver of this host';
   if (origin !== undefined)
     return `see whether this host has a route to that address, and whether ${origin} has the right port`;
   return checks.length === 0

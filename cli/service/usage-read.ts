@@ -1,7 +1,6 @@
 // Reads what hosts report: which services they use, and which instances fail for their proxies.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { readersPrefix } from '../../registry/model/key-kinds.ts';
 import { reportedKey } from '../../registry/model/proxy-reports.ts';
@@ -12,8 +11,6 @@ import { pagesOf, readRowsIfAllowed } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 import { inRemote } from '../sites/remote-session.ts';
 import { othersHidden, readRoutingIfAllowed } from '../sites/routing-read.ts';
-import type { JudgedService } from './service-rows.ts';
-import { troubledName, troubleText } from './trouble-text.ts';
 
 export interface RemoteUsage {
   /** By the name of the datacenter. */
@@ -67,16 +64,6 @@ export async function readTroubles(
   return troublesOf(reports, usage === undefined ? new Map() : proxyingHosts(usage)).filter(
     (trouble) => trouble.datacenter !== undefined || available.has(reportedKey(trouble)),
   );
-}
-
-/** Adds to the problem of each service what proxies see. */
-export function withTroubles(services: readonly JudgedService[], troubles: readonly Trouble[]): JudgedService[] {
-  return services.map((judged) => {
-    const trouble = troubles.find(({ service }) => labelOfService(service) === labelOfService(judged.service));
-    if (trouble === undefined) return judged;
-    const problem = [judged.problem, `${troubledName(trouble)}: ${troubleText(trouble)}`].filter(Boolean).join('; ');
-    return { ...judged, problem, condition: judged.condition === 'ok' ? 'errors' : judged.condition };
-  });
 }
 
 async function readComplaints(session: Session): Promise<HostComplaints[]> {

@@ -6,20 +6,13 @@ import { isDenied } from '../../common/client/is-denied.ts';
 import { withCalls } from '../../common/client/with-calls.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { MemberListRequest, StatusRequest } from '../../common/wire/api/generated/messages.ts';
-import { goneForMs } from '../../registry/journal/explanation.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
 import { conditionRank } from '../../registry/overview/condition.ts';
-import { callersOfVacant } from '../../registry/usage/vacant-services.ts';
 import { ExitError, orExit } from '../exit-error.ts';
 import { readNodes } from '../reads/node-read.ts';
 import type { ListedNode } from '../reads/node-rows.ts';
-import { readRegistry } from '../reads/registry-read.ts';
-import { readJournalIfPossible } from '../service/journal-read.ts';
-import { type JudgedService, judgedServices } from '../service/service-rows.ts';
-import { readTroubles, readUsageIfAllowed, withTroubles } from '../service/usage-read.ts';
-import { readVacancies } from '../service/vacancy-read.ts';
+import { readHealth } from '../service/health-read.ts';
+import type { JudgedService } from '../service/service-rows.ts';
 import type { Session } from '../session.ts';
-import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { factsOf } from '../verbs/doctor.ts';
 
 export interface CoreNodeStatus {
@@ -109,21 +102,7 @@ function staleSession(session: Session, urls: readonly string[]): Session {
 }
 
 async function hostsAndServices(session: Session): Promise<Omit<RegistryStatus, 'isStale'>> {
-  const nowMs = session.clock.wallMs();
-  const listed = (await readRegistry(session)).instances;
-  const instances = listed.map(({ instance }) => instance);
-  const entries = await readJournalIfPossible(session, nowMs - goneForMs);
-  const { rules } = (await readRoutingIfAllowed(session)).table;
-  const [usage, { retired, vacancies }] = [await readUsageIfAllowed(session), await readVacancies(session, entries)];
-  const present = new Set(instances.map(({ service }) => labelOfService(service)));
-  const services = withTroubles(
-    judgedServices(listed, entries, nowMs, session.words, rules),
-    await readTroubles(session, instances, { isLocal: true }),
-  ).filter(({ service }) => present.has(labelOfService(service)) || !retired.has(labelOfService(service)));
-  const shown = new Set(services.map(({ service }) => labelOfService(service)));
-  const isExempt = (label: string): boolean => shown.has(label) || retired.has(label);
-  for (const service of usage ? callersOfVacant({ usage, vacancies, isExempt }).keys() : [])
-    services.push({ service, condition: 'down', passing: 0, total: 0, note: '', problem: 'it has callers' });
-  services.sort((a, b) => conditionRank(a.condition) - conditionRank(b.condition));
-  return { hosts: await readNodes(session, { instances, entries }), services };
+  const { entries, own, services } = await readHealth(session, { isLocal: true });
+  const hosts = await readNodes(session, { instances: own.instances.map(({ instance }) => instance), entries });
+  return { hosts, services: services.toSorted((a, b) => conditionRank(a.condition) - conditionRank(b.condition)) };
 }

@@ -20,7 +20,7 @@ export const status: Verb = defineVerb({
   usage: '[flags]',
   summary: 'shows on one screen which core nodes, hosts and services are up, and which are failing',
   details:
-    'Exits with 1 if a core node is down, if a service is down or wholly drained, if there is an alarm or no leader,\n' +
+    'Exits with 1 if a core node is down, if a service has no available instance, if there is an alarm or no leader,\n' +
     'or if the registry cannot be read. A failed host, or a service that still has an available instance, does not count.',
   options: noOptions,
   async run({ advice, args, session }) {
@@ -30,8 +30,7 @@ export const status: Verb = defineVerb({
     const registry = await readRegistryStatus(session, core);
     const isKnown = typeof registry !== 'string';
     const isCoreWell = core.leader !== '' && core.alarms.length === 0 && !core.nodes.some(isDown);
-    const ok =
-      isCoreWell && isKnown && !registry.services.some(({ condition }) => ['down', 'paused'].includes(condition));
+    const ok = isCoreWell && isKnown && registry.services.every(({ passing }) => passing > 0);
     if (session.printer.format === 'json') {
       session.out.write(
         `${JSON.stringify({ ok, core, ...(isKnown ? summaryOf(registry) : { problem: registry }) })}\n`,
@@ -58,7 +57,7 @@ interface Summary {
 /** A host that has left on purpose, and a node without an agent, are neither up nor failed. */
 function summaryOf({ hosts, isStale, services }: RegistryStatus): Summary {
   const failed = hosts.filter(({ end }) => end === 'expired').sort((a, b) => (b.since ?? 0) - (a.since ?? 0));
-  const failing = services.filter(({ condition }) => !['ok', 'paused', 'unchecked'].includes(condition));
+  const failing = services.filter(({ condition }) => !['ok', 'paused'].includes(condition));
   const drained = services.filter(({ condition }) => condition === 'paused');
   const up = hosts.filter(({ status }) => status === 'up');
   return {
@@ -86,7 +85,12 @@ function coreLines({ alarms, leader, nodes, problem }: CoreStatus): string[] {
 function registryLines(registry: RegistryStatus): string[] {
   const { hosts, isStale, services } = summaryOf(registry);
   const hostRows = [
-    ...hosts.failed.map((it) => [it.node, 'FAILED', `since ${timeText(it.since)}`, it.cause]),
+    ...hosts.failed.map((it) => [
+      it.node,
+      'FAILED',
+      it.since === undefined ? '' : `since ${timeText(it.since)}`,
+      it.cause,
+    ]),
     ...hosts.drained.map((it) => [it.node, 'drained', '', '']),
     ...hosts.rejecting.map((it) => [it.node, 'up', `rejected definitions: ${it.rejected!.length}`, it.rejected![0]!]),
   ];

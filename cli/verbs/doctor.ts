@@ -21,7 +21,6 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { testWay } from '../../network/virtual/way-test.ts';
-import { goneForMs } from '../../registry/journal/explanation.ts';
 import { dnsLabel, labelOfService } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { joinPrefix, keeperKey, readersPrefix } from '../../registry/model/key-kinds.ts';
@@ -44,7 +43,7 @@ import { type Finding, problem, warning } from '../doctor/finding.ts';
 import { intentionFindings } from '../doctor/intention-findings.ts';
 import { limitFindings, memberLimitFindings } from '../doctor/limit-findings.ts';
 import { loadFindings } from '../doctor/load-findings.ts';
-import { absentHostFindings, nodeFindings, serviceFindings, vacancyFindings } from '../doctor/loss-findings.ts';
+import { absentHostFindings, nodeFindings, serviceFindings } from '../doctor/loss-findings.ts';
 import { namesakeFindings } from '../doctor/namesake-findings.ts';
 import { ownCertificates } from '../doctor/own-certificates.ts';
 import { refusalAdvice } from '../doctor/refusals.ts';
@@ -76,16 +75,14 @@ import { readMembers } from '../join/cluster-records.ts';
 import { readAclState } from '../reads/acl-read.ts';
 import { countLocks, readBridges } from '../reads/bridge-read.ts';
 import { readNodes, recordedLeases, recordedNodes } from '../reads/node-read.ts';
-import { type ListedInstance, readRegistry, readRowsIfAllowed } from '../reads/registry-read.ts';
+import { readRowsIfAllowed } from '../reads/registry-read.ts';
 import { readSpaceReport } from '../reads/space-read.ts';
 import { readSyncs } from '../reads/sync-read.ts';
 import { hostReleases, type RunningRelease } from '../releases.ts';
 import { readFiles, readMachine } from '../resolver/machine-facts.ts';
-import { journalEnd, readJournalIfPossible } from '../service/journal-read.ts';
+import { type Health, readHealth } from '../service/health-read.ts';
+import { journalEnd } from '../service/journal-read.ts';
 import { probePorts } from '../service/port-probes.ts';
-import { judgedServices } from '../service/service-rows.ts';
-import { readTroubles, readUsageIfAllowed } from '../service/usage-read.ts';
-import { readVacancies } from '../service/vacancy-read.ts';
 import type { Session } from '../session.ts';
 import type { MachineAdvice } from '../settings-hint.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
@@ -286,7 +283,8 @@ async function registryFindings(
 ): Promise<Finding[]> {
   const { clock } = session;
   try {
-    const { instances, unreadable } = await readRegistry(session);
+    const health = await readHealth(session);
+    const { instances, unreadable } = health.own;
     const all = instances.map(({ instance }) => instance);
     const serving = all.filter(isServing);
     const nodes = await recordedNodes(session).catch(() => []);
@@ -303,8 +301,8 @@ async function registryFindings(
     return [
       ...releaseFindings([...members, ...hostReleases(leases)]),
       ...unreadableFindings(unreadable),
-      ...(await lossFindings(session, instances)),
-      ...trafficFindings(await readTroubles(session, all)),
+      ...(await lossFindings(session, health, all)),
+      ...trafficFindings(health.troubles),
       ...agentClockFindings(all, clock.wallMs()),
       ...agentFindings(nodes),
       ...limitFindings([...nodes, ...readers]),
@@ -340,21 +338,9 @@ async function registryFindings(
 }
 
 /** Services that are not well, and nodes that disappeared. */
-async function lossFindings(session: Session, listed: readonly ListedInstance[]): Promise<Finding[]> {
-  const instances = listed.map(({ instance }) => instance);
-  const nowMs = session.clock.wallMs();
-  const entries = await readJournalIfPossible(session, nowMs - goneForMs);
-  const [usage, { retired, vacancies }] = [await readUsageIfAllowed(session), await readVacancies(session, entries)];
-  const present = new Set(instances.map(({ service }) => labelOfService(service)));
-  const isExempt = (label: string): boolean => present.has(label) || retired.has(label);
-  const isGoneOnPurpose = (label: string): boolean => retired.has(label) && !present.has(label);
-  const services = serviceFindings(
-    judgedServices(listed, entries, nowMs, session.words).filter(
-      ({ service }) => !isGoneOnPurpose(labelOfService(service)),
-    ),
-    usage && vacancyFindings({ usage, vacancies, isExempt }),
-    session.words,
-  );
+async function lossFindings(session: Session, health: Health, instances: readonly Instance[]): Promise<Finding[]> {
+  const [{ entries }, nowMs] = [health, session.clock.wallMs()];
+  const services = serviceFindings(health, nowMs, session.words);
   try {
     return [...nodeFindings(await readNodes(session, { instances, entries }), nowMs, session.words), ...services];
   } catch (error) {

@@ -26,6 +26,18 @@ tests:
               runbook: docs/runbooks/alerts.md#rollcallinstancefailing
               summary: 1 instances of db fail on b
               description: "Run: rollcall explain db"
+  - name: the host with the only instance of a service has failed, so no agent reports the service
+    interval: 30s
+    input_series:
+      - { series: 'rollcall_registry_services{instance="core",condition="down"}', values: 1x20 }
+      - { series: 'rollcall_registry_services{instance="core",condition="ok"}', values: 7x20 }
+      - { series: 'rollcall_registry_hosts{instance="core",state="failed"}', values: 1x20 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="RollcallHostsFailed"}', value: 1 }
+          - { labels: '{alertname="RollcallServicesUnavailable"}', value: 1 }
   - name: services have callers and no instance, as a host and as a core node report it
     interval: 30s
     input_series:

@@ -21,6 +21,25 @@ groups:
           runbook: docs/runbooks/alerts.md#rollcallservicewithoutinstance
           summary: '{{ or $labels.service "A service" }} has callers, but no instance'
           description: "Run: rollcall doctor. If it is gone on purpose, run: rollcall service retire NAME"
+      # The agents of failed hosts report nothing, and those of drained instances report no failure.
+      - alert: RollcallServicesUnavailable
+        expr: |
+          sum(max by (condition) (rollcall_registry_services{condition=~"down|paused"})) > 0
+          unless on () ALERTS{alertname=~"RollcallServiceDown|RollcallServiceWithoutInstance"}
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          runbook: docs/runbooks/alerts.md#rollcallservicesunavailable
+          summary: "Services without an available instance: {{ $value }}"
+          description: "Run: rollcall status"
+      - alert: RollcallHostsFailed
+        expr: max(rollcall_registry_hosts{state="failed"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/alerts.md#rollcallhostsfailed
+          summary: "Hosts that have failed: {{ $value }}"
+          description: "Run: rollcall status. If a host is gone for good, run: rollcall node forget NAME"
       - alert: RollcallServiceNamesHidden
         expr: count(rollcall_agent_instances{service="(hidden)"}) > 0
         for: 15m

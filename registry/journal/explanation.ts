@@ -10,7 +10,7 @@ import { noSplit, type Split, tagShareOf } from '../model/split.ts';
 import { type Circumstances, type Verdict, verdictOf } from '../model/verdict.ts';
 import { type GoneInstance, goneInstances, lastEntries } from './journal-queries.ts';
 
-/** How long instances that disappeared are listed. */
+/** How long instances and hosts that disappeared are listed, unless the API lists them as failed. */
 export const goneForMs = 86_400_000;
 const suggestionsMax = 3;
 
@@ -49,6 +49,8 @@ export interface ExplainQuestion {
   readonly instances: readonly KnownInstance[];
   /** At least those about the service in the last `goneForMs`. */
   readonly entries: readonly JournalEntry[];
+  /** Its instances on hosts that the API lists as failed. */
+  readonly failed?: readonly Instance[];
   /** The names of all services. Read only if the service does not exist. */
   readonly serviceNames: Iterable<string>;
   readonly nowMs: number;
@@ -97,7 +99,9 @@ export function explain(question: ExplainQuestion): Explanation {
       return { id, slot, node: nodeNameOf(instance), instance, verdict, ...hidden, sinceMs, lastChange };
     });
   const present = instances.map(({ instance }) => instance);
-  const gone = goneInstances(own, present, nowMs - goneForMs).filter(({ end }) => isAsked(end.name, end.slot));
+  const gone = goneInstances(own, present, nowMs - goneForMs, question.failed).filter(({ end }) =>
+    isAsked(end.name, end.slot),
+  );
   const found = { service, instances: explained, gone };
   if (explained.length > 0 || gone.length > 0) return { ...found, similar: [] };
   const isInstanceWrong = id !== undefined && instances.length > 0;

@@ -5,7 +5,15 @@
 import { compareText } from '../../common/runtime/compare-text.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
-import { hasEnded, type JournalEntry, type RecordedState, recordedState, subjectOf } from '../model/journal-entry.ts';
+import {
+  hasEnded,
+  isLost,
+  type JournalEntry,
+  journalEntry,
+  type RecordedState,
+  recordedState,
+  subjectOf,
+} from '../model/journal-entry.ts';
 import { nodeNameOf } from '../model/node.ts';
 import { everyService } from '../model/routing-keys.ts';
 
@@ -55,25 +63,41 @@ export interface GoneInstance {
   readonly node: string;
   /** The entry that says when, why and by whom. */
   readonly end: JournalEntry;
+  /** Nobody wanted that, or its host is listed as failed. */
+  readonly isLost: boolean;
 }
 
 /**
  * The instances that ended at or after `sinceMs` and are not among `present`, latest first. An
- * instance that is registered again, perhaps at another address, is not gone.
+ * instance that is registered again, perhaps at another address, is not gone. Those that the API
+ * lists as `failed` count whenever they ended; the time is 0 if the journal no longer knows it.
  */
 export function goneInstances(
   entries: Iterable<JournalEntry>,
   present: Iterable<Partial<Instance> & Pick<Instance, 'service' | 'id' | 'node' | 'address'>>,
   sinceMs: number,
+  failed: readonly Instance[] = [],
 ): GoneInstance[] {
   const here = new Set([...present].map((instance) => nameOf(instance.service, instance.id, nodeNameOf(instance))));
   const last = new Map<string, JournalEntry>();
   for (const entry of inOrder(entries)) {
     if (entry.kind === 'instance') last.set(nameOf(entry.service, entry.name, entry.node), entry);
   }
+  const listed = new Map(failed.map((instance) => [nameOf(instance.service, instance.id, instance.node), instance]));
+  for (const [key, { id: name, node, service, slot }] of listed) {
+    if (last.has(key) && hasEnded(last.get(key)!)) continue;
+    const cause = `the host ${node} has failed`;
+    last.set(key, journalEntry({ atMs: 0, event: 'expired', kind: 'instance', service, name, slot, node, cause }));
+  }
   return [...last]
-    .filter(([name, entry]) => hasEnded(entry) && entry.atMs >= sinceMs && !here.has(name))
-    .map(([, end]) => ({ service: end.service, id: end.name, node: end.node, end }))
+    .filter(([key, entry]) => hasEnded(entry) && (entry.atMs >= sinceMs || listed.has(key)) && !here.has(key))
+    .map(([key, end]) => ({
+      service: end.service,
+      id: end.name,
+      node: end.node,
+      end,
+      isLost: isLost(end) || listed.has(key),
+    }))
     .sort((a, b) => b.end.atMs - a.end.atMs);
 }
 

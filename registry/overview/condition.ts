@@ -2,13 +2,14 @@
 // the overview, and nothing is called "ok" that is not. Server and page use it.
 
 import { type InstanceState, stateOfLetter } from './instance-state.ts';
+import type { ServiceRow } from './rows.ts';
 
 /**
  * From worst to best. `down`: no instance is answered, and nobody wanted that. `errors`: an
  * available instance fails for proxies, so clients notice it. `flapping`: it has failed and
  * recovered several times in the last minutes, so its present state says little.
  * `missing`: some instances expired, and the others are well. `paused`: all are kept out on
- * purpose; if only some are, it is `ok`. `unchecked`: all are new. `absent`: it has no instances.
+ * purpose; if only some are, it is `ok`. `unchecked`: an instance has no result of its checks yet. `absent`: it has no instances.
  */
 export const conditions = [
   'down',
@@ -44,8 +45,17 @@ export function conditionOf(letters: string, answered = 0): Condition {
   if (has('w')) return 'warning';
   if (has('g')) return 'missing';
   if (has('h')) return 'held';
-  if (has('p')) return 'ok';
-  return has('d') || has('m') ? 'paused' : 'unchecked';
+  if (has('u')) return 'unchecked';
+  return has('p') || answered > 0 ? 'ok' : 'paused';
+}
+
+/** Also counts what the states of the instances do not show: callers, the errors of proxies, and flapping. */
+export function conditionOfRow({ answered, errors, flapsSince, states, vacantSince }: ServiceRow): Condition {
+  if (vacantSince !== undefined) return 'down';
+  if (errors !== undefined) return 'errors';
+  const condition = conditionOf(states, answered);
+  if (flapsSince !== undefined && (condition === 'failing' || condition === 'ok')) return 'flapping';
+  return answered === 0 && condition !== 'paused' && condition !== 'absent' ? 'down' : condition;
 }
 
 export function conditionRank(condition: Condition): number {

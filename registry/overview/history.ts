@@ -2,9 +2,13 @@
 // service was in the last hour. Entries are kept by service, because a change concerns only one.
 
 import { goneForMs } from '../journal/explanation.ts';
+import { ForgottenHosts } from '../journal/forgotten-hosts.ts';
 import { goneInstances } from '../journal/journal-queries.ts';
+import { labelOfService } from '../model/dns-label.ts';
+import { failedTtlSeconds } from '../model/failed-records.ts';
 import type { Instance } from '../model/instance.ts';
 import { isLost, type JournalEntry, type RecordedState, recordedState } from '../model/journal-entry.ts';
+import { isSyncNode } from '../model/node-name.ts';
 import { hasNoResult } from '../model/verdict.ts';
 import { type Condition, conditionOf } from './condition.ts';
 import { letterOf, stateOf } from './instance-state.ts';
@@ -40,11 +44,20 @@ interface ServiceHistory {
   version: number;
 }
 
+export function historyOf(entries: readonly JournalEntry[]): History {
+  const history = new History();
+  for (const entry of entries) history.add(entry);
+  return history;
+}
+
 export class History {
   readonly #services = new Map<string, ServiceHistory>();
   /** Nodes whose last entry says that they expired, with that entry. */
   readonly #nodes = new Map<string, JournalEntry>();
+  readonly #forgotten = new ForgottenHosts();
   #version = 0;
+  /** The version with which a host was last forgotten. */
+  #forgetVersion = 0;
   /** When the journal begins; undefined if it is empty or not read yet. */
   #startMs: number | undefined;
 
@@ -55,7 +68,14 @@ export class History {
 
   /** The same for one service. */
   versionOf(service: string): number {
-    return this.#of(service).version;
+    const { lostMs, version } = this.#of(service);
+    return lostMs === 0 ? version : Math.max(version, this.#forgetVersion);
+  }
+
+  /** See `ForgottenHosts.marks`. */
+  forgetHosts(marks: ReadonlyMap<string, number>): void {
+    this.#forgotten.marks = marks;
+    this.#forgetVersion = ++this.#version;
   }
 
   /** Names in lower case. */
@@ -67,9 +87,13 @@ export class History {
   add(entry: JournalEntry): void {
     this.#version++;
     this.#startMs ??= entry.atMs;
-    if (entry.kind === 'node') {
-      if (entry.event === 'expired') this.#nodes.set(entry.name, entry);
-      else this.#nodes.delete(entry.name);
+    if (this.#forgotten.see(entry)) this.#forgetVersion = this.#version;
+    // A sync has no record of its node.
+    const isOfSync = isSyncNode(entry.node) && (entry.event === 'expired' || entry.event === 'registered');
+    if (entry.kind === 'node' || isOfSync) {
+      const node = isOfSync ? entry.node : entry.name;
+      if (entry.event === 'expired') this.#nodes.set(node, entry);
+      else this.#nodes.delete(node);
     }
     if (entry.kind !== 'instance') return;
     const name = entry.service.toLowerCase();
@@ -90,36 +114,43 @@ export class History {
     known.version = this.#version;
   }
 
-  /** Forgets the nodes that expired before `sinceMs`, and the services that are gone and have no entry since. */
-  forgetBefore(sinceMs: number, isPresent: (service: string) => boolean): void {
+  /** Drops the nodes, and the services that are gone, whose last entry is older than any record of a failed host. */
+  dropOld(nowMs: number, isPresent: (label: string) => boolean): void {
+    const sinceMs = nowMs - failedTtlSeconds * 1_000;
+    this.#forgotten.dropBefore(sinceMs);
     for (const [name, { atMs }] of this.#nodes) if (atMs < sinceMs) this.#nodes.delete(name);
     for (const [name, { newestMs }] of this.#services) {
-      if (newestMs < sinceMs && !isPresent(name)) this.#services.delete(name);
+      if (newestMs < sinceMs && !isPresent(labelOfService(name))) this.#services.delete(name);
     }
   }
 
   /** The last entry about each instance of a service, oldest first. */
   lastEntriesOf(service: string): readonly JournalEntry[] {
-    return [...this.#of(service).last.values()];
+    return [...this.#of(service).last.values()].filter((entry) => !this.#forgotten.hides(entry));
   }
 
   #of(service: string): Readonly<ServiceHistory> {
     return this.#services.get(service.toLowerCase()) ?? nothing;
   }
 
-  /** Nodes that fell silent after `sinceMs` and have not come back, with the time. */
-  goneNodes(sinceMs: number): ReadonlyMap<string, number> {
-    return new Map([...this.#nodes].filter(([, { atMs }]) => atMs >= sinceMs).map(([name, { atMs }]) => [name, atMs]));
+  /** By name: the nodes that fell silent and have not come back, with the entry about that. */
+  expiredNodes(): ReadonlyMap<string, JournalEntry> {
+    return new Map([...this.#nodes].filter(([, entry]) => !this.#forgotten.hides(entry)));
   }
 
-  /** The instances of a service that expired in the last day and have not come back. */
-  expired(service: string, present: readonly Instance[], nowMs: number): readonly JournalEntry[] {
+  /** The instances of a service that have not come back: those that expired in the last day, and the `failed` ones. */
+  expired(
+    service: string,
+    present: readonly Instance[],
+    nowMs: number,
+    failed: readonly Instance[] = [],
+  ): readonly JournalEntry[] {
     const sinceMs = nowMs - goneForMs;
     // Most services have none, and comparing all entries takes a while.
-    if (this.#of(service).lostMs < sinceMs) return [];
-    return goneInstances(this.lastEntriesOf(service), present, sinceMs)
-      .map(({ end }) => end)
-      .filter(isLost);
+    if (this.#of(service).lostMs < sinceMs && failed.length === 0) return [];
+    return goneInstances(this.lastEntriesOf(service), present, sinceMs, failed).flatMap(({ end, isLost }) =>
+      isLost ? end : [],
+    );
   }
 
   /**
@@ -132,6 +163,7 @@ export class History {
     present: readonly Instance[],
     nowMs: number,
     unchecked: ReadonlySet<string> = new Set(),
+    expired = this.expired(service, present, nowMs),
   ): readonly ConditionChange[] {
     const sinceMs = nowMs - stripMs;
     const { forgottenMs, changes, last } = this.#of(service);
@@ -153,7 +185,7 @@ export class History {
       const unrecorded = entry === undefined ? beforeJournal(instance, startMs) : afterEntry(instance, entry);
       past.push(...unrecorded.filter(({ atMs }) => atMs > sinceMs));
     }
-    for (const { slot } of this.expired(service, present, nowMs)) letters.set(slot, 'g');
+    for (const { slot } of expired) letters.set(slot, 'g');
     return undone(letters, past, knownMs);
   }
 }

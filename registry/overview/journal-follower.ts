@@ -1,11 +1,15 @@
-// The journal for the dashboard, in memory while a page is open. Without the permission to read it,
-// the dashboard goes on without a history.
+// The journal and the forgotten hosts, in memory while the dashboard or the metrics need them. Without
+// the permission to read them, the history stays empty.
 
+import { type FollowedKeys, followKeys } from '../../common/client/follow-keys.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { JournalFeed } from '../journal/journal-feed.ts';
 import type { JournalEntry } from '../model/journal-entry.ts';
+import { forgottenNodesPrefix } from '../model/key-kinds.ts';
 import { History } from './history.ts';
+
+const silenceMs = 60_000;
 
 export interface JournalFollowerOptions extends TaskEnvironment {
   readonly service: Service;
@@ -14,6 +18,7 @@ export interface JournalFollowerOptions extends TaskEnvironment {
 export class JournalFollower {
   readonly #options: JournalFollowerOptions;
   #feed: JournalFeed | undefined;
+  #marks: FollowedKeys<number> | undefined;
   #history = new History();
 
   constructor(options: JournalFollowerOptions) {
@@ -49,11 +54,23 @@ export class JournalFollower {
       onChange,
     });
     this.#feed.start();
+    this.#marks = followKeys({
+      ...this.#options,
+      silenceMs,
+      deniedPauseMs: silenceMs,
+      prefix: forgottenNodesPrefix(),
+      parse: ({ modRevision }) => modRevision,
+      onChange: () => {
+        this.#history.forgetHosts(this.#marks?.values ?? new Map());
+        onChange();
+      },
+    });
   }
 
   stop(): void {
     this.#feed?.close();
-    this.#feed = undefined;
+    this.#marks?.close();
+    this.#feed = this.#marks = undefined;
     this.#history = new History();
   }
 }

@@ -118,7 +118,7 @@ function asHidden(judged: Judged): Judged {
 
 /** An instance that disappeared. */
 export function judgedEntry({ name, slot, node, atMs, cause }: JournalEntry): Judged {
-  return { id: name, slot, node, state: 'gone', isServing: false, since: atMs, problem: () => cause };
+  return { id: name, slot, node, state: 'gone', isServing: false, since: atMs || undefined, problem: () => cause };
 }
 
 /** In the order of their keys, so that a mark keeps its place when its state changes. */

@@ -32,7 +32,7 @@ export class TroubleFollower {
     this.#feed = new TroubleFeed({
       ...this.#options,
       onTroubles: (troubles) => {
-        this.#troubles = byService(troubles);
+        this.#troubles = troublesByService(troubles);
         onChange();
       },
     });
@@ -45,7 +45,7 @@ export class TroubleFollower {
   }
 }
 
-function byService(troubles: readonly Trouble[]): Troubles {
+export function troublesByService(troubles: readonly Trouble[]): Troubles {
   const services = new Map<string, { version: string; readonly bySlot: Map<string, Trouble> }>();
   for (const trouble of troubles) {
     if (trouble.datacenter !== undefined) continue;

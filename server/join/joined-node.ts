@@ -21,6 +21,7 @@ import { objectIn } from '../../common/runtime/json-in.ts';
 import { Task } from '../../common/runtime/task.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
 import type { leftPortReach } from '../../network/intentions/left-port-probe.ts';
+import { registerHealthMetrics } from '../../registry/health-counter.ts';
 import { passwordsKey } from '../../registry/model/key-kinds.ts';
 import { registerVacancyMetric } from '../../registry/usage/vacancy-metric.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
@@ -62,6 +63,7 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
   const { clock, config, given, identity, node, place, tls } = options;
   let keeper: ReturnType<typeof startKeeperThread> | undefined;
   registerVacancyMetric(options.metrics, () => Array.from({ length: keeper?.vacantServices() ?? 0 }, () => ''));
+  registerHealthMetrics(options.metrics, () => keeper?.healthCounts());
   let onReady = (): void => {};
   const ready = new Promise<void>((resolve) => {
     onReady = resolve;

@@ -13,6 +13,7 @@ import { TaskList } from '../../common/runtime/task-list.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
 import { MemberAnnouncements } from '../../edge/member-announcements.ts';
 import { createKeeper } from '../../registry/create-keeper.ts';
+import { HealthCounter } from '../../registry/health-counter.ts';
 import { failsCheck } from '../../registry/keeper/repeat-check.ts';
 import { probePort } from '../../registry/keeper/tcp-reach.ts';
 import { withFormatGuard } from '../../registry/model/format-guard.ts';
@@ -51,9 +52,16 @@ const election = followKeys({
   parse: () => true,
   onChange: () => keeper.see(election.values.size > 0),
 });
+const counter = new HealthCounter({
+  ...parts,
+  isKeeper: () => keeper.isKeeper,
+  onCounts: (counts) => parentPort!.postMessage({ counts }),
+});
 keeper.start();
 
-parentPort!.once('message', async () => {
+parentPort!.on('message', async (order: 'count' | 'stop') => {
+  if (order === 'count') return counter.want();
+  counter.close();
   election.close();
   announcements.close();
   await keeper.close();

@@ -162,8 +162,9 @@ test('it says when nothing is recorded', (t) => {
   );
 });
 
-test('instances that somebody keeps out on purpose are no problem', (t) => {
-  t.is(say(overviewOf([service('web', 'pdm'), service('old', 'd')])), '[good] 1 of 2 services available.');
+test('instances that somebody keeps out on purpose are no problem, unless they are all', (t) => {
+  t.is(say(overviewOf([service('web', 'pdm')])), '[good] 1 service available.');
+  t.regex(say(overviewOf([service('old', 'd')])), /^\[warning\] 0 of 1 service available. old: none of 1 available/);
   t.deepEqual(['pdp', 'pm', 'd', 'pdm'].map(deliberateNote), [
     '1 draining',
     '1 in maintenance',

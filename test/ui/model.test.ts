@@ -100,7 +100,7 @@ test('the services that do not fit beside the nodes are ok only if all of them a
     const rows = Array.from({ length: 100 }, (_, index) => {
       const states = index < failing ? 'c' : 'p';
       const lists = { ids: ['1'], nodes: ['a'], tags: [], states };
-      return { label: `s${index}`, name: `s${index}`, answered: 0, total: 1, ...lists };
+      return { label: `s${index}`, name: `s${index}`, answered: states === 'p' ? 1 : 0, total: 1, ...lists };
     });
     return nodeMatrix({ services: new Map(rows.map((row) => [row.label, row])), nodes: new Map() }).isRestOk;
   };

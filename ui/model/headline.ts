@@ -120,7 +120,7 @@ function judge({ services, nodes, cluster, latest }: Judged, nowMs: number): Hea
   for (const row of services.values()) {
     if (row.answered > 0) answered++;
     const condition = rowCondition(row);
-    if (conditionRank(condition) >= conditionRank('paused')) continue;
+    if (conditionRank(condition) >= conditionRank('ok')) continue;
     if (isLostWithNodes(row, condition, felled)) {
       if (condition === 'down') for (const node of new Set(row.nodes)) felled.get(node)?.push(row.name);
       continue;
@@ -232,7 +232,7 @@ const words: Readonly<Record<Condition, string>> = {
   missing: 'missing',
   held: 'held',
   paused: '',
-  unchecked: '',
+  unchecked: 'unchecked',
   ok: '',
   absent: '',
 };
@@ -254,9 +254,15 @@ function serviceProblem(row: ServiceRow, condition: Condition, nowMs: number): P
     return { place, name, text: `fails again and again since ${clockText(flapsSince, nowMs)}`, tone: 'warning' };
   }
   const counts = countStates(row.states);
-  const state = { failing: 'critical', warning: 'warning', missing: 'gone', held: 'held' } as const;
+  const state = {
+    failing: 'critical',
+    warning: 'warning',
+    missing: 'gone',
+    held: 'held',
+    unchecked: 'unchecked',
+  } as const;
   const concerned = condition in state ? counts.get(state[condition as keyof typeof state]) : 0;
-  const amount = condition === 'down' ? `none of ${total} available` : `${concerned} of ${total} ${words[condition]}`;
+  const amount = row.answered === 0 ? `none of ${total} available` : `${concerned} of ${total} ${words[condition]}`;
   const since = problem?.since === undefined ? '' : ` since ${clockText(problem.since, nowMs)}`;
   const letter = condition in state ? letterOf(state[condition as keyof typeof state]) : undefined;
   const nodes = new Set(row.nodes.filter((_, index) => letter === undefined || row.states[index] === letter));

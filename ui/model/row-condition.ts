@@ -1,7 +1,7 @@
 // The condition of a service, computed once for each row that has arrived: the list, the headline
 // and the filter ask for it with every update.
 
-import { type Condition, conditionOf } from '../../registry/overview/condition.ts';
+import { type Condition, conditionOfRow } from '../../registry/overview/condition.ts';
 import type { ServiceRow } from '../../registry/overview/rows.ts';
 import type { Mark } from './mark-shapes.ts';
 
@@ -23,14 +23,6 @@ export const conditionWords: Readonly<Record<Condition, readonly [Mark, string]>
 const known = new WeakMap<ServiceRow, Condition>();
 
 export function rowCondition(row: ServiceRow): Condition {
-  let condition = known.get(row);
-  if (condition === undefined) {
-    condition = conditionOf(row.states, row.answered);
-    const isPartlyAnswered = condition === 'failing' || condition === 'ok';
-    if (row.flapsSince !== undefined && isPartlyAnswered) condition = 'flapping';
-    if (row.errors !== undefined) condition = 'errors';
-    if (row.vacantSince !== undefined) condition = 'down';
-    known.set(row, condition);
-  }
-  return condition;
+  if (!known.has(row)) known.set(row, conditionOfRow(row));
+  return known.get(row)!;
 }

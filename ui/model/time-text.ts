@@ -7,8 +7,9 @@ const clockErrorMs = 30_000;
 const hourMs = 60 * minuteMs;
 const dayMs = 24 * hourMs;
 
-/** `16:46`, or with the day if it was not today: `Tue 16:46`, `3 Dec 16:46`. */
+/** `16:46`, or with the day if it was not today: `Tue 16:46`, `3 Dec 16:46`. The time 0 is unknown. */
 export function clockText(atMs: number, nowMs: number): string {
+  if (atMs === 0) return 'an unknown time';
   const at = new Date(atMs);
   const time = fieldText(atMs);
   if (at.toDateString() === new Date(nowMs).toDateString()) return time;
@@ -27,7 +28,7 @@ export function briefText(atMs: number, nowMs: number): string {
 
 /** With seconds. */
 export function exactText(atMs: number, nowMs: number): string {
-  return `${clockText(atMs, nowMs)}:${two(new Date(atMs).getSeconds())}`;
+  return `${clockText(atMs, nowMs)}${atMs === 0 ? '' : `:${two(new Date(atMs).getSeconds())}`}`;
 }
 
 /** `16:46`, as a field for a time wants it. */

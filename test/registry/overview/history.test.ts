@@ -107,8 +107,7 @@ test('a node that expired is gone until it registers again', (t) => {
   const node = (minutesAgo: number, event: JournalEntry['event'], name: string): JournalEntry =>
     journalEntry({ atMs: nowMs - minutesAgo * minute, event, kind: 'node', name });
   const history = historyOf([node(9, 'expired', 'a'), node(8, 'expired', 'b'), node(7, 'registered', 'b')]);
-  t.deepEqual([...history.goneNodes(0)], [['a', nowMs - 9 * minute]]);
-  t.deepEqual([...history.goneNodes(nowMs - 5 * minute)], []);
+  t.deepEqual([...history.expiredNodes()], [['a', node(9, 'expired', 'a')]]);
 });
 
 test('the strip shows how the condition changed in the last hour', (t) => {
@@ -328,7 +327,7 @@ test('services that are gone and nodes that expired are forgotten after their ti
     entry(10, 'expired', 'd', { service: 'recent', before: passing }),
     entry(10, 'expired', 'host-e', { kind: 'node' }),
   ]);
-  history.forgetBefore(nowMs - 60 * minute, (service) => service === 'present');
+  history.dropOld(nowMs + (72 - 1) * 60 * minute, (service) => service === 'present');
   t.deepEqual([...history.services()], ['present', 'recent']);
-  t.deepEqual([...history.goneNodes(0).keys()], ['host-e']);
+  t.deepEqual([...history.expiredNodes().keys()], ['host-e']);
 });

@@ -1,0 +1,108 @@
+// How each service and each host is doing. `status`, `doctor`, `service list`, the dashboard and the
+// metrics collect the same facts, and take their verdicts from here. Pure; DESIGN.md has the rules.
+
+import type { Catalog } from '../catalog/catalog.ts';
+import { goneForMs } from '../journal/explanation.ts';
+import { labelOfService } from '../model/dns-label.ts';
+import type { Instance } from '../model/instance.ts';
+import type { JournalEntry } from '../model/journal-entry.ts';
+import type { Node } from '../model/node.ts';
+import { asAnswered } from '../resolve/selector.ts';
+import { coarseStrip } from './coarse-strip.ts';
+import { flappingOf } from './flapping.ts';
+import type { History } from './history.ts';
+import { isUnchecked } from './instance-state.ts';
+import type { ServiceRow } from './rows.ts';
+import { serviceRow } from './service-row.ts';
+import type { Troubles } from './trouble-follower.ts';
+import type { Vacancies } from './vacancy-follower.ts';
+
+export interface HealthFacts {
+  /** The whole registry, with the records of failed hosts. */
+  readonly catalog: Catalog;
+  readonly history: History;
+  readonly troubles: Troubles;
+  readonly vacancies: Vacancies;
+  readonly nowMs: number;
+}
+
+export interface KnownService {
+  readonly label: string;
+  readonly name: string;
+  /** Leaves out the instances whose service has another name with the same label. */
+  readonly isExact?: boolean;
+}
+
+/** The services that have instances, and those that have lost instances or callers and are not retired. */
+export function knownServices(facts: HealthFacts): KnownService[] {
+  const { catalog, history, nowMs, vacancies } = facts;
+  const absent = new Map<string, string>();
+  for (const name of history.services()) {
+    const [lost] = catalog.service(labelOfService(name)) === undefined ? history.expired(name, [], nowMs) : [];
+    if (lost !== undefined) absent.set(labelOfService(name), lost.service);
+  }
+  for (const { instance } of catalog.failed.instances()) absent.set(labelOfService(instance.service), instance.service);
+  for (const [label, { alarmMs, isRetired, name }] of vacancies) {
+    if (isRetired) absent.delete(label);
+    else if (alarmMs !== undefined) absent.set(label, name);
+  }
+  const gone = [...absent].flatMap(([label, name]) => (catalog.service(label) === undefined ? { label, name } : []));
+  return [...catalog.services(), ...gone];
+}
+
+/** Changes whenever anything but the time changes the health of this service. */
+export function healthVersion({ label, name }: KnownService, facts: HealthFacts): string {
+  const { catalog, history, troubles, vacancies } = facts;
+  const registered = [catalog.routing.version, catalog.serviceRevision(label), catalog.service(label)?.version];
+  return [...registered, history.versionOf(name), troubles.get(label)?.version, vacancies.get(label)?.alarmMs].join();
+}
+
+/** `calmMs`: when a service that flaps will have calmed down. `conditionOfRow` puts the row into one word. */
+export function serviceHealth(
+  { isExact = false, label, name }: KnownService,
+  { catalog, history, nowMs, troubles, vacancies }: HealthFacts,
+): { readonly row: ServiceRow; readonly calmMs: number | undefined } {
+  const isMeant = ({ instance }: { instance: Instance }): boolean =>
+    !isExact || instance.service.toLowerCase() === name.toLowerCase();
+  const entry = catalog.service(label);
+  const members = [...((entry && asAnswered(entry, catalog.routing.policyOf(label)))?.members() ?? [])].filter(isMeant);
+  const instances = members.map(({ instance }) => instance);
+  const unchecked = new Set(members.filter(isUnchecked).map(({ instance }) => instance.slot));
+  const failed = catalog.failed.instances(label).flatMap((member) => (isMeant(member) ? member.instance : []));
+  const expired = history.expired(name, instances, nowMs, failed);
+  const strip = history.strip(name, instances, nowMs, unchecked, expired);
+  const flapping = flappingOf(strip, nowMs);
+  const vacancy = entry === undefined ? vacancies.get(label) : undefined;
+  const row = serviceRow({
+    label,
+    name,
+    instances,
+    unchecked,
+    expired,
+    strip: coarseStrip(strip),
+    flapsSince: flapping?.sinceMs,
+    troubles: troubles.get(label)?.bySlot,
+    vacantSince: vacancy?.alarmMs === undefined ? undefined : vacancy.sinceMs,
+    split: catalog.routing.rules.splitOf(label),
+  });
+  return { row, calmMs: flapping?.calmMs };
+}
+
+export interface HostFacts extends Pick<HealthFacts, 'history' | 'nowMs'> {
+  /** The hosts that the API lists as failed. */
+  readonly listed: readonly Node[];
+  readonly isRegistered: (node: string) => boolean;
+}
+
+/** By name: the hosts and syncs that have failed, with the entry about that if the journal still has it. */
+export function failedHosts(facts: HostFacts): ReadonlyMap<string, JournalEntry | undefined> {
+  const { history, isRegistered, listed, nowMs } = facts;
+  const expired = history.expiredNodes();
+  const recent = [...expired].flatMap(([name, { atMs }]) => (atMs >= nowMs - goneForMs ? name : []));
+  const names = [...listed.map(({ name }) => name), ...recent].filter((name) => !isRegistered(name));
+  return new Map(names.map((name) => [name, expired.get(name)]));
+}
+
+export function hostFactsOf({ catalog, history, nowMs }: HealthFacts): HostFacts {
+  return { history, nowMs, listed: catalog.failed.nodes(), isRegistered: (name) => catalog.node(name) !== undefined };
+}
