@@ -22,6 +22,7 @@ import { claimHostDirectory } from '../common/runtime/data-format.ts';
 import { realDisk } from '../common/runtime/real-disk.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
 import type { HostIntentions } from '../network/intentions/host-intentions.ts';
+import { standingOf } from '../network/virtual/name-standing.ts';
 import {
   claimSetup,
   disclaimSetup,
@@ -150,6 +151,7 @@ export async function startRoles({
     const access: AccessTo = (it) => remoteAccess(it, { directory: values.datacenterDir, readFile: readUserText });
     const probes: RawProbes = { reach: probePort, failsCheck: (address, check) => failsCheck(address, check, clock) };
     const registry = closers.own(new HostRegistry({ ...options, reporter, service: client, access, probes }));
+    if (virtual) virtual.standingOf = (name) => standingOf(registry, name);
     const intentions = closers.own(await openIntentions?.(client, registry));
     const metrics = new MetricsRegistry();
     if (acls) metrics.audience = audienceOf(acls, () => registry.home.catalog);

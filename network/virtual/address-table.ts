@@ -4,6 +4,7 @@
 import { crc32 } from 'node:zlib';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { DurableMap } from '../../common/runtime/durable-map.ts';
+import type { Standing } from './name-standing.ts';
 import type { VirtualRange } from './range.ts';
 import { addressText, numberOf } from './range.ts';
 import type { VirtualName } from './virtual-name.ts';
@@ -16,6 +17,8 @@ const reclaimAfterDays = 36;
 /** A template answers any number of names. They get addresses only while queries have less than this. */
 const templateShare = 0.25;
 const templateNamesMax = 1_024;
+/** A search that has found no address to reclaim is not repeated sooner. */
+const searchPauseMs = 1_000;
 
 interface Entry {
   /** From the first address of the range. */
@@ -30,6 +33,7 @@ export interface TableOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
   /** The file in the data directory, if the host has one. */
   readonly saved: AddressFile | undefined;
+  readonly standingOf: (name: VirtualName) => Standing;
 }
 
 export class AddressTable {
@@ -48,8 +52,8 @@ export class AddressTable {
   readonly #ofQueries = new Set<Entry>();
   /** By offset: how many connections are open, if there are any. */
   readonly #connections = new Map<number, number>();
-  /** For each limit: it can reclaim no address before this day. */
-  readonly #reclaimDays = { range: 0, templates: 0 };
+  /** For each limit, on the monotonic clock. */
+  readonly #nextSearchMs = { range: 0, templates: 0 };
 
   /** Call `useLedger` before anything else. */
   constructor(options: TableOptions) {
@@ -142,7 +146,7 @@ export class AddressTable {
   #newEntry(key: string, isOfTemplate: boolean): Entry {
     const queryNamesMax = Math.min(templateNamesMax, Math.ceil(templateShare * this.#capacity));
     while (isOfTemplate && this.#ofQueries.size >= queryNamesMax) {
-      const unused = this.#longestUnused('templates', this.#ofQueries);
+      const unused = this.#reclaimable('templates', this.#ofQueries);
       const message = `prepared queries have ${queryNamesMax} addresses, which is the limit for templates`;
       if (unused === undefined) throw refusal('TEMPLATES', message);
       this.#release(unused);
@@ -159,22 +163,30 @@ export class AddressTable {
   }
 
   #unusedOffset(): number {
-    const unused = this.#longestUnused('range', this.#byOffset.values());
+    const unused = this.#reclaimable('range', this.#byOffset.values());
     if (unused !== undefined) return unused.offset;
     throw refusal(
       'RANGE_FULL',
-      `all ${this.#capacity} addresses of ${this.#options.range} were used in the last 35 days`,
+      `all ${this.#capacity} addresses of ${this.#options.range} were used in the last 35 days, or their names still exist`,
     );
   }
 
-  /** Undefined if all of them were used in the last 35 days. */
-  #longestUnused(limit: 'range' | 'templates', entries: Iterable<Entry>): Entry | undefined {
-    const { earliest } = this.#days;
-    if (earliest < this.#reclaimDays[limit]) return undefined;
+  /** The entry that loses its address, if any may. */
+  #reclaimable(limit: 'range' | 'templates', entries: Iterable<Entry>): Entry | undefined {
+    const [{ clock, standingOf }, { earliest }] = [this.#options, this.#days];
+    if (clock.monotonicMs() < this.#nextSearchMs[limit]) return undefined;
     this.useConnected();
-    const oldest = [...entries].reduce((one, other) => (other.usedDay < one.usedDay ? other : one));
-    this.#reclaimDays[limit] = oldest.usedDay + reclaimAfterDays;
-    return earliest >= this.#reclaimDays[limit] ? oldest : undefined;
+    const isIdle = ({ usedDay }: Entry): boolean => earliest >= usedDay + reclaimAfterDays;
+    const all = [...entries].sort((a, b) => a.usedDay - b.usedDay);
+    const oldest: Partial<Record<Standing, Entry>> = {};
+    for (const entry of isIdle(all[0]!) ? all : []) {
+      oldest[standingOf(nameOfKey(entry.key))] ??= entry;
+      if (oldest.departed !== undefined) break;
+    }
+    const ofExisting = oldest.unread ? [] : [oldest.matched, limit === 'range' ? oldest.exists : undefined];
+    const found = (oldest.departed ? [oldest.departed] : ofExisting).find((it) => it !== undefined && isIdle(it));
+    if (found === undefined) this.#nextSearchMs[limit] = clock.monotonicMs() + searchPauseMs;
+    return found;
   }
 
   /** The address becomes free, so a program that still has it most likely gets a reset, and no other service. */

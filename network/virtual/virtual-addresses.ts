@@ -15,6 +15,7 @@ import { TaskStatus } from '../../common/runtime/task-status.ts';
 import { AddressTable } from './address-table.ts';
 import type { IpRoute, Link, Setup } from './machine-setup.ts';
 import { admission, overlapsOf, overlapText, setupIn } from './machine-setup.ts';
+import type { Standing } from './name-standing.ts';
 import type { VirtualRange } from './range.ts';
 import { type Claimant, formatClaim, otherOwner } from './setup-claim.ts';
 import type { VirtualName } from './virtual-name.ts';
@@ -62,6 +63,8 @@ export class VirtualAddresses {
   onSetup: () => void = () => {};
   /** Called when a client has looked up or dialed an address. */
   onUse: (address: string, name: VirtualName) => void = () => {};
+  /** Set when the registry is open. */
+  standingOf: (name: VirtualName) => Standing = () => 'unread';
   readonly #options: VirtualOptions;
   readonly #reading: Task;
   readonly #saving: TaskStatus;
@@ -250,7 +253,7 @@ export class VirtualAddresses {
       log.warn('the table has lost virtual addresses: they fail until their names are looked up again', { lost });
     }
     this.#ledger = { id: setup.id, file };
-    this.#table ??= new AddressTable({ clock, range, saved });
+    this.#table ??= new AddressTable({ clock, range, saved, standingOf: (name) => this.standingOf(name) });
     await this.#table.useLedger(file).catch((error: unknown) => this.#saving.failed(error));
     await before?.file.close();
   }

@@ -216,6 +216,12 @@ export class Datacenter implements Source {
     return isEmpty && !complete ? this.#obstacle('unread') : undefined;
   }
 
+  /** Whether a service that the catalog lacks may exist. Undefined until that is known. It does not count as a use. */
+  mayHave(label: string): boolean | undefined {
+    if (this.coverage.isWhole) return this.catalog.complete ? false : undefined;
+    return this.#feed?.partial?.mayExist(label);
+  }
+
   isUnwatched(node: string): boolean {
     const { coverage } = this;
     return !coverage.has(keyOfTopic({ node })) && !coverage.has(keyOfTopic('nodes'));

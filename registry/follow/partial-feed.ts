@@ -145,6 +145,11 @@ export class PartialFeed {
     return ({ absent: 'has', asked: 'reads', unknown: 'lacks' } as const)[names.lookFor(need.service, isFallback)];
   }
 
+  /** By the keeper's lists; undefined until they have been read. */
+  mayExist(label: string): boolean | undefined {
+    return this.#partial?.directory.hasAll ? this.#partial.directory.mayExist(label) : undefined;
+  }
+
   /** What `possession` has found at an address; undefined if the catalog has it. */
   catalogAt(address: Buffer): Catalog | undefined {
     return this.#options.coverage.isWhole ? undefined : this.#partial?.addresses.found(address);

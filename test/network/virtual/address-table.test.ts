@@ -198,3 +198,38 @@ for (const hasDataDir of [true, false]) {
     );
   });
 }
+
+test('a name that exists keeps its address while a departed one has any, or while that is not known', async (t) => {
+  const world = await new TableWorld('10.9.0.0/29').start();
+  const standings = { matched: 'matched', gone: 'departed', late: 'departed' };
+  world.standingOf = ({ service }) => standings[service] ?? 'exists';
+  const addresses = {};
+  for (const name of ['oldest', 'older', 'old', 'matched', 'gone', 'late']) {
+    addresses[name] = await world.lookUp(name);
+    await world.clock.advance(dayMs);
+  }
+  await world.clock.advance(40 * dayMs);
+  await world.lookUp('late');
+  t.is(await world.lookUp('a'), addresses.gone);
+  t.is(await world.lookUp('b'), undefined);
+  await world.clock.advance(1_000);
+  standings.late = 'unread';
+  t.is(await world.lookUp('b'), undefined);
+  await world.clock.advance(1_000);
+  standings.late = 'exists';
+  t.deepEqual([await world.lookUp('b'), await world.lookUp('c')], [addresses.matched, addresses.oldest]);
+});
+
+test('a template never takes the address of a stored query', async (t) => {
+  const world = await new TableWorld('10.9.0.0/29').start();
+  world.standingOf = ({ service }) => (service.startsWith('release') ? 'matched' : 'exists');
+  const allocate = (service: string) =>
+    world.table.allocate({ service, isQuery: true }, { isOfTemplate: service.startsWith('release') });
+  for (const name of ['books', 'release-1', 'release-2']) {
+    await allocate(name);
+    await world.clock.advance(40 * dayMs);
+  }
+  await allocate('orders');
+  await t.throwsAsync(allocate('release-3'), { code: 'TEMPLATES' });
+  t.truthy(world.table.peek({ service: 'books', isQuery: true }));
+});

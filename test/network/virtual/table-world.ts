@@ -3,8 +3,10 @@
 
 import type { AddressFile } from '../../../network/virtual/address-table.ts';
 import { AddressTable } from '../../../network/virtual/address-table.ts';
+import type { Standing } from '../../../network/virtual/name-standing.ts';
 import type { VirtualRange } from '../../../network/virtual/range.ts';
 import { parseRange } from '../../../network/virtual/range.ts';
+import type { VirtualName } from '../../../network/virtual/virtual-name.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 export const dayMs = 86_400_000;
@@ -30,6 +32,7 @@ export class TableWorld {
   saved: MemoryFile | undefined = new MemoryFile();
   ledger = new MemoryFile();
   table!: AddressTable;
+  standingOf: (name: VirtualName) => Standing = () => 'departed';
   /** How far the wall clock is wrong. */
   skewMs = 0;
   /** The process dies before this many further writes have ended. */
@@ -47,7 +50,12 @@ export class TableWorld {
       set: (key, value) => (this.writesLeft-- > 0 ? file.set(key, value) : Promise.reject(new Error('killed'))),
     });
     this.writesLeft = Number.POSITIVE_INFINITY;
-    this.table = new AddressTable({ range, clock: skewed, saved: this.saved && mortal(this.saved) });
+    this.table = new AddressTable({
+      range,
+      clock: skewed,
+      saved: this.saved && mortal(this.saved),
+      standingOf: (name) => this.standingOf(name),
+    });
     await this.table.useLedger(mortal(this.ledger)).catch(() => {});
     return this;
   }

@@ -1,6 +1,7 @@
 import test from 'ava';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
+import { standingOf } from '../../../network/virtual/name-standing.ts';
 import { FollowedService } from '../../../registry/follow/followed-service.ts';
 import { isSmall } from '../../../registry/follow/registry-size.ts';
 import { stepsPerTurn } from '../../../registry/follow/sliced-loads.ts';
@@ -417,4 +418,35 @@ test('a drained instance that arrives by a snapshot is not shown before its mark
   await clock.runFor(100);
 
   t.deepEqual(keys, [drainedKey('web', 'i1'), key]);
+});
+
+test('whether a virtual name exists is known without following its service', async (t) => {
+  const { world, reader, clock, etcd } = await started();
+  const whole = world.reader('all');
+  const store = (Name: string, Service: string, Type = '') =>
+    etcd.put(`/rollcall/routing/queries/${Name}`, JSON.stringify({ Name, Service: { Service }, Template: { Type } }));
+  store('books', 'gone');
+  store('release-', 'web', 'name_prefix_match');
+  store('old-', 'gone', 'name_prefix_match');
+  await clock.runFor(1_000);
+  t.is(standingOf(reader, { service: 'web' }), 'unread');
+  await clock.runFor(1_000);
+  for (const [name, standing, ofPart = standing] of [
+    [{ service: 'web' }, 'exists'],
+    [{ service: 'order-api' }, 'exists'],
+    [{ service: 'gone' }, 'departed'],
+    [{ service: 'web', tag: 'gone' }, 'departed', 'exists'],
+    [{ service: 'web', id: 'i1' }, 'exists'],
+    [{ service: 'web', id: 'gone' }, 'departed', 'exists'],
+    [{ service: 'web', portName: 'gone' }, 'departed', 'exists'],
+    [{ service: 'web', datacenter: 'gone' }, 'departed'],
+    [{ service: 'books', isQuery: true }, 'exists'],
+    [{ service: 'gone', isQuery: true }, 'departed'],
+    [{ service: 'release-1', isQuery: true }, 'matched'],
+    [{ service: 'old-1', isQuery: true }, 'departed'],
+  ] as const) {
+    t.deepEqual([standingOf(whole, name), standingOf(reader, name)], [standing, ofPart], JSON.stringify(name));
+  }
+  await clock.runFor(1_000);
+  t.deepEqual([...reader.catalog.services()], []);
 });
