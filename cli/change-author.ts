@@ -3,6 +3,9 @@
 import { ownUserName } from '../common/host/own-user-name.ts';
 import { type Compare, type RequestOp, TxnRequest, type TxnResponse } from '../common/wire/api/generated/messages.ts';
 import { noteOperation, withOptionalNote } from '../registry/model/change-note.ts';
+import { keyOfDrained } from '../registry/model/drained-instances.ts';
+import { nodeOfSlot } from '../registry/model/instance-slot.ts';
+import { parseKey } from '../registry/model/key-layout.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
 import { orExit } from './exit-error.ts';
 import type { Session } from './session.ts';
@@ -20,11 +23,22 @@ export function txnWithNote(
 ): Promise<TxnResponse> {
   const { client } = session;
   const host = ownNodeName();
-  const note = noteOperation(`cli-${host}`, { by: `${userOf(session)} on ${host}`, why });
-  const change = withOptionalNote(note, (notes) =>
-    client.txn(TxnRequest.create({ compare, success: [...operations, ...notes] }), session.call()),
+  const noteOf = (writer: string): RequestOp => noteOperation(writer, { by: `${userOf(session)} on ${host}`, why });
+  const commit = (notes: readonly RequestOp[]) =>
+    client.txn(TxnRequest.create({ compare, success: [...operations, ...notes] }), session.call());
+  // The user of a host may change only its own instances, and write only its own note.
+  const node = nodeOf(operations[0]);
+  const change = withOptionalNote(noteOf(`cli-${host}`), (notes) =>
+    notes.length > 0 || node === undefined ? commit(notes) : withOptionalNote(noteOf(node), commit),
   );
   return orExit(change);
+}
+
+/** That of the instance which the operation changes or drains. */
+function nodeOf(operation: RequestOp | undefined): string | undefined {
+  const key = String((operation?.requestPut ?? operation?.requestDeleteRange)?.key);
+  const place = parseKey(keyOfDrained(key) ?? key);
+  return place.kind === 'instance' ? nodeOfSlot(place.id) : undefined;
 }
 
 function userOf({ env, global }: Session): string {

@@ -218,7 +218,7 @@ function journalEntry(sees: Sees, packed: Fields): Fields | undefined {
   // Its cause names callers.
   if (entry.event === 'intention-changed') return seesRouting(sees, name) ? concluded() : undefined;
   if (kind === 'rules') return seesRouting(sees, name) ? shown() : undefined;
-  return (kind === 'node' || kind === 'member') && seesNode(sees, name) ? shown() : undefined;
+  return ['node', 'member', 'drain'].includes(kind) && seesNode(sees, name) ? shown() : undefined;
 }
 
 function readerRecord(sees: Sees, fields: Fields, rest: string): Fields | undefined {

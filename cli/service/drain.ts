@@ -102,7 +102,7 @@ export const nodeDrain = defineVerb({
   },
 });
 
-const mayNotMark = `this user may not write ${drainedNodesPrefix()}`;
+const mayNotMark = 'only root on a core node and the role operator may drain a whole node or undo that';
 
 /** The user of a host may only drain its instances. It fails to take back what another user has ordered. */
 async function markNodeIfAllowed(session: Session, node: string, change: MarkChange): Promise<boolean> {
@@ -114,10 +114,7 @@ async function markNodeIfAllowed(session: Session, node: string, change: MarkCha
     if (change.isDrained) return false;
     const { rows } = await readRows(session, drainedNodesPrefix());
     if (!rows.some(({ key }) => key.toString() === drainedNodesPrefix() + node)) return false;
-    throw new ExitError(
-      exitCodes.error,
-      `${node} stays drained: ${mayNotMark}; run the command as root, or with the role operator`,
-    );
+    throw new ExitError(exitCodes.error, `${node} stays drained: ${mayNotMark}`);
   }
 }
 

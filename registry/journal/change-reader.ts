@@ -3,9 +3,10 @@
 // (a new lease after a restart, the text of a check) is no entry.
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
+import { grouped } from '../../common/runtime/grouped.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { type ChangeNote, clusterActor, noteKey, parseNote } from '../model/change-note.ts';
-import { keyOfDrained } from '../model/drained-instances.ts';
+import { drainedTtlSeconds, keyOfDrained } from '../model/drained-instances.ts';
 import { failedPrefix } from '../model/failed-records.ts';
 import { type HeldRecord, heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';
 import { holderText } from '../model/holder-text.ts';
@@ -23,6 +24,7 @@ import {
 import {
   addressesPrefix,
   defaultPrefix,
+  drainedNodesPrefix,
   failedNodesPrefix,
   labelHashesPrefix,
   labelsPrefix,
@@ -33,6 +35,7 @@ import {
 import { instanceKey, parseKey } from '../model/key-layout.ts';
 import { type LeaseRecord, parseLeaseRecord } from '../model/lease-record.ts';
 import { changesOf, type RegistryChange } from '../model/registry-change.ts';
+import { countOf, parseFields } from '../model/stored-json.ts';
 import { hasNoResult, problemOf, verdictOf } from '../model/verdict.ts';
 import { narrowed } from './change-times.ts';
 import { rulesFacts } from './rules-entry.ts';
@@ -42,6 +45,10 @@ const endedLeasesMax = 1_000;
 
 /** Between the clocks of two keepers. */
 const clockToleranceMs = 2_000;
+/** A mark that ends at this age has expired. It has the time of another machine. */
+const expiredMarkMs = (drainedTtlSeconds - 3_600) * 1000;
+/** The keys of a removed host are deleted within this time. */
+const removalMs = 60_000;
 
 /** When the changes happened: at one moment, or at an unknown one between two. */
 export interface ChangeTime {
@@ -68,10 +75,12 @@ export class ChangeReader {
   readonly #ended = new Map<bigint, LeaseRecord>();
   /** Instances that are held, by their keys, without those that have been registered again. */
   readonly #held = new Map<string, RecordedState | undefined>();
-  /** Keys of the instances that somebody has drained. */
-  readonly #drained = new Set<string>();
+  /** By the keys of the instances that somebody has drained: whether the instance is registered. */
+  readonly #drained = new Map<string, boolean>();
+  /** The last host that has lost its name. */
+  #removal: (ChangeNote & { readonly atMs: number }) | undefined;
 
-  /** `known`: the keys below `registryPrefix` that existed before the first events. */
+  /** `known`: the keys below `registryPrefix` that existed before the first events, and after them the drained instances. */
   constructor(prefix: string = defaultPrefix, known: readonly KeyValue[] = []) {
     this.#prefix = prefix;
     for (const kv of known) this.#know(kv);
@@ -82,7 +91,8 @@ export class ChangeReader {
     const held = keyOfHeld(name, this.#prefix);
     if (held !== undefined) this.#held.set(held, stateOf(heldInstance(held, value, this.#prefix)?.instance));
     const drained = keyOfDrained(name, this.#prefix);
-    if (drained !== undefined) this.#drained.add(drained);
+    if (drained !== undefined) this.#drained.set(drained, false);
+    if (this.#drained.has(name)) this.#drained.set(name, true);
     if (!name.startsWith(leasesPrefix(this.#prefix))) return;
     const record = parseLeaseRecord(value);
     if (record !== undefined) this.#holders.set(lease, record);
@@ -93,6 +103,13 @@ export class ChangeReader {
    * the change at a revision happened.
    */
   read(events: readonly Event[], timeOf: (revision: number) => ChangeTime): JournalEntry[] {
+    // A mark changes the states of later entries only.
+    const hasMark = events.some(({ kv }) => keyOfDrained(String(kv?.key), this.#prefix) !== undefined);
+    const parts = hasMark ? grouped(events, ({ kv }) => kv?.modRevision).values() : [events];
+    return [...parts].flatMap((part) => this.#read(part, timeOf));
+  }
+
+  #read(events: readonly Event[], timeOf: (revision: number) => ChangeTime): JournalEntry[] {
     const notes = new Map<number, ChangeNote>();
     const marked: JournalEntry[] = [];
     for (const { type, kv, prevKv } of events) {
@@ -102,6 +119,7 @@ export class ChangeReader {
         const note = type === EventEventType.PUT ? parseNote(kv.value) : undefined;
         if (note !== undefined) notes.set(kv.modRevision, note);
         if (note?.node !== undefined && key === noteKey(clusterActor, this.#prefix)) {
+          this.#removal = { ...note, atMs: timeOf(kv.modRevision).atMs };
           const facts = { kind: 'node', event: 'deregistered', name: note.node, node: note.node } as const;
           marked.push(withNote(journalEntry({ ...timeOf(kv.modRevision), ...facts, revision: kv.modRevision }), note));
         }
@@ -128,9 +146,8 @@ export class ChangeReader {
       }
       const rules = rulesFacts({ key, prefix: this.#prefix }, event, note);
       if (rules !== undefined) marked.push(journalEntry({ ...time, ...rules, revision: kv.modRevision }));
-      const drained = keyOfDrained(key, this.#prefix);
-      if (drained === undefined) continue;
-      const entry = this.#drainEntry(drained, type === EventEventType.PUT, note);
+      if (this.#drained.has(key)) this.#drained.set(key, type === EventEventType.PUT);
+      const entry = this.#drainFacts(key, event, note, time) ?? this.#nodeDrainFacts(key, event, note, time);
       if (entry !== undefined) marked.push(journalEntry({ ...time, ...entry, revision: kv.modRevision }));
     }
     const changed = changesOf(events, this.#prefix).flatMap((change) => {
@@ -236,19 +253,30 @@ export class ChangeReader {
     return isNew && instance !== undefined && hasNoResult(instance) ? uncheckedState : stateOf(instance);
   }
 
-  /** `key`: that of the instance. The record does not change, so its status is not known here. */
-  #drainEntry(key: string, isDrained: boolean, note: ChangeNote | undefined): Facts | undefined {
-    const place = parseKey(key, this.#prefix);
+  /** The record of the instance does not change, so its status is not known here. */
+  #drainFacts(mark: string, event: Event, note: ChangeNote | undefined, time: ChangeTime): Facts | undefined {
+    const [key, isDrained] = [keyOfDrained(mark, this.#prefix), event.type === EventEventType.PUT];
+    if (key === undefined) return undefined;
+    const [place, isPresent] = [parseKey(key, this.#prefix), this.#drained.get(key) || this.#held.has(key)];
     if (place.kind !== 'instance' || this.#drained.has(key) === isDrained) return undefined;
-    if (isDrained) this.#drained.add(key);
+    if (isDrained) this.#drained.set(key, true);
     else this.#drained.delete(key);
-    // The keeper removes the marks of instances that are gone, which is no event.
-    if (!isDrained && note === undefined) return undefined;
+    // The end of the instance was that of its drain.
+    if (!isDrained && note === undefined && !isPresent) return undefined;
     const { service, id: slot } = place;
     const identity = { service, slot, name: idOfSlot(slot), node: nodeOfSlot(slot) ?? '' };
-    const { by: actor, why: cause } = note ?? { by: '', why: '' };
     const [before, after] = isDrained ? [servingState, drainedState] : [drainedState, servingState];
-    return { kind: 'instance', event: isDrained ? 'draining' : 'status', ...identity, before, after, cause, actor };
+    const reason = drainReason(event, note, time);
+    return { kind: 'instance', event: isDrained ? 'draining' : 'status', ...identity, before, after, ...reason };
+  }
+
+  #nodeDrainFacts(key: string, event: Event, note: ChangeNote | undefined, time: ChangeTime): Facts | undefined {
+    const [below, isDrained] = [drainedNodesPrefix(this.#prefix), event.type === EventEventType.PUT];
+    if (!key.startsWith(below) || (isDrained && event.prevKv !== undefined)) return undefined;
+    const node = key.slice(below.length);
+    const isRemoved = !isDrained && this.#removal?.node === node && time.atMs - this.#removal.atMs < removalMs;
+    const reason = drainReason(event, note ?? (isRemoved ? this.#removal : undefined), time);
+    return { kind: 'drain', event: isDrained ? 'draining' : 'drain-ended', name: node, node, ...reason };
   }
 
   /** The keeper decides about an instance whose lease has expired. */
@@ -286,6 +314,12 @@ export class ChangeReader {
 function returnedEntry(entry: JournalEntry, before: RecordedState | undefined): JournalEntry {
   const cause = ['its agent is back', entry.cause].filter((text) => text !== '').join('; ');
   return journalEntry({ ...entry, event: 'released', before, cause });
+}
+
+function drainReason({ prevKv, type }: Event, note: ChangeNote | undefined, { atMs }: ChangeTime) {
+  if (note !== undefined || type === EventEventType.PUT) return { actor: note?.by ?? '', cause: note?.why ?? '' };
+  const hasExpired = Boolean(prevKv?.lease) && atMs - countOf(parseFields(prevKv?.value).since) >= expiredMarkMs;
+  return { cause: hasExpired ? 'the drain has expired' : 'the mark of the drain was deleted' };
 }
 
 /** What the author of the change says is more precise. */

@@ -3,7 +3,7 @@
 // become one entry with a count. So instances that flap for hours do not push out the entry that
 // says who deregistered another one. Only if that is not enough, the oldest window is dropped.
 
-import { isReported, type JournalEntry, subjectOf } from '../model/journal-entry.ts';
+import { isMergeable, isReported, type JournalEntry, subjectOf } from '../model/journal-entry.ts';
 import { mergedEntry } from './pending-entries.ts';
 
 export { journalAgeMaxMs } from '../model/key-kinds.ts';
@@ -61,7 +61,7 @@ export function thinnedEntries(entries: readonly JournalEntry[]): JournalEntry[]
   for (const entry of entries) {
     const subject = subjectOf(entry);
     const before = open.get(subject);
-    if (entry.event === 'status' || isReported(entry)) {
+    if (isMergeable(entry) || isReported(entry)) {
       open.set(subject, before === undefined ? entry : mergedEntry(before, entry));
     } else {
       if (before !== undefined) done.push(before);

@@ -2,13 +2,16 @@
 // term: once another process is the keeper, nothing is written any more.
 
 import { eachKey, type PagedRange } from '../../common/client/pages.ts';
-import type { KeyRange } from '../../common/client/prefix-range.ts';
+import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
+import { unless } from '../../common/wire/api/errors.ts';
 import type * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
 import type { Term } from '../keeper/election.ts';
 import { keeperCall } from '../keeper/keeper-calls.ts';
+import { keyOfDrained } from '../model/drained-instances.ts';
 import type { JournalEntry } from '../model/journal-entry.ts';
+import { registryPrefix } from '../model/keeper-keys.ts';
 import { withoutLists } from './change-reader.ts';
 import {
   batchesBetween,
@@ -55,14 +58,29 @@ export class JournalStore {
     });
   }
 
-  /** Reads a range that contains `registry/` at one revision, without the keeper's many lists. */
-  async read({ key, rangeEnd }: KeyRange): Promise<StoreContent> {
+  /** Reads a range that contains `registry/` at one revision, without the keeper's many lists. `at`: 0 for the latest. */
+  async read({ key, rangeEnd }: KeyRange, at = 0): Promise<StoreContent> {
     const kvs: m.KeyValue[] = [];
     const add = (kv: m.KeyValue): void => void kvs.push(kv);
     const [first, ...others] = withoutLists({ key, rangeEnd }, this.#prefix);
-    const revision = await this.#eachPage(first!, add);
+    const revision = await this.#eachPage({ ...first!, revision: at }, add);
     for (const range of others) await this.#eachPage({ ...range, revision }, add);
     return { kvs, revision };
+  }
+
+  /** The keys below `registry/` at a revision, and the instances that their marks drain. Undefined if that is compacted. */
+  knownAt(revision: number): Promise<readonly m.KeyValue[] | undefined> {
+    return unless(['compacted'], async () => {
+      const kvs = [...(await this.read(prefixRange(registryPrefix(this.#prefix)), revision)).kvs];
+      for (const key of kvs.flatMap((kv) => keyOfDrained(kv.key.toString(), this.#prefix) ?? []))
+        await this.#eachPage({ key: Buffer.from(key), rangeEnd: Buffer.alloc(0), revision }, (kv) => kvs.push(kv));
+      return kvs;
+    });
+  }
+
+  /** The latest revision of the store. */
+  revision(): Promise<number> {
+    return this.#eachPage({ key: Buffer.from(registryPrefix(this.#prefix)), rangeEnd: Buffer.alloc(0) }, () => {});
   }
 
   /** Resolves with whether the batch was written, and the one at `replacedMs` deleted. */

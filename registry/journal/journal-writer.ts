@@ -3,14 +3,12 @@
 // delays no other duty. It waits between two batches, longer after a large one: if a thousand
 // instances flap, the cluster gets a few more writes a minute.
 
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import { watchUntilEnd } from '../../common/client/watch-task.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { Task } from '../../common/runtime/task.ts';
 import type { Duty } from '../keeper/duty.ts';
 import type { TermContext } from '../keeper/keeper-calls.ts';
 import { type JournalEntry, subjectOf } from '../model/journal-entry.ts';
-import { registryPrefix } from '../model/keeper-keys.ts';
 import { registryRange } from '../model/key-layout.ts';
 import { ChangeReader } from './change-reader.ts';
 import { ChangeTimes } from './change-times.ts';
@@ -29,6 +27,8 @@ const pauseMinMs = 1_000;
 const pauseMaxMs = 60_000;
 /** How often the covered revision is saved while the store changes, but there are no entries. */
 const coveragePeriodMs = 300_000;
+/** A store with more revisions is too old for its past to pass for the present. */
+const youngRevisionsMax = 10_000;
 
 export interface JournalWriterOptions extends TermContext {
   /** Tries the client ports of members. */
@@ -112,11 +112,14 @@ export class JournalWriter implements Duty {
       members = known ?? members;
       this.#covered = Math.max(this.#covered, through);
     });
-    const { kvs, revision } = await this.#store.read(prefixRange(registryPrefix(prefix)));
-    this.#reader = new ChangeReader(prefix, kvs);
-    this.#times = new ChangeTimes(clock, this.#batches.last?.writtenMs ?? clock.wallMs());
-    // The first keeper ever, or a store that was restored from an older backup.
+    const revision = await this.#store.revision();
+    const isYoung = this.#covered === 0 && revision <= youngRevisionsMax;
+    if (isYoung && (await this.#store.knownAt(1)) !== undefined) this.#covered = 1;
+    // The first keeper of an older store, or a store that was restored from an older backup.
     if (this.#covered === 0 || this.#covered > revision) this.#covered = revision;
+    const known = (await this.#store.knownAt(this.#covered)) ?? (await this.#store.knownAt(revision));
+    this.#reader = new ChangeReader(prefix, known);
+    this.#times = new ChangeTimes(clock, this.#batches.last?.writtenMs ?? clock.wallMs());
     this.#received = this.#covered;
     if (this.#following.isStopped) return;
     this.#members.start(members);

@@ -18,7 +18,7 @@ import { isInMaintenance } from './verdict.ts';
  * `errors-ended`: proxies began and ceased to report that its requests fail. `no-instance` and
  * `no-instance-ended`: a service began and ceased to have callers but no instance. `rules-changed`: the
  * traffic rules of a service, or of `*`, have changed; the cause says how. `intention-changed`: the same for
- * its intention, also with the kind `rules`.
+ * its intention, also with the kind `rules`. `drain-ended`: a node is no longer drained.
  */
 export const journalEvents = [
   'registered',
@@ -35,11 +35,12 @@ export const journalEvents = [
   'no-instance-ended',
   'rules-changed',
   'intention-changed',
+  'drain-ended',
 ] as const;
 export type JournalEvent = (typeof journalEvents)[number];
 
-/** `traffic` is about an instance too, but says nothing about its state. */
-export const journalKinds = ['instance', 'node', 'member', 'traffic', 'service', 'rules'] as const;
+/** `traffic` is about an instance too, but says nothing about its state. `drain` is the same for a node. */
+export const journalKinds = ['instance', 'node', 'member', 'traffic', 'service', 'rules', 'drain'] as const;
 export type JournalKind = (typeof journalKinds)[number];
 
 export interface RecordedState {
@@ -160,6 +161,11 @@ export function isReported({ kind }: Pick<JournalEntry, 'kind'>): boolean {
   return kind === 'traffic' || kind === 'service';
 }
 
+/** Whether it may be merged with others like it. The end of a drain has an author, which would be lost. */
+export function isMergeable({ before, event }: JournalEntry): boolean {
+  return event === 'status' && before?.status !== 'draining';
+}
+
 /** Whether entries of this kind have a service and a slot. */
 export function namesInstance(kind: JournalKind): boolean {
   return kind === 'instance' || kind === 'traffic';
@@ -167,7 +173,7 @@ export function namesInstance(kind: JournalKind): boolean {
 
 /** `node host-a`, `service web`: the subject of an entry that names no instance. */
 export function subjectText({ kind, name }: Pick<JournalEntry, 'kind' | 'name'>): string {
-  return `${kind === 'rules' ? 'service' : kind} ${name}`;
+  return `${kind === 'rules' ? 'service' : kind === 'drain' ? 'node' : kind} ${name}`;
 }
 
 /** The same text for all entries about one instance, node or member, and for no others. */

@@ -10,6 +10,7 @@ import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isOlder, isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
+import { noteOperation, withOptionalNote } from '../model/change-note.ts';
 import { covers, drainedKey, drainedPrefix, parseMark, withMarkHint } from '../model/drained-instances.ts';
 import { parseInstance, parseKey } from '../model/key-layout.ts';
 import { type PutOutcome, putIf, type RecordPut } from './record-calls.ts';
@@ -44,8 +45,13 @@ export async function putSuccessor(
     );
     if (found !== undefined && found.modRevision !== carried) {
       const success = [put(ownKey, found.value, await leaseLike(service, found.lease))];
-      const request = m.TxnRequest.create({ compare: [isUnchanged(found.key, found.modRevision)], success });
-      if ((await service.txn(request, call())).succeeded) carried = found.modRevision;
+      const compare = [isUnchanged(found.key, found.modRevision)];
+      const why = `its drain was carried over from ${former.service}/${former.slot}`;
+      const note = noteOperation(instance.node, { by: `agent on ${instance.node}`, why });
+      const { succeeded } = await withOptionalNote(note, (notes) =>
+        service.txn(m.TxnRequest.create({ compare, success: [...success, ...notes] }), call()),
+      );
+      if (succeeded) carried = found.modRevision;
       continue;
     }
     // The drain was taken back before anybody could know the new key.

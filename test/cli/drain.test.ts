@@ -112,9 +112,17 @@ withEtcd(
       runToEnd(['--endpoints', etcd.endpoint, '--user', user, ...command.split(' ')]);
     t.regex((await as('host:h', 'node drain host-a')).stderr, /so only the present instances are drained\n$/);
     t.like(await as('host:h', 'node drain host-a --undo'), { exitCode: 0, stderr: '' });
+    const [root, note] = ['--user=root:r', '/rollcall/registry/notes/host-a'];
+    await etcdctl(etcd.endpoint, root, 'put', '/rollcall/services/web/host-a~web-2~1', value);
+    await etcdctl(etcd.endpoint, root, 'role', 'grant-permission', 'host', 'readwrite', note);
+    await as('host:h', 'service drain web host-a~web-2~1');
+    t.regex((await as('root:r', `get ${note}`)).stdout, /"by":"\S+ \(as host\) on \S+","why":"rollcall service drain"/);
     t.is((await as('root:r', 'node drain host-a')).exitCode, 0);
     const refused = await as('host:h', 'node drain host-a --undo');
     t.like(refused, { exitCode: 1, stdout: '' });
-    t.regex(refused.stderr, /^Error: host-a stays drained: this user may not write /);
+    t.regex(
+      refused.stderr,
+      /^Error: host-a stays drained: only root on a core node and the role operator may drain a whole node /,
+    );
   },
 );

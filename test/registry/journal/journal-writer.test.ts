@@ -6,15 +6,16 @@ import { type Logger, silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../../common/wire/api/generated/messages.ts';
+import { put, remove } from '../../../common/wire/api/txn.ts';
 import { batchKey, parseBatch } from '../../../registry/journal/journal-batch.ts';
 import { JournalWriter } from '../../../registry/journal/journal-writer.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
 import { keeperCall } from '../../../registry/keeper/keeper-calls.ts';
-import { noteOperation } from '../../../registry/model/change-note.ts';
-import { drainedKey } from '../../../registry/model/drained-instances.ts';
+import { clusterActor, noteOperation } from '../../../registry/model/change-note.ts';
+import { drainedKey, drainedTtlSeconds, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
 import { formatHeldRecord, heldKey } from '../../../registry/model/held-record.ts';
 import { isLost, type JournalEntry, keeperName, stateWord } from '../../../registry/model/journal-entry.ts';
-import { journalPrefix } from '../../../registry/model/key-kinds.ts';
+import { drainedNodesPrefix, journalPrefix } from '../../../registry/model/key-kinds.ts';
 import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
 import { Sweep } from '../../../registry/sweep/sweep.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
@@ -64,7 +65,9 @@ function cluster(log: Logger = silentLogger, clock = new SimulatedClock()) {
     const lease = formatLeaseRecord({ node: 'host-a', holder: 'agent', ttlSeconds: 15, since: 1 });
     etcd.put(leaseRecordKey('host-a', leaseId), lease, leaseId);
   };
-  return { clock, etcd, keeper, journal, told, agent };
+  const byAlice = (operation: RequestOp, note = noteOperation('host-b', { by: 'alice', why: 'a command' })) =>
+    etcd.service.txn(TxnRequest.create({ success: [operation, note] }), outgoingCall({ timeoutMs: 1_000 }));
+  return { clock, etcd, keeper, journal, told, agent, byAlice };
 }
 
 test('what happens to an instance is recorded once, with evidence and actor', async (t) => {
@@ -574,3 +577,72 @@ for (const [what, padding] of [
     t.is(clock.pendingTimers, 0);
   });
 }
+
+const markOf = (id: string): string => drainedKey('web', `host-a~${id}~1`);
+
+test('the first keeper records what a young store has had before, in its order', async (t) => {
+  const { byAlice, clock, etcd, journal, keeper, told } = cluster();
+  etcd.put(key('a'), record('passing', '', 'a'));
+  await byAlice(put('/rollcall/routing/rules/web', '{"balance":"least"}'));
+  await byAlice(put(markOf('a'), '{}'));
+  etcd.put(key('b'), record('passing', '', 'b'));
+  etcd.delete(key('b'));
+  const first = keeper();
+  await clock.runFor(5_000);
+  t.deepEqual(
+    journal().map(({ event }) => event),
+    ['registered', 'rules-changed', 'draining', 'registered', 'deregistered'],
+  );
+  t.is(stateWord(journal()[0]!.after), 'passing');
+  t.is(told()[2], 'draining | a | a command | alice');
+  await clock.outcome(first.close());
+});
+
+test('every end of a drain is recorded once, also between two keepers, and revives no instance', async (t) => {
+  const { byAlice, clock, etcd, keeper, told } = cluster();
+  const ids = ['undone', 'deleted', 'expired', 'gone', 'left'];
+  const first = keeper();
+  etcd.grant(7n, drainedTtlSeconds);
+  for (const id of ids) {
+    etcd.put(key(id), record('passing', '', id));
+    const sinceMs = clock.wallMs() - (id === 'expired' ? drainedTtlSeconds * 1000 : 0);
+    await byAlice(put(markOf(id), formatDrainedMark(sinceMs), 7n));
+  }
+  etcd.delete(key('gone'));
+  await clock.runFor(5_000);
+  await clock.outcome(first.close());
+  const known = told().length;
+  etcd.delete(key('left'));
+  await byAlice(remove(markOf('undone')));
+  etcd.put(key('undone'), record('critical', '500', 'undone'));
+  for (const id of ids.slice(1)) etcd.delete(markOf(id));
+  const second = keeper();
+  await clock.runFor(5_000);
+  t.deepEqual(told().slice(known), [
+    'deregistered | left | its key was deleted',
+    'status | undone | a command | alice',
+    'status | undone | http: 500',
+    'status | deleted | the mark of the drain was deleted',
+    'status | expired | the drain has expired',
+  ]);
+  await clock.outcome(second.close());
+});
+
+test('the drain of a node has its author and its end, also if the node is removed', async (t) => {
+  const { byAlice, clock, etcd, journal, keeper, told } = cluster();
+  const first = keeper();
+  const mark = `${drainedNodesPrefix()}host-a`;
+  for (const operation of [put(mark, '{}'), put(mark, '{}'), remove(mark), put(mark, '{}')]) await byAlice(operation);
+  await byAlice(remove('other'), noteOperation(clusterActor, { by: clusterActor, why: 'it is gone', node: 'host-a' }));
+  etcd.delete(mark);
+  await clock.runFor(5_000);
+  t.deepEqual(told(), [
+    'draining | host-a | a command | alice',
+    'drain-ended | host-a | a command | alice',
+    'draining | host-a | a command | alice',
+    'deregistered | host-a | it is gone | the cluster',
+    'drain-ended | host-a | it is gone | the cluster',
+  ]);
+  t.is(journal().filter(({ kind }) => kind === 'node').length, 1, 'older readers take these for signs of life');
+  await clock.outcome(first.close());
+});
