@@ -4,17 +4,16 @@ import type { JoinedHost } from '../access/join/joined-host.ts';
 import { realDisk } from '../common/runtime/real-disk.ts';
 import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
 import type { EdgeProcess } from '../edge/start-roles.ts';
-import { parseCallers } from '../network/intentions/callers.ts';
+import type { CallerSetting } from '../network/intentions/callers.ts';
 import { GuardClient } from '../network/intentions/guard-socket.ts';
 import { HostIntentions } from '../network/intentions/host-intentions.ts';
-import { RealMachine, resolveCallers } from '../network/intentions/real-machine.ts';
-import type { DeclaredCaller } from '../registry/model/guard-records.ts';
+import { callerResolver, RealMachine } from '../network/intentions/real-machine.ts';
 import type { HostValues } from './host-options.ts';
 
 interface HostParts extends RoleEnvironment {
   readonly node: string;
   readonly joined: JoinedHost | undefined;
-  readonly callers: readonly DeclaredCaller[];
+  readonly callers: readonly CallerSetting[];
 }
 
 /** Throws a UsageError if the host declares callers, and cannot have any. */
@@ -26,14 +25,15 @@ export function intentionsOpener(values: HostValues, { joined, ...parts }: HostP
   }
   if (joined === undefined || !values.agent) return undefined;
   return async (service, registry) => {
-    const [machine, settings] = [await RealMachine.open(), parseCallers(values.callers)];
-    const hasNames = settings.some(({ user = '' }) => /\D/.test(user));
+    const [machine, resolveCallers] = [await RealMachine.open(), callerResolver(parts.callers)];
+    const hasNames = parts.callers.some(({ user = '' }) => /\D/.test(user));
     return HostIntentions.open({
       ...parts,
       service,
       registry,
       machine,
-      resolveCallers: hasNames ? (last) => resolveCallers(settings, last) : undefined,
+      callers: await resolveCallers(),
+      resolveCallers: hasNames ? resolveCallers : undefined,
       guard: new GuardClient(values.guardSocket),
       dataDir: values.dataDir,
       disk: realDisk,

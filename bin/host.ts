@@ -19,7 +19,6 @@ import * as dns from '../dns/main.ts';
 import type { PreparedRole, SharedParts } from '../edge/shared-parts.ts';
 import { startRoles } from '../edge/start-roles.ts';
 import { parseCallers } from '../network/intentions/callers.ts';
-import { resolveCallers } from '../network/intentions/real-machine.ts';
 import type { VirtualRange } from '../network/virtual/range.ts';
 import { parseRange } from '../network/virtual/range.ts';
 import { Handover } from '../proxy/handover/handover.ts';
@@ -121,7 +120,7 @@ export async function start(
   onStarted: (name: PartName, role: RunningRole) => void = () => {},
 ): Promise<RunningRole> {
   check(given);
-  const callers = await resolveCallers(parseCallers(given.callers));
+  const callers = parseCallers(given.callers);
   const handover = given.proxy ? await Handover.open(environment) : undefined;
   const node = valuesOf('agent', given).node || ownNodeName();
   const joining = { ...environment, exchange };

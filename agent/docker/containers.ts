@@ -258,8 +258,11 @@ export class Containers {
   async #inspectOne(id: string, readNetwork: Engine['network']): Promise<void> {
     const { engine, rules } = this.#options;
     const response = await engine.container(id);
-    const described = inspectedContainer(response);
+    let described = inspectedContainer(response);
     if (response !== undefined && described === undefined) throw new Error(`the state of ${id} cannot be read`);
+    const wasRootless = (): boolean => [...this.#known.values()].some(({ container }) => container.isRootless);
+    if (described?.address && (await engine.isRootless().catch(wasRootless)))
+      described = { ...described, isRootless: true };
     const container = described && (await withNetworks(described, this.#known, readNetwork));
     const isVisible = container !== undefined && (await engine.runsContainer(container.pid, id));
     const networkId = rules.internal ? container?.networkId : undefined;

@@ -48,7 +48,7 @@ export function engineAt(socketPath: string, clock: Clock): Engine {
     return { headers, value: JSON.parse(body) };
   };
   const remembered = new Map<string, Answer>();
-  /** Images and the options of networks never change. The value is undefined if a proxy of the socket refuses. */
+  /** Images, the options of networks, and the engine's user never change. The value is undefined if a proxy of the socket refuses. */
   const askOnce = async (path: string): Promise<Answer> => {
     if (remembered.has(path)) return remembered.get(path)!;
     const answer = await ask(path, containerBytesMax).catch((error: unknown) => {
@@ -73,6 +73,11 @@ export function engineAt(socketPath: string, clock: Clock): Engine {
     network: async (id) => (await ask(`/networks/${encodeURIComponent(id)}`, listBytesMax)).value,
     filteredNetwork: async (id) =>
       dockerVersion >= 28 ? (await askOnce(`/networks/${encodeURIComponent(id)}`)).value : undefined,
+    async isRootless() {
+      // Podman has the field, and Docker the option.
+      const { Rootless, SecurityOptions } = Object((await askOnce('/info')).value);
+      return Rootless === true || [SecurityOptions].flat().includes('name=rootless');
+    },
     async events(onEvent, onEnd) {
       const { body: response } = await get(eventsPath, Number.POSITIVE_INFINITY);
       if (response.statusCode !== 200) {

@@ -17,6 +17,8 @@ export interface Engine {
   network(id: string): Promise<unknown>;
   /** Everything about a network, if the engine is Docker 28 or later, which filters direct access to it. */
   filteredNetwork(id: string): Promise<unknown>;
+  /** Whether it says that an ordinary user runs it. A proxy of its socket may refuse the question. */
+  isRootless(): Promise<boolean>;
   /**
    * Resolves when the engine has accepted the subscription. `onEvent` gets undefined for an event
    * that cannot be read. `onEnd` is called once.

@@ -16,7 +16,8 @@ export function guardedContainers(
   { hostAddress, internal }: ContainerRules,
 ): GuardedContainer[] {
   const { address, gatewayAddresses = [], isRunning, name, otherAddresses = [], ports, variables } = container;
-  const canonical = (all: readonly string[]): string[] => all.flatMap((each) => canonicalAddress(each) ?? []);
+  const canonical = (all: readonly string[]): string[] =>
+    container.isRootless ? [] : all.flatMap((each) => canonicalAddress(each) ?? []);
   const [addresses, hidden] = [canonical([address, ...otherAddresses]), canonical(gatewayAddresses)];
   const offers = services.flatMap(({ definition }) => {
     const service = labelOfService(definition.service);
@@ -43,8 +44,10 @@ export function guardedContainers(
   }
   const names = [...variables].flatMap(([key, value]) => (/^SERVICE_(\d+_)?NAME$/i.test(key) && value) || []);
   const callers = names.map(labelOfService);
+  const isRefused = isRunning && callers.length > 0 && addresses.length + hidden.length === 0;
+  const refusal = isRefused && { refusedCallers: { container: name, names: [...new Set(callers)] } };
   return [
-    { addresses, isRouted: internal, callers: addresses.length > 0 ? callers : [], offers, gaps, bypass },
+    { addresses, isRouted: internal, callers: addresses.length > 0 ? callers : [], offers, gaps, bypass, ...refusal },
     { addresses: hidden, isRouted: false, callers, offers: [], gaps: [] },
-  ].filter((it) => it.addresses.length + it.offers.length + it.gaps.length > 0);
+  ].filter((it) => 'refusedCallers' in it || it.addresses.length + it.offers.length + it.gaps.length > 0);
 }

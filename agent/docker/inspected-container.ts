@@ -67,6 +67,8 @@ export interface InspectedContainer {
   readonly networks?: readonly ContainerNetwork[];
   /** Its addresses behind docker_gwbridge. Added by `withNetworks`. */
   readonly gatewayAddresses?: readonly string[];
+  /** Its addresses are those of a user's private namespace, and mean nothing on the machine. */
+  readonly isRootless?: true;
   /** Ports that are published without a port of the host, as in Docker's routed mode. */
   readonly routedPorts?: readonly number[];
   /** Undefined without a HEALTHCHECK. */
@@ -114,6 +116,8 @@ export function inspectedContainer(value: unknown): InspectedContainer | undefin
     ...(otherAddresses.length > 0 && { otherAddresses }),
     ...(networkId !== '' && { networkId }),
     networks: Object.entries(fields(network.Networks)).flatMap(([name, each]) => networkOf(name, fields(each)) ?? []),
+    // This is all that shows it if the engine may not be asked about itself.
+    ...(/^(?:\/var)?\/run\/user\//.test(text(network.SandboxKey)) && { isRootless: true }),
     ...(routedPorts.length > 0 && { routedPorts }),
     health: healthOf(fields(state.Health)),
   };

@@ -41,6 +41,9 @@ export async function intentionFindings(session: Session, { instances, nodes }: 
     ),
     guardFindings(records, nodes),
     takenAddressFindings(records, nodes),
+    [...records.reports].flatMap(([node, { obstacles = [] }]) =>
+      obstacles.flatMap((it) => (it.isIdle ? [] : warning(subject, `${it.caller} on ${node}: ${it.text}`, it.advice))),
+    ),
     [...intentions].flatMap(([service, intention]) =>
       unguardedFindings({ intention, records, service, instances: services.get(service) ?? [] }),
     ),

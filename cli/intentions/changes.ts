@@ -9,7 +9,7 @@ import { usageError } from '../service-arguments.ts';
 import { defineVerb, durationFlag, flag } from '../verb.ts';
 import { confirmChange } from './confirmation.ts';
 import { enforce } from './enforce.ts';
-import { stillPassingNotes, unfilteredNotes } from './entry-notes.ts';
+import { obstacleNotes, stillPassingNotes, unfilteredNotes } from './entry-notes.ts';
 import {
   checkCaller,
   entryAndService,
@@ -44,9 +44,10 @@ export const intentionAllow = defineVerb({
       const change = await changeIntention(session, { service }, (current) => ({
         [list]: [...new Set([...(current?.[list] ?? []), text])],
       }));
-      await confirmChange(session, { service, change, timeoutMs: values.timeout }, (records) =>
-        unfilteredNotes(text, records),
-      );
+      await confirmChange(session, { service, change, timeoutMs: values.timeout }, (records) => [
+        ...unfilteredNotes(text, records),
+        ...obstacleNotes([text], records),
+      ]);
       if (change.before === undefined)
         session.out.complain(
           `Note: the mode log refuses nobody; "rollcall intention show ${service}" lists who would be refused`,

@@ -8,6 +8,7 @@ import { timeText } from '../format/wall-time.ts';
 import { placeOf } from '../service/place.ts';
 import type { Session } from '../session.ts';
 import { awaitConfirmations, confirmChange, type Wait } from './confirmation.ts';
+import { limitNotes, obstacleNotes } from './entry-notes.ts';
 import { isProtected, unguardedCause } from './guard-state.ts';
 import { changeIntention, failureFor, noIntention, readCreationMs, readIntention } from './intention-record.ts';
 import { type Facts, instanceReader, readFacts, readStanding, type Standing } from './standing.ts';
@@ -25,7 +26,8 @@ export async function enforce(session: Session, wait: Wait, isForced: boolean): 
     const instances = await (await instanceReader(session, service))();
     const tried = await tryAsStranger(session, { service, intention, records, instances });
     open = tried.open;
-    return [...warnings, ...firstLines(open), ...firstLines(tried.unsure)];
+    const notes = [...obstacleNotes(intention.callers, records), ...limitNotes({ intention, records, service })];
+    return [...warnings, ...notes, ...firstLines(open), ...firstLines(tried.unsure)];
   });
   if (open.length === 0 || isForced) return 0;
   throw failure(`the mode is stored, but a stranger gets in; "rollcall intention verify ${service}" tests it again`);

@@ -1,11 +1,12 @@
-// Where allowing or revoking one entry does less than an operator expects. Pure.
+// Where an intention, or allowing or revoking one entry, does less than an operator expects. Pure.
 
 import { contains, memberTest, parseNetwork } from '../../common/host/network.ts';
-import { guardAdvice } from '../../network/intentions/refusals.ts';
+import { guardAdvice, type ReviewedIntention } from '../../network/intentions/refusals.ts';
 import { type GuardRecords, noReport } from '../../network/intentions/review.ts';
 import type { GuardReport } from '../../registry/model/guard-records.ts';
 import type { Intention } from '../../registry/model/intention.ts';
 import { listed } from '../format/columns.ts';
+import { firstLines } from '../format/first-lines.ts';
 import { guardOf } from './guard-state.ts';
 import type { Entry } from './input-checks.ts';
 
@@ -51,6 +52,25 @@ function otherWays(caller: string, { addresses, callers }: GuardReport, intentio
     ...networksOf([...addresses, ...containers]).map((network) => `by the network ${network}`),
     ...networksOf(['127.0.0.1']).map((network) => `by ${network}, at instances on its own machine`),
   ];
+}
+
+/** Why hosts cannot make these callers what their declarations say. */
+export function obstacleNotes(callers: readonly string[], { reports }: GuardRecords): readonly string[] {
+  const notes = [...reports].flatMap(([node, { obstacles = [] }]) =>
+    obstacles.flatMap((it) => (callers.includes(it.caller) ? `${it.caller} on ${node}: ${it.text}; ${it.advice}` : [])),
+  );
+  return firstLines(notes);
+}
+
+/** What no guard can know: the receiver trusts the filter of a machine, which covers only the addresses of instances. */
+export function limitNotes({ intention, records, service }: Omit<ReviewedIntention, 'owners'>): string[] {
+  const allowed = records.callers.filter(({ name }) => intention.callers.includes(name));
+  const whole = new Set(allowed.flatMap(({ isWhole, node }) => (isWhole ? node : [])));
+  const receivers = new Set(records.places.flatMap((it) => (it.service === service ? it.node : [])));
+  const nodes = new Set(allowed.map(({ node }) => node));
+  const partial = [...nodes].filter((node) => !whole.has(node) && !(receivers.size === 1 && receivers.has(node)));
+  const way = `through a load balancer or NAT on another machine that leads to ${service} and keeps the client's address`;
+  return partial.length === 0 ? [] : [`every program on ${listed(partial)} can get in ${way}`];
 }
 
 /** The hosts on which an allowed caller is not admitted, because nothing there tells programs apart. */

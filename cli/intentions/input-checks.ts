@@ -10,6 +10,7 @@ import { labelOfService, quoted } from '../../registry/model/dns-label.ts';
 import { parseAllowedNetwork, precedesIntentions } from '../../registry/model/intention.ts';
 import { authorityKey, guardCallersPrefix } from '../../registry/model/key-kinds.ts';
 import { failure, ifAllowed } from '../exit-error.ts';
+import { readGuardRecords } from '../reads/guard-read.ts';
 import { pagesOf, readServiceNames } from '../reads/registry-read.ts';
 import { listedReleases } from '../releases.ts';
 import { readRecord } from '../rules/stored-record.ts';
@@ -17,6 +18,7 @@ import { readAnySpelling } from '../service/all-layouts.ts';
 import { similarServices, suggestion } from '../service/known-names.ts';
 import { serviceNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
+import { obstacleNotes } from './entry-notes.ts';
 import { readIntention } from './intention-record.ts';
 
 const suggestionsMax = 3;
@@ -93,7 +95,7 @@ export async function readDeclaredCallers(session: Session): Promise<ReadonlySet
 /** Warns of a caller that no host declares. Rejects if it is no service either, unless it `isAccepted`. */
 export async function checkCaller(session: Session, caller: string, isAccepted: boolean): Promise<void> {
   const declared = await readDeclaredCallers(session);
-  if (declared.has(caller)) return;
+  if (declared.has(caller) || obstacleNotes([caller], await readGuardRecords(session)).length > 0) return;
   const cause = `no host declares the caller "${caller}"`;
   const advice = `add ${caller}=USER to --callers (ROLLCALL_HOST_CALLERS) on its host, or ${caller} for the whole machine`;
   const services = isAccepted ? [] : (await readServiceNames(session)).map(labelOfService);

@@ -6,7 +6,7 @@ import { columns, listed } from '../format/columns.ts';
 import { ageText } from '../format/wall-time.ts';
 import { placeOf } from '../service/place.ts';
 import { defineVerb, noOptions } from '../verb.ts';
-import { unfilteredNotes } from './entry-notes.ts';
+import { limitNotes, obstacleNotes, unfilteredNotes } from './entry-notes.ts';
 import { guardOf, isProtected } from './guard-state.ts';
 import { serviceOf } from './input-checks.ts';
 import { withRightsAdvice } from './intention-record.ts';
@@ -53,12 +53,17 @@ function shownOf({ instances, intention, problems, records, refused, service, un
     })),
     refused,
     unconfirmed,
-    problems: [...problems, ...intention.callers.flatMap((caller) => unfilteredNotes(caller, records))],
+    problems: [
+      ...problems,
+      ...intention.callers.flatMap((caller) => unfilteredNotes(caller, records)),
+      ...obstacleNotes(intention.callers, records),
+    ],
+    limits: limitNotes({ intention, records, service }),
   };
 }
 
 function textOf(
-  { allowed, instances, mode, networks, problems, refused, service }: ReturnType<typeof shownOf>,
+  { allowed, instances, limits, mode, networks, problems, refused, service }: ReturnType<typeof shownOf>,
   nowMs: number,
 ): string {
   const isEnforced = mode === 'enforce';
@@ -84,6 +89,7 @@ function textOf(
     guards.length === 0 ? 'no instance is registered\n' : columns(['INSTANCE', 'ADDRESS', 'NODE', 'GUARD'], guards),
     refusals.length === 0 ? `${title} none has been reported\n` : section(title, refusals),
     ...(problems.length === 0 ? [] : [section('problems:', problems)]),
+    ...(limits.length === 0 ? [] : [section('limits:', limits)]),
   ].join('\n');
 }
 

@@ -18,6 +18,8 @@ export interface MachineAddresses {
   readonly published: readonly string[];
   /** Those, and all others that only this machine has or has just had. */
   readonly outward?: readonly string[];
+  /** Those of `outward` that it neither has nor has just had. It does not call from them. */
+  readonly lacked?: readonly string[];
   /** The networks that many machines have, like that of `docker0`. */
   readonly shared?: readonly string[];
 }
@@ -44,7 +46,8 @@ export function nextAddresses(
   // Debian gives the name of the machine a loopback address, so its first interface stands in.
   const isOwnName = canonicalAddress(advertised.host) === undefined && advertised.addresses.some(isLoopback);
   const beside = interfaces.find((list) => list.some((it) => (isOwnName ? isUsable(it) : own.includes(it))));
-  const isUnchanged = beside === undefined && own.every((address) => last.published.includes(address));
+  const isUnknown = own.length === 0 || interfaces.length === 0;
+  const isUnchanged = beside === undefined && isUnknown && own.every((address) => last.published.includes(address));
   const published = isUnchanged ? last.published : distinct([...own, ...(beside ?? []).filter(isUsable)]);
   if (interfaces.length === 0) return { ...last, published, outward: distinct([last.outward ?? [], published].flat()) };
 
@@ -55,5 +58,6 @@ export function nextAddresses(
     ...[...last.sighted].filter(([, atMs]) => nowMs - atMs < leavingMs),
     ...present.slice(0, outwardMax).map((address) => [address, nowMs] as const),
   ]);
-  return { addresses, published, outward: distinct([...published, ...sighted.keys()]), shared, sighted };
+  const lacked = published.filter((it) => !addresses.includes(it) && !sighted.has(it));
+  return { addresses, published, outward: distinct([...published, ...sighted.keys()]), lacked, shared, sighted };
 }

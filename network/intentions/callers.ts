@@ -22,6 +22,14 @@ export interface CallerSetting {
   readonly address?: string;
 }
 
+/** The programs that one setting stands for now. */
+export interface ResolvedCaller extends DeclaredCaller {
+  /** The user of the setting, if the machine does not have it. */
+  readonly absentUser?: string;
+  /** Its user may come or go at any moment. */
+  readonly isTransient?: boolean;
+}
+
 /** A way to a service of this machine that no guard closes. */
 export interface Gap {
   /** A DNS label. */
@@ -34,13 +42,15 @@ export interface Gap {
   readonly unless?: string;
 }
 
-/** A container that has processes, and a network of its own. */
+/** A container that has processes. */
 export interface GuardedContainer {
   readonly addresses: readonly string[];
   /** Other machines see these addresses, instead of that of the host. */
   readonly isRouted: boolean;
   /** The labels of its `SERVICE_NAME` settings. */
   readonly callers: readonly string[];
+  /** The same labels, if it has no address by which the guard could know it. */
+  readonly refusedCallers?: { readonly container: string; readonly names: readonly string[] };
   /** The ports that lead to its services, besides the registered ones. */
   readonly offers: readonly Offer[];
   readonly gaps?: readonly Gap[];

@@ -278,6 +278,9 @@ export class HostIntentions {
     );
     const doors = new Map(meanings.map((it) => [doorId(it.service, it.kind, it.wasRefused), it]));
     this.#sightings.setContainers(saved.containers, this.#options.clock.wallMs());
+    const logged = new Set(this.#planned?.obstacles.map((it) => JSON.stringify(it)));
+    for (const { advice, caller, isIdle, text } of gathered.obstacles.filter((it) => !logged.has(JSON.stringify(it))))
+      if (!isIdle) this.#options.log.warn(text, { caller, advice });
     this.#planned = { ...gathered, plan, result, doors };
     const machine = { ...gathered.machine, callers: gathered.machine.callers.filter((it) => hasGuard || it.isWhole) };
     const view = { plan: hasGuard ? plan : { ...plan, doors: [] }, machine, intentions };
@@ -367,13 +370,13 @@ export class HostIntentions {
     const { problem, state, status } = this.#guard;
     const hasGuard = status !== undefined || (problem !== undefined && state !== 'none');
     if ((hasGuard && this.#footing.charge !== 'own') || this.#local!().advertised === undefined) return undefined;
-    const [{ machine }, { intentions, saved }] = [this.#planned!, this.#knowledge];
+    const [{ machine, obstacles }, { intentions, saved }] = [this.#planned!, this.#knowledge];
     // A restored cluster uses its revisions a second time.
     const confirmed = this.#confirmed.filter((it) => it.revision <= (intentions.get(it.service)?.revision ?? 0));
     const [{ callers, published: addresses }, knowsTests] = [machine, status === undefined || 'unclosed' in status];
     return {
       records: recordsOf(machine, saved.containers, this.#inKernel),
-      report: { guard: state, knowsTests, addresses, callers, confirmed, seen: this.#sightings.all },
+      report: { guard: state, knowsTests, addresses, callers, obstacles, confirmed, seen: this.#sightings.all },
     };
   }
 }

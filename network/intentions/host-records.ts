@@ -1,17 +1,22 @@
 // What a host tells the cluster and its operators about intentions. Pure.
 
-import type { CallerRecord, Confirmation, GuardReport } from '../../registry/model/guard-records.ts';
+import { memberTest } from '../../common/host/network.ts';
+import { quoted } from '../../registry/model/dns-label.ts';
+import type { CallerObstacle, CallerRecord, Confirmation, GuardReport } from '../../registry/model/guard-records.ts';
 import { callerKey, standbyValue } from '../../registry/model/guard-records.ts';
-import { distinct, type GuardedContainer } from './callers.ts';
+import type { Intention } from '../../registry/model/intention.ts';
+import { distinct, type GuardedContainer, programsOf, type ResolvedCaller } from './callers.ts';
 import type { Applied } from './host-memory.ts';
 import type { Gathered } from './knowledge.ts';
 import type { MachineFacts } from './make-plan.ts';
 import type { WantedRecord } from './own-records.ts';
 import { cannotClose, tokenOf } from './plan.ts';
 
+const obstaclesMax = 100;
+
 /** Places and filters follow from the plan that the kernel has, not from the one that it should have. */
 export function recordsOf(
-  { callers, node, outward }: MachineFacts,
+  { callers, lacked = [], node, outward }: MachineFacts,
   containers: readonly GuardedContainer[],
   applied: Applied | undefined,
 ): WantedRecord[] {
@@ -20,7 +25,7 @@ export function recordsOf(
     const isWhole = declared.isWhole || applied?.wholeCallers?.includes(name) === true;
     const own = containers.filter((it) => it.isRouted && (isWhole || it.callers.includes(name)));
     const routed = distinct(own.flatMap((it) => it.addresses));
-    const addresses = distinct([...outward, ...routed]);
+    const addresses = distinct([...outward.filter((it) => !lacked.includes(it)), ...routed]);
     const filters = (applied?.filters ?? []).flatMap(({ caller, ...filter }) => (caller === name ? filter : []));
     const value = JSON.stringify({ addresses, routed, isWhole, filters } satisfies CallerRecord);
     return { key: callerKey(name, node), value, asOf: filters.length > 0 ? applied?.revision : undefined };
@@ -43,6 +48,40 @@ export function confirmationsOf(
     const { callersRevision = 0, revision = 0 } = last.find(({ service }) => service === it.service) ?? {};
     return { ...it, revision, callersRevision, obstacle: `its guard ${cannotClose}` };
   });
+}
+
+/** Rules 4 and 5 of DESIGN.md. */
+export function callerObstacles(
+  machine: Pick<MachineFacts, 'callers' | 'lacked' | 'published'>,
+  settings: readonly ResolvedCaller[],
+  containers: readonly GuardedContainer[],
+  intentions: readonly Intention[],
+): CallerObstacle[] {
+  const allowing = (caller: string): Intention[] => intentions.filter(({ callers }) => callers.includes(caller));
+  const ofUsers = settings.flatMap(({ absentUser, name: caller }): CallerObstacle[] => {
+    const text = `the user ${quoted(absentUser ?? '')} does not exist`;
+    const advice = 'the caller works as soon as that user exists; if the name is wrong, correct --callers';
+    return absentUser === undefined ? [] : [{ caller, text, advice }];
+  });
+  const isUnset = (caller: string): boolean => !settings.some(({ name }) => name === caller);
+  const ofContainers = containers.flatMap(({ refusedCallers: { container = '', names = [] } = {} }) =>
+    names.filter(isUnset).map((caller) => ({
+      caller,
+      isIdle: allowing(caller).every((it) => programsOf(machine, it, machine.published).users === undefined),
+      text: `the container ${container} is not this caller, because it is rootless or has no address of its own`,
+      advice: `add ${caller}=USER to --callers, for the Unix user who runs it, or let root run it in a bridge network`,
+    })),
+  );
+  const ofAddresses = (machine.lacked ?? []).flatMap((address) =>
+    machine.callers
+      .filter(({ name }) => allowing(name).some(({ networks }) => !memberTest(networks)(address)))
+      .map(({ name: caller }) => ({
+        caller,
+        text: `calls from ${address} are not admitted, because the machine does not have this advertised address`,
+        advice: `correct --advertise; if NAT gives it to this machine alone, run "rollcall intention allow ${address} SERVICE", which admits all its programs`,
+      })),
+  );
+  return [...ofUsers, ...ofAddresses, ...ofContainers.sort((a, b) => +a.isIdle - +b.isIdle)].slice(0, obstaclesMax);
 }
 
 export function problemsOf(

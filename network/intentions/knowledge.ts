@@ -2,6 +2,7 @@
 // machine. Whatever cannot be read now keeps its last value, also from the last process.
 
 import { canonicalAddress } from '../../common/host/network.ts';
+import type { CallerObstacle } from '../../registry/model/guard-records.ts';
 import type { StoredIntention } from '../../registry/model/intention.ts';
 import type { IntentionTable } from '../../registry/model/intention-table.ts';
 import {
@@ -14,6 +15,7 @@ import {
 } from './callers.ts';
 import type { Reads } from './footing.ts';
 import { containerGaps, isHeldElsewhere } from './gaps.ts';
+import { callerObstacles } from './host-records.ts';
 import { type Circumstances, KnownServices } from './known-services.ts';
 import type { Listener } from './listeners.ts';
 import type { KnownPlace, KnownService, MachineFacts } from './make-plan.ts';
@@ -75,6 +77,7 @@ export interface Gathered {
   readonly reads: Reads;
   /** The callers whose names this host may not use. */
   readonly refused: readonly string[];
+  readonly obstacles: readonly CallerObstacle[];
 }
 
 export class Knowledge {
@@ -200,6 +203,7 @@ export class Knowledge {
       addresses: survey.addresses,
       published: survey.published,
       outward: survey.outward ?? survey.published,
+      lacked: survey.lacked,
       shared: survey.shared ?? [],
       innerAddresses,
       listeners: this.saved.listeners,
@@ -219,7 +223,9 @@ export class Knowledge {
       return this.gather(local, guard, circumstances);
     const ofGuard = isRead && (wanted.length === 0 || survey.cores !== undefined) ? 'complete' : 'pending';
     const reads = hasGuard ? ofGuard : 'none';
-    return { machine, reads, refused: declared.flatMap(({ name }) => (refused.has(name) ? name : [])) };
+    const intentions = [...this.#intentions.values()];
+    const obstacles = callerObstacles(machine, this.#survey.callers, local.containers ?? containers, intentions);
+    return { machine, reads, obstacles, refused: declared.flatMap(({ name }) => (refused.has(name) ? name : [])) };
   }
 
   close(): void {

@@ -44,9 +44,10 @@ export interface MachineFacts extends Pick<Plan, 'probers' | 'stamped' | 'truste
   /** The cluster has removed its host, or is about to, and deletes its places. */
   readonly isOut: boolean;
   readonly addresses: readonly string[];
-  /** These three are as in `MachineAddresses`. */
+  /** These four are as in `MachineAddresses`. */
   readonly published: readonly string[];
   readonly outward: readonly string[];
+  readonly lacked?: readonly string[] | undefined;
   readonly shared: readonly string[];
   readonly innerAddresses: readonly string[];
   readonly callers: readonly DeclaredCaller[];

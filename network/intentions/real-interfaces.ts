@@ -1,10 +1,12 @@
 // Adapter: the network interfaces of a machine, and which of their networks many machines have.
 
+import { createSocket } from 'node:dgram';
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { guestBridge } from '../../common/host/host-network.ts';
 import { canonicalAddress, type Network, parseNetwork } from '../../common/host/network.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
+import { codeOf } from '../../common/runtime/error-text.ts';
 import { grouped } from '../../common/runtime/grouped.ts';
 
 /** Node omits an interface without a carrier. Its connections may survive that for as long as TCP retransmits. */
@@ -15,7 +17,7 @@ type Entry = Readonly<{ name: string; address: string; network: Network; seenMs:
 
 export class RealInterfaces {
   /** By name, without the label of `eth0:1`. */
-  #known: ReadonlyMap<string, readonly Entry[]> = new Map();
+  #known = new Map<string, readonly Entry[]>();
 
   /** The addresses of each. Empty if this process may not list them, or has too many open files. */
   interfaces(): string[][] {
@@ -32,6 +34,7 @@ export class RealInterfaces {
       ([name, [first]]) => !up.has(name) && seenMs - first!.seenMs < downMsMax && /down/.test(fact(name, 'operstate')),
     );
     this.#known = new Map([...up, ...down]);
+    for (const entry of down.flatMap(([, list]) => list)) this.#forgetIfRemoved(entry);
     return [...this.#known.values()].map((list) => list.map(({ address }) => address));
   }
 
@@ -47,6 +50,19 @@ export class RealInterfaces {
       const isOfGuests = guestBridge.test(name) || (isGateway && fact(name, 'uevent').includes('DEVTYPE=bridge'));
       return isOfGuests ? list.map(({ network }) => network.text) : [];
     });
+  }
+
+  /** A socket can bind to an address of an interface that is down, until the address is removed. */
+  #forgetIfRemoved(entry: Entry): void {
+    const socket = createSocket(entry.address.includes(':') ? 'udp6' : 'udp4').unref();
+    socket.on('error', (error) => {
+      socket.close();
+      if (codeOf(error) !== 'EADDRNOTAVAIL') return;
+      const rest = this.#known.get(entry.name)?.filter((it) => it !== entry) ?? [];
+      if (rest.length > 0) this.#known.set(entry.name, rest);
+      else this.#known.delete(entry.name);
+    });
+    socket.bind(0, entry.address, () => socket.close());
   }
 }
 

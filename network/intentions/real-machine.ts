@@ -11,11 +11,9 @@ import { canonicalAddress } from '../../common/host/network.ts';
 import { runTool } from '../../common/host/run-tool.ts';
 import { loadKernelTcp, peerUser } from '../../common/port/listener/kernel-tcp.ts';
 import { isMarkedHere, markName } from '../../common/port/listener/port-marks.ts';
-import { UsageError } from '../../common/runtime/role.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
-import type { DeclaredCaller, Place } from '../../registry/model/guard-records.ts';
+import type { Place } from '../../registry/model/guard-records.ts';
 import { findAccount, userIdOf } from './accounts.ts';
-import { type CallerSetting, distinct } from './callers.ts';
+import { type CallerSetting, distinct, type ResolvedCaller } from './callers.ts';
 import { readKernelId } from './guard-socket.ts';
 import type { IntentionsMachine } from './host-intentions.ts';
 import type { Listener } from './listeners.ts';
@@ -25,6 +23,8 @@ import { RealInterfaces } from './real-interfaces.ts';
 const coreUser = 'rollcall-server';
 /** In /proc/net, the states of a TCP socket that listens, and of a UDP socket without a peer. */
 const waitingStates = { tcp: '0A', udp: '07' } as const;
+/** The ids that systemd lends to units with `DynamicUser`. */
+const dynamicUsers = { first: 61_184, last: 65_519 } as const;
 const namesMax = 200;
 const marksMax = 1_000;
 /** A server with TCP_DEFER_ACCEPT, such as Apache, gets a silent connection only after half a minute. */
@@ -40,8 +40,7 @@ export class RealMachine extends RealInterfaces implements IntentionsMachine {
 
   /** Starts no program, because every joined host does this. */
   static async open(): Promise<RealMachine> {
-    const lines = (await readFile('/etc/passwd', 'utf8').catch(() => '')).split('\n').map((line) => line.split(':'));
-    return new RealMachine(new Map(lines.flatMap(([name = '', , id]) => (id ? [[Number(id), name]] : []))));
+    return new RealMachine(await localUsers());
   }
 
   private constructor(names: Map<number, string>) {
@@ -132,23 +131,40 @@ export class RealMachine extends RealInterfaces implements IntentionsMachine {
   }
 }
 
-/**
- * Without `last`, it rejects with a UsageError for a user that this machine does not have. A directory service may
- * be away later, so such a user then keeps its last id, unless another user has that.
- */
-export async function resolveCallers(
-  settings: readonly CallerSetting[],
-  last?: readonly DeclaredCaller[],
-): Promise<DeclaredCaller[]> {
-  const callers: DeclaredCaller[] = [];
-  for (const [at, { address, name, user }] of settings.entries()) {
-    const id = user === undefined ? undefined : await userIdOf(user);
-    if (user !== undefined && id === undefined && last === undefined)
-      throw new UsageError(`--callers: this machine has no user ${quoted(user)}`);
-    const [former] = id === undefined ? (last?.[at]?.users ?? []) : [];
-    const kept = former !== undefined && (await findAccount(String(former))) === undefined ? [former] : [];
-    const [users, containers] = [id === undefined ? kept : [id], address === undefined ? [] : [address]];
-    callers.push({ name, isWhole: (user ?? address) === undefined, users, containers });
-  }
-  return callers;
+/** Returns a function that finds the programs of these settings. It never rejects. */
+export function callerResolver(settings: readonly CallerSetting[]): () => Promise<ResolvedCaller[]> {
+  /** A directory service may be away, so its users keep their last ids, unless other users have them. */
+  const ofDirectory = new Map<string, number>();
+  const programsOf = async (user: string, local: ReadonlyMap<number, string>) => {
+    const id = await userIdOf(user);
+    if (id === undefined) {
+      const former = ofDirectory.get(user);
+      if (former !== undefined && (await findAccount(String(former))) === undefined) return { users: [former] };
+      ofDirectory.delete(user);
+      return { users: [], absentUser: user, isTransient: true };
+    }
+    const isTransient = id >= dynamicUsers.first && id <= dynamicUsers.last;
+    if (isTransient || local.has(id)) ofDirectory.delete(user);
+    else ofDirectory.set(user, id);
+    return { users: [id], isTransient };
+  };
+  return async () => {
+    const [callers, local]: [ResolvedCaller[], ReadonlyMap<number, string>] = [[], await localUsers()];
+    for (const { address, name, user } of settings) {
+      const programs = user === undefined ? { users: [] } : await programsOf(user, local);
+      callers.push({
+        name,
+        isWhole: (user ?? address) === undefined,
+        containers: address ? [address] : [],
+        ...programs,
+      });
+    }
+    return callers;
+  };
+}
+
+/** Their names, by id. */
+async function localUsers(): Promise<Map<number, string>> {
+  const lines = (await readFile('/etc/passwd', 'utf8').catch(() => '')).split('\n').map((line) => line.split(':'));
+  return new Map(lines.flatMap(([name = '', , id]) => (id ? [[Number(id), name]] : [])));
 }

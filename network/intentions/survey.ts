@@ -8,14 +8,15 @@ import { withDeadline } from '../../common/runtime/at-most.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
 import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { DeclaredCaller, Place } from '../../registry/model/guard-records.ts';
+import type { Place } from '../../registry/model/guard-records.ts';
 import { type MachineAddresses, nextAddresses, type Sighted } from './addresses.ts';
-import { distinct } from './callers.ts';
+import { distinct, type ResolvedCaller } from './callers.ts';
 import type { Listener } from './listeners.ts';
 
 const lookMs = 5_000;
 const askMs = 60_000;
-const usersMs = 20_000;
+/** A job with a transient user waits this long for its right. */
+const usersMs = { usual: 20_000, transient: 1_000 } as const;
 const timeoutMs = 2_000;
 const namesMax = 100;
 
@@ -58,9 +59,9 @@ export interface SurveyOptions extends TaskEnvironment {
   readonly service: Service;
   readonly machine: SurveyedMachine;
   /** From `--callers`. */
-  readonly callers: readonly DeclaredCaller[];
+  readonly callers: readonly ResolvedCaller[];
   /** Finds the ids of their users again, if any is given by name. */
-  readonly resolveCallers?: ((last: readonly DeclaredCaller[]) => Promise<readonly DeclaredCaller[]>) | undefined;
+  readonly resolveCallers?: (() => Promise<readonly ResolvedCaller[]>) | undefined;
   readonly askForRights: (names: readonly string[]) => Promise<{ readonly refused: readonly string[] }>;
   /** Whether all parts of this process listen. */
   readonly isReady: () => boolean;
@@ -69,7 +70,7 @@ export interface SurveyOptions extends TaskEnvironment {
 
 export class Survey {
   facts: SurveyFacts;
-  callers: readonly DeclaredCaller[];
+  callers: readonly ResolvedCaller[];
   readonly #options: SurveyOptions;
   readonly #looking: Task;
   readonly #asking: Task;
@@ -142,10 +143,10 @@ export class Survey {
   }
 
   async #resolve(): Promise<number> {
-    const [last, callers] = [this.callers, await this.#options.resolveCallers!(this.callers)];
+    const [last, callers] = [this.callers, await this.#options.resolveCallers!()];
     this.callers = callers;
     if (JSON.stringify(callers) !== JSON.stringify(last)) this.#options.onChange();
-    return usersMs;
+    return callers.some(({ isTransient }) => isTransient) ? usersMs.transient : usersMs.usual;
   }
 
   async #ask(): Promise<number> {

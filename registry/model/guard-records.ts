@@ -37,6 +37,15 @@ export interface DeclaredCaller {
   readonly containers: readonly string[];
 }
 
+/** Why a declaration of a caller admits less than it says. */
+export interface CallerObstacle {
+  readonly caller: string;
+  readonly text: string;
+  readonly advice: string;
+  /** No intention needs this caller. Every service in a container has a name, and few are meant as callers. */
+  readonly isIdle?: boolean;
+}
+
 /**
  * What `Sighting.who` is:
  * - `address`: the source of a packet to an instance's registered address. It may be a container of the reporter.
@@ -93,6 +102,7 @@ export interface GuardReport {
   /** The advertised address, and the other IPv4 addresses of its interface. */
   readonly addresses: readonly string[];
   readonly callers: readonly DeclaredCaller[];
+  readonly obstacles?: readonly CallerObstacle[];
   readonly confirmed: readonly Confirmation[];
   readonly seen: readonly Sighting[];
   /** The names under which the host may have records, so that its next process finds them. */
@@ -141,7 +151,7 @@ export function parseCallerRecord(value: Buffer | string): CallerRecord {
 }
 
 export function parseGuardReport(value: Buffer | string | undefined): GuardReport {
-  const { addresses, callers, confirmed, guard, knowsTests, owns, seen } = parseFields(value);
+  const { addresses, callers, confirmed, guard, knowsTests, obstacles, owns, seen } = parseFields(value);
   return {
     guard: guardStates.find((state) => state === guard) ?? 'none',
     knowsTests: knowsTests === true,
@@ -152,6 +162,7 @@ export function parseGuardReport(value: Buffer | string | undefined): GuardRepor
       users: listOf(users, listMax).map(countOf),
       containers: textsOf(containers),
     })),
+    ...(obstacles !== undefined && { obstacles: rowsOf(obstacles).map(obstacleOf) }),
     confirmed: rowsOf(confirmed).map(
       ({ callersCount, callersRevision, exposed, gaps, obstacle, revision, service }) => ({
         service: textOf(service),
@@ -166,6 +177,10 @@ export function parseGuardReport(value: Buffer | string | undefined): GuardRepor
     seen: rowsOf(seen).map(sightingOf),
     owns: textsOf(owns),
   };
+}
+
+function obstacleOf({ advice, caller, isIdle, text }: Fields): CallerObstacle {
+  return { caller: textOf(caller), text: textOf(text), advice: textOf(advice), isIdle: isIdle === true };
 }
 
 function sightingOf({ callers, kind, lastMs, name, service, wasRefused, who }: Fields): Sighting {

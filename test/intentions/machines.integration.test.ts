@@ -5,6 +5,7 @@ import { startFakeEngine } from '../agent/docker/fake-engine.ts';
 import { eventually } from '../harness/eventually.ts';
 import fc from '../harness/fast-check.ts';
 import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
+import { temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
 import { GuardedWorld } from './guarded-world.ts';
 import { echo, surprises } from './programs.ts';
@@ -212,9 +213,43 @@ test('a link without a carrier keeps its addresses, and those of loopback and of
     const real = new RealInterfaces(), ofLink = () => real.interfaces().flat().filter((it) => it.startsWith('10.1.'));
     const after = (script) => (execSync(script), ofLink());
     const until = (state) => 'until grep -q ' + state + ' /sys/class/net/eth1/operstate; do sleep 0.1; done';
+    const remove = async (address) => {
+      execSync('ip address delete ' + address + ' dev eth1');
+      for (let look = 0; look < 500 && ofLink().length > 1; look++) await new Promise((done) => setTimeout(done, 10));
+      return ofLink();
+    };
     console.log(JSON.stringify([after(until('up')), real.sharedNetworks().filter((it) => it.startsWith('10.')).sort(),
-      after('ip link set far down; ' + until('down')), after('ip link delete eth1')]))`;
+      after('ip link set far down; ' + until('down')), await remove('10.1.0.3/24'), after('ip link delete eth1')]))`;
   const { stdout } = await machine.run([process.execPath, '--input-type=module', '-e', program]);
   const both = ['10.1.0.2', '10.1.0.3'];
-  t.deepEqual(JSON.parse(stdout), [both, ['10.2.0.0/24', '10.9.9.9'], both, []]);
+  t.deepEqual(JSON.parse(stdout), [both, ['10.2.0.0/24', '10.9.9.9'], both, ['10.1.0.2'], []]);
+});
+
+test('a user who vanishes loses its id, unless it is from a directory service and nobody else has the id', async (t) => {
+  const machine = await IsolatedMachine.create(t);
+  const directory = temporaryDirectory(t);
+  const program = `import { callerResolver } from '${new URL('../../network/intentions/real-machine.js', import.meta.url)}';
+    import { execSync } from 'node:child_process';
+    import { writeFileSync } from 'node:fs';
+    process.chdir('${directory}');
+    process.env.PATH = '${directory}:' + process.env.PATH;
+    writeFileSync('getent', '#!/bin/sh\\ngrep -h -e "^$2:" -e ":x:$2:" /etc/passwd ${directory}/others', { mode: 0o755 });
+    execSync('touch passwd; mount --bind passwd /etc/passwd');
+    const resolve = callerResolver(['local', 'dynamic', 'remote'].map((user) => ({ name: user, user })));
+    const lines = (users) => Object.entries(users).map(([name, id]) => name + ':x:' + id + ':1::/:\\n').join('');
+    const found = async (local, others) => {
+      writeFileSync('passwd', lines(local));
+      writeFileSync('others', lines(others));
+      return (await resolve()).map(({ absentUser, users }) => users[0] ?? absentUser);
+    };
+    console.log(JSON.stringify([await found({}, {}), await found({ local: 1500 }, { dynamic: 61500, remote: 9000 }),
+      await found({}, {}), await found({ other: 9000 }, { dynamic: 61501 })]))`;
+  const { stderr, stdout } = await machine.run([process.execPath, '--input-type=module', '-e', program]);
+  t.is(stderr, '');
+  t.deepEqual(JSON.parse(stdout), [
+    ['local', 'dynamic', 'remote'],
+    [1500, 61_500, 9000],
+    ['local', 'dynamic', 9000],
+    ['local', 61_501, 'remote'],
+  ]);
 });

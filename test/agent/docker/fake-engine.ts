@@ -102,6 +102,8 @@ export class FakeEngine {
   dockerVersion = '24.0.9';
   /** Responses about networks, whose ids are their names here. */
   readonly networks = new Map<string, object>();
+  /** The response to `/info`; undefined for none. */
+  info: object | undefined;
   /** Replaces the list of containers. */
   list: ((response: ServerResponse) => void) | undefined;
 
@@ -120,6 +122,7 @@ export class FakeEngine {
       response.setHeader('server', `Docker/${this.dockerVersion} (linux)`);
       const network = this.networks.get(pathname.replace('/networks/', ''));
       if (network !== undefined) return answer(response, 200, network);
+      if (pathname === '/info' && this.info !== undefined) return answer(response, 200, this.info);
       if (pathname === '/events') {
         this.#streams.add(response.writeHead(200, { 'content-type': 'application/json' }));
         response.flushHeaders();

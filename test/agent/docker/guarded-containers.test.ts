@@ -225,3 +225,26 @@ test('a name that got a suffix leaves a gap for the plain name, unless a port ha
   const text = 'container books registers port 80 as ledger-80, which has no intention: set SERVICE_80_NAME';
   t.deepEqual(gaps(), [{ service: 'ledger', text, unless: 'ledger-80' }]);
 });
+
+test('a rootless container has no address and is no caller, but its published port is registered', async (t) => {
+  const described = inspectResponse(db);
+  const NetworkSettings = { ...Object(described.NetworkSettings), SandboxKey: '/run/user/1500/netns/netns-1' };
+  const raw = (response) => response.end(JSON.stringify({ ...described, NetworkSettings }));
+  for (const [info, container] of [
+    [{ Rootless: true }, db],
+    [{ SecurityOptions: ['name=seccomp,profile=builtin', 'name=rootless'] }, db],
+    [undefined, { ...db, raw }],
+    [{ Rootless: false }, { ...db, networkMode: 'host' }],
+  ] as const) {
+    const engine = await startFakeEngine(t);
+    engine.info = info;
+    engine.set(container);
+    const { seen } = await follow(t, engine);
+    t.like(seen.guarded, [{ refusedCallers: { container: 'db', names: ['db'] } }]);
+    t.deepEqual(
+      seen.guarded.flatMap((it) => [...it.addresses, ...it.callers, ...it.offers]),
+      [],
+    );
+    t.deepEqual(seen.registered, ['db']);
+  }
+});

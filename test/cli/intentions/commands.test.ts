@@ -185,7 +185,9 @@ test('verify says what it could not test, and enforce fails if a stranger gets i
   );
   await run('intention allow 127.0.0.1 db');
   tried.length = 0;
-  t.like(await run('intention mode db enforce', answering('alive')), { exitCode: 0, stderr: '' });
+  const allowed = await run('intention mode db enforce', answering('alive'));
+  t.is(allowed.exitCode, 0);
+  t.regex(allowed.stderr, /^Warning: every program on app-1 can get in through a load balancer [^\n]*\n$/);
   t.deepEqual(tried, [], 'an allowed machine tries nothing');
 });
 

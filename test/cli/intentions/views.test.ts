@@ -173,3 +173,29 @@ test('operators and ordinary users read intentions, and a change needs the grant
   for (const line of ['role add ROLE', grant!, 'user grant-role bob ROLE']) await core.run(...line.split(' '));
   t.like(await asBob('intention allow report db'), { exitCode: 0, stderr: '' });
 });
+
+test('show and enforce state the limit for programs of another machine, and all three report an obstacle', async (t) => {
+  const { report, run } = await guardedSite(t);
+  const limit = /every program on app-1 can get in through a load balancer/;
+  await run('intention allow report db');
+  await report('app-1', {
+    obstacles: [
+      { caller: 'billing', text: 'it is absent', advice: 'add it' },
+      { caller: 'batch', text: 'it is rootless', advice: 'name its user', isIdle: true },
+    ],
+  });
+  t.notRegex((await run('intention show db')).stdout, /limits|absent/);
+  await run('intention allow billing db');
+  const [shown, enforced] = [await run('intention show db'), await run('intention mode db enforce')];
+  t.is(enforced.exitCode, 0);
+  for (const text of [shown.stdout, enforced.stderr]) {
+    t.regex(text, limit);
+    t.regex(text, /billing on app-1: it is absent; add it/);
+  }
+  t.regex(JSON.parse((await run('intention show db -w json')).stdout).limits.join(), limit);
+  const { stdout } = await run('doctor');
+  t.regex(stdout, /warning +intentions.*billing on app-1: it is absent/);
+  t.notRegex(stdout, /rootless/);
+  const stderr = 'Warning: batch on app-1: it is rootless; name its user\n';
+  t.like(await run('intention allow batch db'), { exitCode: 0, stderr });
+});

@@ -9,8 +9,9 @@ import { get, put, remove } from '../../../common/wire/api/txn.ts';
 import { HostIntentions } from '../../../network/intentions/host-intentions.ts';
 import { digestOf, emptyPlan, filtersOf } from '../../../network/intentions/plan.ts';
 import { Verdicts } from '../../../network/intentions/verdict.ts';
-import { callerKey, parseCallerRecord, placeKey } from '../../../registry/model/guard-records.ts';
+import { callerKey, parseCallerRecord, parseGuardReport, placeKey } from '../../../registry/model/guard-records.ts';
 import { IntentionTable } from '../../../registry/model/intention-table.ts';
+import { guardReportsPrefix } from '../../../registry/model/key-kinds.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -25,6 +26,10 @@ class Machine {
   files = new Map();
   plan = emptyPlan;
   hasGuard = true;
+  interfaces = [['10.0.0.1']];
+  containers = [];
+  /** Replaces the fields of the caller, as a look-up of its user does. */
+  found = {};
   #host;
   #revision = 0;
 
@@ -40,8 +45,12 @@ class Machine {
     return [billing, stranger].filter((user) => !new Verdicts(this.plan, ['10.0.0.1']).refusal(user, place));
   }
 
-  allow(callers) {
-    this.home.catalog.routing.intentions.put('db', JSON.stringify({ mode: 'enforce', callers }), ++this.#revision);
+  allow(callers, networks = []) {
+    this.home.catalog.routing.intentions.put(
+      'db',
+      JSON.stringify({ mode: 'enforce', callers, networks }),
+      ++this.#revision,
+    );
   }
 
   ask(operation) {
@@ -51,6 +60,13 @@ class Machine {
   async record() {
     const { responses } = await this.ask(get(callerKey('billing', 'app')));
     return parseCallerRecord(responses[0].responseRange.kvs[0].value);
+  }
+
+  async obstacles() {
+    const { responses } = await this.ask(get(`${guardReportsPrefix}app`));
+    return parseGuardReport(responses[0].responseRange.kvs[0].value).obstacles.flatMap((it) =>
+      it.isIdle ? [] : `${it.caller}: ${it.text}`,
+    );
   }
 
   settle() {
@@ -66,19 +82,21 @@ class Machine {
       this.plan = next;
       return { digest: digestOf(next), filters: filtersOf(next), isOpen: false, sshPorts: [], knocks: [] };
     };
+    const callers = () => [{ name: 'billing', isWhole: users.length === 0, users, containers: [], ...this.found }];
     const opening = HostIntentions.open({
       ...{ clock, random: seededRandom(1), log: silentLogger, dataDir: '/data' },
       ...{ node: 'app', stamped: [], trusted: [0], isOut: () => false, allows: () => true },
-      callers: [{ name: 'billing', isWhole: users.length === 0, users, containers: [] }],
+      callers: callers(),
+      resolveCallers: async () => callers(),
       disk: { read: async (path) => files.get(path), replace: async (path, text) => files.set(path, text) },
       service: { ...etcd.service, memberList: async () => ({ members: [] }) },
       askForRights: async () => ({ refused: [] }),
       registry: { home, status: { problems: this.problems }, onChange: () => () => {}, read() {} },
       guard: { ask, isOpen: () => false, close() {} },
-      machine: { kernelId: 'boot', interfaces: () => [['10.0.0.1']], ownPlaces: async () => [] },
+      machine: { kernelId: 'boot', interfaces: () => this.interfaces, ownPlaces: async () => [] },
     });
     this.#host = await clock.outcome(opening);
-    this.#host.attach(() => ({ advertised: '10.0.0.1', offers: () => [], containers: [] }));
+    this.#host.attach(() => ({ advertised: '10.0.0.1', offers: () => [], containers: this.containers }));
     this.#host.start();
     await this.settle();
   }
@@ -114,4 +132,48 @@ test('a place that vanishes is filtered until the host can read the intentions',
   machine.home.freshness = 'live';
   await machine.settle();
   t.deepEqual(machine.admitted, [billing, stranger]);
+});
+
+test('a machine calls from its advertised address only while it has that, whatever it remembers', async (t) => {
+  const machine = await Machine.calling([billing]);
+  const calling = async () => [(await machine.record()).addresses, (await machine.obstacles()).length];
+  machine.interfaces = [['10.0.0.1', '10.0.0.7'], ['10.1.0.1']];
+  await machine.settle();
+  t.deepEqual(await calling(), [['10.0.0.1', '10.0.0.7', '10.1.0.1'], 0]);
+  machine.interfaces = [['10.1.0.1']];
+  for (const step of [() => machine.settle(), () => machine.restart([billing])]) {
+    await step();
+    t.deepEqual(await calling(), [['10.1.0.1'], 1]);
+  }
+  machine.files.clear();
+  await machine.restart([billing]);
+  t.regex((await machine.obstacles()).join(), /^billing: calls from 10.0.0.1 are not admitted/);
+  machine.allow(['billing'], ['10.0.0.1']);
+  await machine.restart([billing]);
+  t.deepEqual(await calling(), [['10.1.0.1'], 0], 'an operator has listed it');
+  machine.interfaces = [['10.0.0.1']];
+  await machine.settle();
+  t.deepEqual(await calling(), [['10.0.0.1'], 0]);
+});
+
+test('an absent user admits nobody and is reported, until it exists', async (t) => {
+  const machine = await Machine.calling([billing]);
+  machine.found = { users: [], absentUser: 'job', isTransient: true };
+  await machine.restart([billing]);
+  t.deepEqual([machine.admitted, await machine.obstacles()], [[], ['billing: the user "job" does not exist']]);
+  t.like(await machine.record(), { isWhole: false });
+  machine.found = { users: [stranger] };
+  await machine.clock.runFor(1_500);
+  t.deepEqual([machine.admitted, await machine.obstacles()], [[stranger], []]);
+});
+
+test('a container without an address is reported if an intention allows its name, and no setting declares that', async (t) => {
+  const machine = await Machine.calling([billing]);
+  const refusedCallers = { container: 'job-1', names: ['batch', 'billing', 'web'] };
+  machine.containers = [{ addresses: [], isRouted: false, callers: [], offers: [], refusedCallers }];
+  machine.allow(['batch', 'billing']);
+  await machine.restart([billing]);
+  t.regex((await machine.obstacles()).join('\n'), /^batch: the container job-1 is not this caller[^\n]*$/);
+  const { responses } = await machine.ask(get(callerKey('batch', 'app')));
+  t.deepEqual(responses[0].responseRange.kvs, []);
 });
