@@ -51,7 +51,7 @@ const downloads: readonly Download[] = [
   row('the release 0.1.0', /^cluster\/older-member$/, hasHistory, () => buildRelease(releaseWithoutAuth)),
   row('Node.js for Windows', /^smoke\/windows$/, pathOf('wine') !== undefined, windowsNode),
   row('a Debian for one container', /^smoke\/booted-(debian|guard)$/, hasContainers, () => debianRoot('host')),
-  row('a Debian for a fleet', /^smoke\/booted-fleet$/, hasContainers, () => debianRoot('fleet')),
+  row('a Debian for a fleet', /^smoke\/booted-(fleet|image)$/, hasContainers, () => debianRoot('fleet')),
   row(
     'the package of the last release',
     /^(machines\/(debian-1[23]|like-rhel)|smoke\/booted-fleet)/,
