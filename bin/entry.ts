@@ -3,6 +3,7 @@
 // For everything else, it loads main.ts.
 
 import { readFileSync } from 'node:fs';
+import { installFatalHandlers } from './process-shell.ts';
 
 function renderedHelp(argv: readonly string[]): string | undefined {
   const hasFlag = argv.at(-1) === '--help' || argv.at(-1) === '-h';
@@ -15,7 +16,6 @@ function renderedHelp(argv: readonly string[]): string | undefined {
 const help = renderedHelp(process.argv.slice(2));
 if (help === undefined) await import('./main.ts');
 else {
-  // A reader that leaves early is no error.
-  process.stdout.on('error', ({ code }: NodeJS.ErrnoException) => process.exit(code === 'EPIPE' ? 0 : 1));
+  installFatalHandlers('rollcall', { serves: false });
   process.stdout.write(help);
 }

@@ -3,7 +3,9 @@
 // plus its number, the convention of shells.
 
 import { writeFileSync, writeSync } from 'node:fs';
+import { Socket } from 'node:net';
 import { constants } from 'node:os';
+import type { Writable } from 'node:stream';
 import { printableText } from '../common/printable-text.ts';
 import { attempt } from '../common/runtime/attempt.ts';
 import { maskUrls } from '../common/runtime/mask-urls.ts';
@@ -11,8 +13,8 @@ import { StartError, type StopSignal, UsageError } from '../common/runtime/role.
 
 export interface ProcessShell {
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Writes to stdout; returns 0, the exit code of a command that only prints. */
-  print(text: string): 0;
+  /** Writes to stdout; returns the exit code of a command that only prints. */
+  print(text: string): number;
   /** Calls the listener for each SIGTERM and SIGINT. */
   onStopSignal(listener: (signal: StopSignal) => void): void;
   onReloadSignal(listener: () => void): void;
@@ -20,11 +22,13 @@ export interface ProcessShell {
   exit(code: number): void;
 }
 
+let isOutputCut = false;
+
 export const processShell: ProcessShell = {
   env: process.env,
   print(text) {
     process.stdout.write(text);
-    return 0;
+    return isOutputCut ? 1 : 0;
   },
   onStopSignal(listener) {
     for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => listener(signal));
@@ -70,9 +74,9 @@ export function complain(text: string): void {
 }
 
 /**
- * Ends the process on uncaught errors: continuing in an unknown state is worse. A closed stdout is
- * not an error: it ends a command that prints (`rollcall get … | head`), but not one that serves,
- * whose log is then read by nobody.
+ * Ends the process on uncaught errors: continuing in an unknown state is worse. Output that cannot be
+ * written whole is a failure, unless the reader has left (`rollcall get … | head`). Both end a
+ * command that prints, but not one that serves, whose log is then read by nobody.
  */
 export function installFatalHandlers(command: string, { serves }: { readonly serves: boolean }): void {
   const die = (error: unknown): void => {
@@ -82,9 +86,21 @@ export function installFatalHandlers(command: string, { serves }: { readonly ser
   process.on('uncaughtException', die);
   process.on('unhandledRejection', die);
   process.stderr.on('error', () => {});
-  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (serves) return;
-    if (error.code === 'EPIPE') process.exit(0);
-    die(error);
-  });
+  const fail = ({ code, message }: NodeJS.ErrnoException): void => {
+    if (code !== 'EPIPE' && !isOutputCut) complain(`${command}: cannot write the output: ${message}`);
+    isOutputCut ||= code !== 'EPIPE';
+    if (!serves) process.exit(isOutputCut ? 1 : undefined);
+  };
+  const stdout: Writable = process.stdout.on('error', fail);
+  if (stdout instanceof Socket) return;
+  // For a file, Node.js ignores a short write, which is how a disk reports that it has just filled up.
+  stdout._write = (chunk: Buffer, _encoding, done) => {
+    try {
+      writeFileSync(1, chunk);
+    } catch (error) {
+      fail(error as Error);
+      return done(error as Error);
+    }
+    done();
+  };
 }
