@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { withoutJoinTokens } from '../access/trust/join-token.ts';
 import { consulModesIn } from '../cli/consul/mode-flags.ts';
 import { withExamples } from '../cli/examples.ts';
+import { failureCode } from '../cli/exit-error.ts';
+import { givenValues, withoutLines, withoutValues } from '../common/config/rejected-values.ts';
 import { keepTicksFast } from '../common/runtime/keep-ticks-fast.ts';
 import { realClock } from '../common/runtime/real-clock.ts';
 import { UsageError } from '../common/runtime/role.ts';
@@ -110,9 +112,10 @@ try {
   process.exitCode = await dispatch(argv);
 } catch (error) {
   const failure = failureOf(error, commandOf(argv));
-  complain(withoutJoinTokens(failure.text));
-  process.exitCode = failure.exitCode;
+  const shortened = error instanceof UsageError ? withoutValues : withoutLines;
+  complain(withoutJoinTokens(shortened(failure.text, givenValues(argv, process.env))));
+  process.exitCode = failureCode(argv, failure.exitCode);
 }
 // Exits even if a stopped role still has timers or sockets. If stdout is a pipe, it is flushed
-// first.
-process.stdout.write('', () => process.exit());
+// first. A failure of that is reported after the callback.
+process.stdout.write('', (error) => (error ? setImmediate(() => process.exit()) : process.exit()));

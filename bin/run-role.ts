@@ -6,6 +6,7 @@ import type { Environment } from '../common/config/environment.ts';
 import { formatHostPort, type HostPort } from '../common/config/host-port.ts';
 import { environmentNames, loadOptions } from '../common/config/load-options.ts';
 import type { OptionTable, OptionValues } from '../common/config/option.ts';
+import { withoutValues } from '../common/config/rejected-values.ts';
 import { type Logger, silentLogger } from '../common/log.ts';
 import { LogFeed } from '../common/log-feed.ts';
 import { AwaitedAddresses } from '../common/port/listener/awaited-addresses.ts';
@@ -16,7 +17,7 @@ import { ProxyInstead } from '../common/port/serve/proxy-mode.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { LimitList } from '../common/runtime/limit-list.ts';
 import type { Random } from '../common/runtime/random.ts';
-import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
+import { type RoleEnvironment, type RunningRole, type StopSignal, UsageError } from '../common/runtime/role.ts';
 import { TaskList } from '../common/runtime/task-list.ts';
 import { versionText } from '../common/version-text.ts';
 import { createLogger } from '../common/winston-log.ts';
@@ -42,16 +43,19 @@ interface LeaveValues {
 const inheritedMsMax = 20_000;
 
 export async function runRole(name: ServingName, argv: readonly string[], context: RunContext): Promise<number> {
+  const given: string[] = [];
   try {
-    return await run(name, argv, context);
+    return await run(name, argv, context, given);
   } catch (error) {
+    if (error instanceof UsageError) error.message = withoutValues(error.message, given);
     // The settings are wrong, so the next start will fail too, and the clients of the last process would wait for ever.
     if (!keepsSockets()) await (await keepSockets(context.shell.env, silentLogger))?.dropAll();
     throw error;
   }
 }
 
-async function run(name: ServingName, argv: readonly string[], context: RunContext): Promise<number> {
+/** Adds the values of the settings to `given`, because those of a file are not known before. */
+async function run(name: ServingName, argv: readonly string[], context: RunContext, given: string[]): Promise<number> {
   const { shell } = context;
   const hasAgent = name === 'agent' || name === 'host';
   // Loading the role takes a moment, in which a signal would end the process at once.
@@ -63,6 +67,7 @@ async function run(name: ServingName, argv: readonly string[], context: RunConte
   const loaded = loadRoleSettings(name, module, { argv, env: shell.env });
   if (loaded.wantsHelp) return shell.print(roleHelp(name, table));
   if (loaded.wantsVersion) return shell.print(versionText());
+  given.push(...loaded.texts);
   const text = module.print?.(loaded.values as never);
   if (text !== undefined) return shell.print(text);
   const [logFeed, leaving] = [new LogFeed(), new AbortController()];

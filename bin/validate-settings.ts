@@ -4,6 +4,7 @@
 
 import { environmentNames } from '../common/config/load-options.ts';
 import type { OptionTable } from '../common/config/option.ts';
+import { withoutValues } from '../common/config/rejected-values.ts';
 import { readEnvironmentFile } from '../common/files/environment-file.ts';
 import { type FileFinding, findingOf } from '../common/files/file-finding.ts';
 import { readUserText } from '../common/files/user-file.ts';
@@ -44,13 +45,15 @@ export async function settingsFindings(
   const add = (severity: FileFinding['severity'], text: string): void => {
     findings.push({ severity, field: '', ...placed(text, yamlFile, places, configFile || envFiles.at(-1)!) });
   };
+  const given = [...env.values()];
   try {
     const argv = configFile === '' ? [] : [`--config-file=${configFile}`];
-    const { values, origins, warnings } = loadRoleSettings(role, module, {
+    const { values, origins, texts, warnings } = loadRoleSettings(role, module, {
       argv,
       env: Object.fromEntries(env),
       invisible,
     });
+    given.push(...texts);
     for (const [name, origin] of origins) {
       const place = origin.kind === 'file' ? { file: origin.path, line: origin.line } : places.get(origin.name);
       if (place !== undefined) places.set(`--${name}`, place);
@@ -59,7 +62,7 @@ export async function settingsFindings(
     module.check?.(values as never);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    add('error', error.message);
+    add('error', withoutValues(error.message, given));
   }
   return findings;
 }

@@ -31,6 +31,11 @@ export class ExitError extends Error {
 /** The cluster of another datacenter has failed, so the settings of this command are not the cause. */
 export class RemoteError extends ExitError {}
 
+/** With --detailed-exit-code, 2 means differences, so no error has that code, not even a mistyped command. */
+export function failureCode(argv: readonly string[], exitCode: number): number {
+  return argv.some((word) => /^--?detailed-exit-code(?:$|=[^0fF])/.test(word)) ? exitCodes.error : exitCode;
+}
+
 export function failure(message: string): ExitError {
   return new ExitError(exitCodes.error, message);
 }

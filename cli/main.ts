@@ -8,13 +8,14 @@ import type { Origin } from '../common/config/assignment.ts';
 import { parseFlags } from '../common/config/flags.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import type { OptionTable } from '../common/config/option.ts';
+import { givenValues, withoutLines, withoutValues } from '../common/config/rejected-values.ts';
 import { printableLine, printableText } from '../common/printable-text.ts';
 import { StartError, UsageError } from '../common/runtime/role.ts';
 import { readAnyWay } from './agent-reads.ts';
 import { type Arguments, withActionAlias } from './aliases.ts';
 import { unknownCommand } from './command-hints.ts';
 import { isEtcdctls, matching } from './command-names.ts';
-import { ExitError, exitCodes } from './exit-error.ts';
+import { ExitError, exitCodes, failureCode } from './exit-error.ts';
 import { type GlobalValues, globalOptions } from './global-options.ts';
 import { withHostSettings, withMachineSettings } from './host-settings.ts';
 import { promptingOnStderr, withJsonOutput } from './json-output.ts';
@@ -22,6 +23,7 @@ import type { Output } from './output.ts';
 import { withProfile } from './profile.ts';
 import { withMissingRole } from './role-advice.ts';
 import { withPassword } from './secret-prompt.ts';
+import { wrongUsage } from './service-arguments.ts';
 import { createSession, type Session, type SessionEnvironment } from './session.ts';
 import { machineAdvice, withOutageHint, withSettingsHint } from './settings-hint.ts';
 import type { Verb } from './verb.ts';
@@ -48,15 +50,16 @@ export function isVerb(word: string): boolean {
 }
 
 export function runVerb(argv: readonly string[], surroundings: SessionEnvironment): Promise<number> {
-  return reported(surroundings, (environment) => dispatch(argv, environment));
+  return reported(argv, surroundings, (environment) => dispatch(argv, environment));
 }
 
 /** Runs a verb that is not in the table. `argv` has the words after its name. */
 export function runUnlisted(verb: Verb, argv: readonly string[], surroundings: SessionEnvironment): Promise<number> {
-  return reported(surroundings, (environment) => run(verb, argv, environment));
+  return reported(argv, surroundings, (environment) => run(verb, argv, environment));
 }
 
 async function reported(
+  argv: readonly string[],
   surroundings: SessionEnvironment,
   act: (environment: SessionEnvironment) => Promise<number>,
 ): Promise<number> {
@@ -66,8 +69,10 @@ async function reported(
   } catch (error) {
     const exitCode = exitCodeOf(error);
     if (exitCode === undefined) throw error;
-    environment.out.complain(`Error: ${(error as Error).message}`);
-    return exitCode;
+    const isUsage = error instanceof UsageError || exitCode === wrongUsage || exitCode === exitCodes.badArgs;
+    const shortened = isUsage ? withoutValues : withoutLines;
+    environment.out.complain(`Error: ${shortened((error as Error).message, givenValues(argv, environment.env))}`);
+    return failureCode(argv, exitCode);
   }
 }
 
@@ -101,6 +106,7 @@ async function dispatch(argv: readonly string[], environment: SessionEnvironment
   const command = verb?.name.split(' ')[0];
   if (word === '' || verb === undefined || command === undefined || !isUnique(word)) throw unknownVerb(word, remaining);
   const rest = [...globalFlags, ...remaining];
+  if (verb.name === 'debug') return runAnyway(verb, rest, environment);
   return verb.name === command
     ? run(verb, rest, environment)
     : dispatchGroup({ group: command, typed: word }, rest, environment);
@@ -143,11 +149,22 @@ async function dispatchGroup(
   return run(verb, [...leading, ...remaining], environment);
 }
 
-async function run(named: Verb, argv: readonly string[], environment: SessionEnvironment): Promise<number> {
+/** If the settings end the verb before it begins, it runs without them, and so without a cluster. */
+async function runAnyway(verb: Verb, argv: readonly string[], environment: SessionEnvironment): Promise<number> {
+  let hasBegun = false;
+  const begin: Verb['run'] = (invocation) => {
+    hasBegun = true;
+    return verb.run(invocation);
+  };
+  const offline = () => run({ ...verb, isOffline: true }, argv, environment, {});
+  return run({ ...verb, run: begin }, argv, environment).catch((why) => (hasBegun ? Promise.reject(why) : offline()));
+}
+
+async function run(named: Verb, argv: readonly string[], environment: SessionEnvironment, env = environment.env) {
   const table: OptionTable = { ...named.options, ...globalOptions };
   const loaded = loadOptions(table, {
     argv,
-    env: environment.env,
+    env,
     prefixes: [...(named.prefixes ?? []), 'ROLLCALL_', 'ETCDCTL_'],
     positionals: 'mixed',
     // The environment may contain variables of the roles; they are not mistakes here.
@@ -157,8 +174,8 @@ async function run(named: Verb, argv: readonly string[], environment: SessionEnv
     environment.out.write(verbHelp(named));
     return 0;
   }
-  const { positionals: args, afterDashes, origins, values } = loaded;
-  const [verb, invocation] = withActionAlias(named, { args, afterDashes, values, given: origins });
+  const { positionals: args, afterDashes, origins, trailingFlag, values } = loaded;
+  const [verb, invocation] = withActionAlias(named, { args, afterDashes, trailingFlag, values, given: origins });
   const format = origins.get('write-out');
   const isJson = values.writeOut === 'json' && !(format?.kind === 'environment' && format.name === 'ETCDCTL_WRITE_OUT');
   const runWith = (out: Output): Promise<number> => runInSession(verb, invocation, origins, { ...environment, out });
@@ -179,6 +196,7 @@ async function runInSession(
       global: values,
       endpoints: [],
       credentials: undefined,
+      problem: 'the settings cannot be used; "rollcall status" says why',
     });
     return verb.run({ ...invocation, session, advice: {} });
   }

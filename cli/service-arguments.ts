@@ -4,7 +4,7 @@ import { everyService } from '../registry/model/routing-keys.ts';
 import { ExitError } from './exit-error.ts';
 
 /** These verbs are ours, not etcdctl's: wrong usage exits with 2, as everywhere in rollcall. */
-const wrongUsage = 2;
+export const wrongUsage = 2;
 
 export function usageError(message: string): ExitError {
   return new ExitError(wrongUsage, message);

@@ -10,6 +10,8 @@ export interface Invocation<T extends OptionTable = OptionTable> {
   readonly args: readonly string[];
   /** The words after `--`, which are in `args` too; undefined if there is no `--`. */
   readonly afterDashes: readonly string[] | undefined;
+  /** The name of the flag that directly follows the last of `args`. */
+  readonly trailingFlag?: string | undefined;
   readonly values: OptionValues<T>;
   /** Names of the flags that were given, or set by a variable. */
   readonly given: { has(name: string): boolean };

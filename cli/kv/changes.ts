@@ -29,12 +29,17 @@ export const kvPut: Verb = defineVerb({
     base64: flag('the value is given in base64'),
     ...casOptions,
   },
-  async run({ args: [name = '', word = '', ...more], session, values }) {
+  async run({ args: [name = '', word, ...more], session, trailingFlag, values }) {
     const [key, index, flags] = [keyOf([name]), expectedIndex(values), flagsIn(values.flags)];
     if (name === '' || more.length > 0) throw usageError('kv put needs a key, and at most one value');
     if (!isReachable(name)) throw usageError('a key cannot begin with a slash, or have "//", "." or ".." as a part');
     if (flags === undefined) throw usageError('--flags: expected a whole number from 0 to 2^64-1');
-    const data = await dataOf(session, word, values.base64 ? 2 * valueBytesMax : valueBytesMax);
+    if (word === undefined && trailingFlag !== undefined) {
+      const doubt = `--${trailingFlag} is a flag, so the value is empty; write "--" before a value that begins with a dash`;
+      if (['base64', 'debug', 'hex', 'version'].includes(trailingFlag)) throw usageError(`${doubt}, or "" for none`);
+      session.out.complain(`Warning: ${doubt}`);
+    }
+    const data = await dataOf(session, word ?? '', values.base64 ? 2 * valueBytesMax : valueBytesMax);
     const value = values.base64 ? base64In(data.toString('latin1')) : data;
     if (value === undefined) throw failure('the value is not base64');
     if (value.length > valueBytesMax) throw failure(`a value has at most ${formatSize(valueBytesMax)}`);

@@ -7,6 +7,7 @@ import { UsageError } from '../runtime/role.ts';
 import type { Assignment } from './assignment.ts';
 import { isDestructive, nearestName } from './nearest.ts';
 import type { Option, OptionTable } from './option.ts';
+import { excerpt } from './rejected-values.ts';
 
 /**
  * Where arguments other than flags are allowed. `before-rest`: the first one ends the flags (a
@@ -19,6 +20,8 @@ export interface ParsedFlags {
   readonly positionals: readonly string[];
   /** The arguments after `--`, which are also in `positionals`; undefined without `--`. */
   readonly afterDashes: readonly string[] | undefined;
+  /** The name of the flag that directly follows the last positional argument. */
+  readonly trailingFlag?: string | undefined;
   readonly wantsHelp: boolean;
   readonly wantsVersion: boolean;
 }
@@ -57,6 +60,7 @@ export function parseFlags(table: OptionTable, argv: readonly string[], position
   const assignments: Assignment[] = [];
   const positionals: string[] = [];
   let afterDashes: string[] | undefined;
+  let trailingFlag: string | undefined;
   let wantsHelp = false;
   let wantsVersion = false;
   for (let index = 0; index < argv.length; index++) {
@@ -72,9 +76,11 @@ export function parseFlags(table: OptionTable, argv: readonly string[], position
         break;
       }
       positionals.push(argument);
+      trailingFlag = undefined;
       continue;
     }
     const flag = takeApart(argument, lookup);
+    trailingFlag ??= typeof flag === 'string' ? flag : flag.name;
     if (flag === 'help' || flag === 'version') {
       wantsHelp ||= flag === 'help';
       wantsVersion ||= flag === 'version';
@@ -96,9 +102,9 @@ export function parseFlags(table: OptionTable, argv: readonly string[], position
     });
   }
   if (positionalsAllowed === 'none' && positionals.length > 0 && !wantsHelp && !wantsVersion) {
-    throw new UsageError(`unexpected argument "${positionals[0]}": only flags are allowed`);
+    throw new UsageError(`unexpected argument "${excerpt(positionals[0]!)}": only flags are allowed`);
   }
-  return { assignments, positionals, afterDashes, wantsHelp, wantsVersion };
+  return { assignments, positionals, afterDashes, trailingFlag, wantsHelp, wantsVersion };
 }
 
 function standsAlone(option: Option, next: string | undefined): boolean {
@@ -138,14 +144,17 @@ function takeApart(argument: string, lookup: Lookup): Flag | 'help' | 'version' 
     const shortName = lookup.short.get(word.slice(0, 1));
     if (shortName !== undefined) return { name: shortName, written: `-${word.slice(0, 1)}`, value: argument.slice(2) };
   }
-  throw new UsageError(`unknown flag ${argument.slice(0, dashes)}${word}${flagHint(word, lookup)}`);
+  const written = argument.slice(0, dashes) + word;
+  // Anything else is a value, such as a private key.
+  const isName = /^[A-Za-z]?[a-z_.-]{0,60}$/.test(word.replace(/\d\b/g, '')) && !/^(?:\d|-)/.test(word);
+  const hint = isName ? flagHint(word, lookup) : '; write "--" before an argument that begins with a dash';
+  throw new UsageError(`unknown flag ${isName ? written : excerpt(written)}${hint}`);
 }
 
 /** How kubectl and Consul choose a format. */
 const formatFlags: readonly string[] = ['o', 'ojson', 'output', 'format'];
 
 function flagHint(word: string, { long }: Lookup): string {
-  if (/^\d/.test(word)) return '; write "--" before an argument that begins with a dash';
   if (formatFlags.includes(word) && long.has('write-out')) return '; -w chooses the format, as in -w json';
   // The roles name some settings alike, such as --listen and --listen-addr.
   const longer = [...long.keys()].filter((known) => word !== '' && known.startsWith(`${word}-`));

@@ -5,7 +5,6 @@
 import { FileProblem } from '../files/file-problem.ts';
 import { invisibleName, withNote } from '../files/invisible-characters.ts';
 import { messageOf } from '../runtime/error-text.ts';
-import { maskBrokenUrls } from '../runtime/mask-urls.ts';
 import { UsageError } from '../runtime/role.ts';
 import { type Assignment, describeOrigin, type Origin, usageErrorAt } from './assignment.ts';
 import { type ConfigFile, readConfigFile } from './config-file.ts';
@@ -13,6 +12,7 @@ import { type Environment, environmentName, readEnvironment } from './environmen
 import { type ParsedFlags, type Positionals, parseFlags } from './flags.ts';
 import { type Option, type OptionTable, type OptionValue, type OptionValues, propertyName } from './option.ts';
 import { parseOptionValue } from './option-value.ts';
+import { excerpt } from './rejected-values.ts';
 
 export interface OptionSources {
   /** The arguments after the command's name. */
@@ -40,6 +40,8 @@ export interface LoadedOptions<T extends OptionTable> extends Omit<ParsedFlags, 
   readonly values: OptionValues<T>;
   /** The origin of each setting; those with their default value are absent. */
   readonly origins: ReadonlyMap<keyof T & string, Origin>;
+  /** The values as they were written, for `withoutValues`. */
+  readonly texts: readonly string[];
   /** Log lines about settings without effect and unknown variables. */
   readonly warnings: readonly string[];
   /** --help was given: the values are the defaults, and nothing else was read. */
@@ -49,7 +51,7 @@ export interface LoadedOptions<T extends OptionTable> extends Omit<ParsedFlags, 
 export function loadOptions<const T extends OptionTable>(table: T, sources: OptionSources): LoadedOptions<T> {
   const { assignments: flags, ...rest } = parseFlags(table, sources.argv, sources.positionals ?? 'none');
   if (rest.wantsHelp || rest.wantsVersion) {
-    return { values: defaultValues(table), origins: new Map(), warnings: [], ...rest };
+    return { values: defaultValues(table), origins: new Map(), texts: [], warnings: [], ...rest };
   }
   const foreign = sources.foreign ?? (() => false);
   const environment = readEnvironment(table, sources.env, { prefixes: sources.prefixes, foreign });
@@ -59,7 +61,8 @@ export function loadOptions<const T extends OptionTable>(table: T, sources: Opti
   const values = mutableDefaults(table);
   const origins = new Map<string, Origin>();
   const warnings = [...environment.warnings, ...file.warnings];
-  for (const assignment of [...stronger, ...file.assignments]) {
+  const assignments = [...stronger, ...file.assignments];
+  for (const assignment of assignments) {
     const option = table[assignment.name]!;
     // Check values that another source overrides, too, so that a typing error does not stay hidden
     // until the flag is removed.
@@ -75,7 +78,7 @@ export function loadOptions<const T extends OptionTable>(table: T, sources: Opti
       warnings.push(`${describeOrigin(assignment.origin)}: ${invisible}`);
     }
   }
-  return { values: values as OptionValues<T>, origins, warnings, ...rest };
+  return { values: values as OptionValues<T>, origins, texts: assignments.map(({ text }) => text), warnings, ...rest };
 }
 
 /** The values of a table if nothing is set. */
@@ -121,10 +124,7 @@ function invisibleIn({ invisible, origin, text }: Assignment, sources: OptionSou
 function parseAssignment(option: Option, { text, origin }: Assignment, invisible: string | undefined): OptionValue {
   const parsed = parseOptionValue(option, text, origin.kind === 'file');
   if ('value' in parsed) return parsed.value;
-  throw usageErrorAt(
-    origin,
-    withNote(`"${maskBrokenUrls(text)}" is not valid: expected ${parsed.expected}`, invisible),
-  );
+  throw usageErrorAt(origin, withNote(`"${excerpt(text)}" is not valid: expected ${parsed.expected}`, invisible));
 }
 
 /**

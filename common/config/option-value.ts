@@ -1,10 +1,10 @@
 // Converts the text of one option to its typed value, or returns what was expected. The caller adds
 // where the text came from (flag, environment, file).
 
-import { maskUrls } from '../runtime/mask-urls.ts';
 import { formatDuration, formatSize, parseDuration, parseSize } from '../runtime/units.ts';
 import { formatHostPort, type HostPort, parseHostPort, parseListenAddress } from './host-port.ts';
 import type { Option, OptionValue } from './option.ts';
+import { excerpt } from './rejected-values.ts';
 import { parseUnixUrl } from './unix-url.ts';
 
 /**
@@ -24,6 +24,9 @@ export type ParsedValue<Value = OptionValue> = { readonly value: Value } | { rea
 export function parseOptionValue(option: Option, text: string, inFile = false): ParsedValue {
   switch (option.kind) {
     case 'string':
+      // The system's error would quote the rest of a damaged file, or a key that was given in place of its path.
+      if (option.placeholder === 'FILE' && /\n|[A-Z_]{4}=|# /.test(text))
+        return { expected: 'only the path of a file' };
       return { value: text };
     case 'boolean':
       return parseBoolean(text);
@@ -100,7 +103,7 @@ function parseList(kind: 'list' | 'url-list' | 'endpoint-list', text: string): P
     if (expected === undefined) continue;
     // The entry may be a part of a password with a comma.
     if (text.includes('@')) return { expected: 'URLs without a user or a password' };
-    return { expected: entries.length === 1 ? expected : `${expected} (not "${maskUrls(entry)}")` };
+    return { expected: entries.length === 1 ? expected : `${expected} (not "${excerpt(entry)}")` };
   }
   return { value: entries };
 }
@@ -133,7 +136,8 @@ function parseAddresses(text: string): ParsedValue {
   const addresses: HostPort[] = [];
   for (const entry of entries.length === 0 ? [''] : entries) {
     const parsed = parseAddress(entry);
-    if ('expected' in parsed) return entries.length > 1 ? { expected: `${parsed.expected} (not "${entry}")` } : parsed;
+    if ('expected' in parsed)
+      return entries.length > 1 ? { expected: `${parsed.expected} (not "${excerpt(entry)}")` } : parsed;
     const shown = formatHostPort(parsed.value);
     const isChosen = parsed.value.port !== 0 || parsed.value.path !== undefined;
     if (isChosen && addresses.map(formatHostPort).includes(shown)) return { expected: `${shown} only once` };

@@ -1,4 +1,4 @@
-import { copyFile, mkdir } from 'node:fs/promises';
+import { copyFile, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
 import { productVersion } from '../../common/version.ts';
@@ -43,6 +43,48 @@ test.serial('arguments keep octets that are no UTF-8', async (t) => {
   const [{ key, value }] = JSON.parse(stdout).kvs;
   t.is(Buffer.from(key, 'base64').toString('hex'), '6bff');
   t.is(Buffer.from(value, 'base64').toString('hex'), '8020c3bc');
+});
+
+test.serial('a command fails if its output is not written whole, unless the reader has left', async (t) => {
+  const file = join(temporaryDirectory(t), 'output');
+  const shell = (script: string) => execute('bash', ['-c', script, process.execPath, rollcallBin, file]);
+  for (const words of [
+    'help',
+    'version',
+    'completion bash',
+    'dns --print-forwarding dnsmasq',
+    'guard --version --help',
+  ]) {
+    // The limit on a file's size makes a write short, as a full disk does.
+    const cut = await shell(`trap '' XFSZ; ulimit -f 1; head -c 1020 /dev/zero > "$2"; "$0" "$1" ${words} >> "$2"`);
+    t.is(cut.code, 1, words);
+    t.regex(cut.stderr, /cannot write the output: EFBIG/);
+    t.like(await shell(`set -o pipefail; "$0" "$1" ${words} | true`), { code: 0, stderr: '' });
+  }
+});
+
+test.serial('no error has the whole of a value that may be a secret', async (t) => {
+  const pem = '-----BEGIN PRIVATE KEY-----\nzzsecretzzsecret\n-----END PRIVATE KEY-----';
+  const config = join(temporaryDirectory(t), 'server.yaml');
+  await writeFile(config, 'auto-compaction-retention: zzsecret\n');
+  for (const argv of [
+    ['kv', 'put', 'key', pem],
+    ['put', 'key', '-zzsecret42zz'],
+    ['get', 'key', `--cacert=${pem}`],
+    ['get', 'key', '--limit=zzsecret'],
+    ['service', 'watch', '--on', 'zzsecret'],
+    ['service', 'rules', 'set', 'web', '--idle-timeout', '{"password": "zzsecret"}'],
+    ['dns', '--recursor', '127.0.0.1,zzsecret'],
+    ['server', 'zzsecret'],
+    ['server', `--config-file=${config}`],
+    ['validate', '--role=server', `--config-file=${config}`],
+  ]) {
+    const { code, stderr, stdout } = await rollcall(...argv);
+    t.not(code, 0);
+    t.notRegex(stdout + stderr, /zzsecret/);
+  }
+  t.regex((await rollcall('kv', 'put', 'key', '--debug')).stderr, /^Error: --debug is a flag, so the value is empty/);
+  t.like(await rollcall('aply', '--detailed-exit-code'), { code: 1 });
 });
 
 const wrong: readonly (readonly [string, string])[] = [

@@ -187,7 +187,7 @@ withEtcd(
 for (const [argv, message] of [
   [['service', 'watch', '--on', 'burning'], /--on: "burning" is none of registered, status, /],
   [['service', 'watch', 'web', '--'], /no command after --/],
-  [['service', 'history', '--since', 'yesterday'], /--since: "yesterday" is not a time: use 2h, 7d, 14:05/],
+  [['service', 'history', '--since', 'yesterday'], /--since: "yest\.\.\." is not a time: use 2h, 7d, 14:05/],
   [['service', 'list', '--at', '2999-01-01'], /--at: "2999-01-01" is in the future/],
   [['explain', 'web', 'web-1', 'web-2'], /explain needs the name of a service/],
   [['explain', 'a/b'], /not a service name/],

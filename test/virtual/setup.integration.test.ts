@@ -22,7 +22,7 @@ test('a set-up can be repeated, printed and undone, and one that is refused chan
     '--range=100.100.0.0/16': /overlaps 100.64.0.0\/10 on eth0/,
     [`--range=${range} --interface=eth0`]: /eth0 has the default route/,
     [`--range=${range} --interface=a";b`]: /not the name of an interface/,
-    [`--range=${range} --host-user=no-such-user`]: /no user "no-such-user"/,
+    [`--range=${range} --host-user=no-such-user`]: /no user "no-s\.\.\."/,
     '--interface=docker0': /needs --range/,
   })) {
     const { code, stderr } = await setup(...flags.split(' '));
