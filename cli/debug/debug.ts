@@ -2,6 +2,9 @@
 // within limits of time and size. shareable.ts decides which texts may be in it.
 
 import { arch, availableParallelism, loadavg, release, totalmem, type } from 'node:os';
+import { withoutJoinTokens } from '../../access/trust/join-token.ts';
+import type { Environment } from '../../common/config/environment.ts';
+import { withoutLines } from '../../common/config/rejected-values.ts';
 import { ownAgentAt } from '../../common/consul/own-agent.ts';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
 import { runTool } from '../../common/host/run-tool.ts';
@@ -18,7 +21,7 @@ import { readCore, readRegistryStatus } from '../status/read-status.ts';
 import { defineVerb, durationFlag, listFlag, type Verb } from '../verb.ts';
 import { domainFlag, examine } from '../verbs/doctor.ts';
 import { writeArchive } from './archive.ts';
-import { shareableFinding, shareableLog, shareableSettings } from './shareable.ts';
+import { isOurs, shareableFinding, shareableLog, shareableSettings, shareableValue } from './shareable.ts';
 
 const archiveBytesMax = 64 * 1024 * 1024;
 const logLinesMax = 2_000;
@@ -46,15 +49,22 @@ export const debug: Verb = defineVerb({
     const [file = `${folder}.tar.gz`] = args;
     const [files, missing] = [new Map<string, string>(), new Map<string, string>()];
     let bytes = 0;
+    const settings = readVariables(session);
+    // An error may quote a value that is left out, for example as a path.
+    const given = [...settings.values()].flatMap((each) => (each instanceof Error ? [] : Object.entries(each)));
+    const hidden = given.flatMap(([name, it = '']) => (isOurs(name) && shareableValue(name, it) !== it ? it : []));
+    const shareable = (text: string): string => withoutJoinTokens(maskUrls(withoutLines(text, hidden, 0)));
     const add: Add = (name, content) => {
-      if (content instanceof Error) return void missing.set(name, maskUrls(messageOf(content)));
-      const text = typeof content === 'string' ? content : `${JSON.stringify(content, undefined, 1)}\n`;
+      if (content instanceof Error) return void missing.set(name, shareable(messageOf(content)));
+      const replacer = (key: string, it: unknown) =>
+        /^(?:text|advice|problem)$/.test(key) && typeof it === 'string' ? shareable(it) : it;
+      const text = typeof content === 'string' ? content : `${JSON.stringify(content, replacer, 1)}\n`;
       if (bytes + text.length > archiveBytesMax)
         return add(name, new Error(`more than ${formatSize(archiveBytesMax)}`));
       bytes += text.length;
       files.set(`${folder}/${name}`, text);
     };
-    const parts = { ...machineParts(session, values.log), ...clusterParts(session, advice, values.domain) };
+    const parts = { ...machineParts(session, values.log, settings), ...clusterParts(session, advice, values.domain) };
     const late = (): never => {
       throw new Error('not complete within --timeout');
     };
@@ -72,7 +82,20 @@ export const debug: Verb = defineVerb({
   },
 });
 
-function machineParts(session: Session, logs: readonly string[]): Parts {
+/** By the file that has them. */
+function readVariables(session: Session): ReadonlyMap<string, Environment | Error> {
+  const settings = new Map<string, Environment | Error>([['environment', session.env]]);
+  for (const path of ['rollcall', ...units].map((name) => `/etc/rollcall/${name}.env`)) {
+    try {
+      settings.set(path, readEnvironmentFile(session.readFile(path)).variables);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') settings.set(path, error as Error);
+    }
+  }
+  return settings;
+}
+
+function machineParts(session: Session, logs: readonly string[], variables: ReturnType<typeof readVariables>): Parts {
   const journal = [
     'journalctl',
     '--quiet',
@@ -97,13 +120,10 @@ function machineParts(session: Session, logs: readonly string[]): Parts {
       });
     },
     'settings.json': async (add) => {
-      const settings: Record<string, unknown> = { environment: shareableSettings(session.env) };
-      for (const path of ['rollcall', ...units].map((name) => `/etc/rollcall/${name}.env`)) {
-        try {
-          settings[path] = shareableSettings(readEnvironmentFile(session.readFile(path)).variables);
-        } catch (error) {
-          if ((error as NodeJS.ErrnoException).code !== 'ENOENT') add(path, error);
-        }
+      const settings: Record<string, unknown> = {};
+      for (const [path, each] of variables) {
+        if (each instanceof Error) add(path, each);
+        else settings[path] = shareableSettings(each);
       }
       add('settings.json', settings);
     },

@@ -2,9 +2,11 @@
 // finds none. The routes are those of docs/reference/access.md, which routes.test.ts compares with the declared ones, so a
 // new route is visited too.
 
-import { statSync, writeFileSync } from 'node:fs';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 import test from 'ava';
+import { readEnvironmentFile } from '../../common/files/environment-file.ts';
 import { journalEntry, packEntry } from '../../registry/model/journal-entry.ts';
 import { dataPrefix, journalPrefix, keyKinds } from '../../registry/model/key-kinds.ts';
 import { digestOf } from '../../registry/model/token-digest.ts';
@@ -236,6 +238,12 @@ test('the archive of `debug` has no secret and no value of a key, also while the
     '2026-03-01T12:00:00.000Z WARN  a check has failed output=zzsecret error="connect ECONNREFUSED"',
     '{"level":"warn","ts":"2026-03-01T12:00:00.000Z","msg":"cannot read a file: zzsecret","output":"zzsecret"}',
     joinToken,
+    'rollcall host: ROLLCALL_HOST_FOLLOW: "zzsecret" is not valid: expected one of all, used',
+    'rollcall server: cannot listen on zzsecret.example:1: EADDRINUSE',
+    'rollcall host: unexpected error: TypeError: zzsecret',
+    'zzsecret',
+    '    at Table.put (file:///usr/lib/rollcall/main.js:1:2)',
+    "rollcall-host.service: Failed with result 'oom-kill'.",
   ];
   writeFileSync(log, [core.process.output(), host.machine.process.output(), ...planted].join('\n'));
   const debug = (name: string) =>
@@ -252,7 +260,16 @@ test('the archive of `debug` has no secret and no value of a key, also while the
       secrets.filter((it) => decoded(stdout).includes(it)),
       [],
     );
-    for (const part of ['"east"', 'a check has failed ECONNREFUSED', 'WARN cannot read a file\n', 'rollcall_agent_'])
+    for (const part of [
+      '"east"',
+      'a check has failed ECONNREFUSED',
+      'WARN cannot read a file\n',
+      'rollcall_agent_',
+      'ROLLCALL_HOST_FOLLOW: is not valid\n',
+      'cannot listen on EADDRINUSE',
+      'error: TypeError\n    at Table.put',
+      'oom-kill',
+    ])
       t.true(stdout.includes(part), part);
     return stdout;
   };
@@ -263,4 +280,44 @@ test('the archive of `debug` has no secret and no value of a key, also while the
   t.regex((await debug('up.tar.gz')).stderr, /EEXIST/);
   await core.process.end('SIGKILL');
   t.regex(await contentOf('down.tar.gz'), /the registry: no core node answers/);
+});
+
+test('damaged settings put no secret into an error or the archive, which is still written', async (t) => {
+  t.timeout(300_000);
+  const directory = temporaryDirectory(t);
+  const lines = [
+    'ROLLCALL_ENDPOINTS="https://127.0.0.1:1"',
+    'ROLLCALL_PASSWORD="zzsecret"',
+    "ROLLCALL_NODE='web-1'",
+    'ROLLCALL_USER=ann:zzsecret',
+    `ROLLCALL_CACERT="${directory}/ca.pem"`,
+    'ROLLCALL_HOST_HTTP_TOKEN=zzsecret',
+    'ROLLCALL_HOST_DATA_DIR="/var/lib/rollcall"',
+    'OTHER_TOKEN=zzsecret',
+    'ROLLCALL_LOG_LEVEL="info"',
+    'ROLLCALL_HOST_WEBHOOK=https://a/zzsecret',
+  ];
+  const damages = [
+    (line: string) => `${line.replace(/["']$/, '')}\n`,
+    (line: string) => `${line.replace(/["']/, '')}\n`,
+    (line: string) => `${line} `,
+    (line: string) => `${line}\\\n`,
+    (line: string) => `${line} # zzsecret\n`,
+  ];
+  const files = lines.flatMap((_, at) => [
+    lines.slice(0, at + 1).join('\n'),
+    ...damages.map((damage) => lines.map((line, n) => (n === at ? damage(line) : `${line}\n`)).join('')),
+  ]);
+  for (const [n, text] of [...new Set(files)].entries()) {
+    const { variables } = readEnvironmentFile(text);
+    for (const [way, options] of [{ hostSettings: () => text }, { env: variables }].entries()) {
+      const archive = join(directory, `${n}-${way}.tar.gz`);
+      const agent = { CONSUL_HTTP_ADDR: '127.0.0.1:1', ...options.env };
+      const flags = ['--log=/dev/null', '--timeout=1s', '--dial-timeout=20ms', '--command-timeout=20ms'];
+      const result = await runToEnd(['debug', archive, ...flags], { ...options, env: agent });
+      t.is(result.exitCode, 0, text);
+      t.notRegex(gunzipSync(readFileSync(archive)) + result.stdout + result.stderr, /zzsecret/, text);
+      t.notRegex((await runToEnd(['get', 'a', ...flags.slice(2)], options)).stderr, /zzsecret/, text);
+    }
+  }
 });
