@@ -109,6 +109,7 @@ export const recordRules: ReadonlyMap<string, Rule> = new Map([
     kinds.agentsPrefix(),
     kinds.calendarKey(),
     kinds.wellKnownKey(),
+    kinds.datacenterNamesKey(),
     kinds.eventsPrefix,
     // A query may have a token.
     kinds.queriesPrefix(),

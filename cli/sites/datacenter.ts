@@ -19,9 +19,9 @@ import {
   formatDatacenter,
   parseRemoteUrls,
 } from '../../registry/model/datacenter-record.ts';
-import { authorityKey, datacentersPrefix } from '../../registry/model/key-kinds.ts';
+import { authorityKey, datacenterNamesKey, datacentersPrefix } from '../../registry/model/key-kinds.ts';
 import { askCluster } from '../cluster-call.ts';
-import { failure, orExit } from '../exit-error.ts';
+import { failure, ifAllowed, orExit } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
@@ -65,6 +65,7 @@ export const datacenterAdd = defineVerb({
     const before = datacenters.get(name);
     if (token !== undefined) {
       const linked = await link(session, { datacenter: unknown, own: own ?? defaultDatacenter, token });
+      await publishNames(session);
       session.out.write(
         `${before === undefined ? 'added' : 'changed'} ${name} at ${linked.urls.join(',')}, cluster ${linked.clusterId}\n`,
         { name, urls: linked.urls },
@@ -76,6 +77,7 @@ export const datacenterAdd = defineVerb({
     const clusterId = (await identify(session, unknown)) ?? before?.clusterId ?? '';
     const value = Buffer.from(formatDatacenter({ ...unknown, clusterId }));
     await askCluster(session, 'put', { key: keyOf(name), value });
+    await publishNames(session);
     const taken = [...datacenters.values()].flatMap((other) => (other.name === name ? [] : other.clusterId));
     if (clusterId !== '' && [defaultClusterId, session.client.clusterId?.toString(16), ...taken].includes(clusterId)) {
       session.out.complain(
@@ -137,6 +139,7 @@ export const datacenterRemove = defineVerb({
     const name = unreadable.some(({ key }) => key === datacentersPrefix() + args[0]) ? args[0]! : lower;
     const { deleted } = await askCluster(session, 'deleteRange', { key: keyOf(name) });
     if (deleted === 0) throw failure(`there is no datacenter "${name}"; see "rollcall datacenter list"`);
+    await publishNames(session);
     session.out.write(`removed ${name}\n`, { name });
     if (table.datacenters.get(name)?.link !== undefined) session.out.complain(`Warning: ${linkStays(name)}`);
     const users = [...policies].flatMap(([service, policy]) => (policy?.failover.includes(name) ? [service] : []));
@@ -144,6 +147,12 @@ export const datacenterRemove = defineVerb({
     return 0;
   },
 });
+
+/** A deployer's policy is checked against these names, because the records have secrets. */
+async function publishNames(session: Session): Promise<void> {
+  const value = Buffer.from([...(await readRouting(session)).table.datacenters.keys()].join());
+  await ifAllowed(askCluster(session, 'put', { key: Buffer.from(datacenterNamesKey()), value }));
+}
 
 function nameOf([name, ...more]: readonly string[], verb: string): string {
   if (!name || more.length > 0) throw usageError(`datacenter ${verb} needs one argument, the name of the datacenter`);

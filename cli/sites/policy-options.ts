@@ -2,7 +2,10 @@
 
 import type { OptionValues } from '../../common/config/option.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
+import { datacenterNamesKey } from '../../registry/model/key-kinds.ts';
 import { policyDefaults, policyLimits, type ServicePolicy, warningRules } from '../../registry/model/service-policy.ts';
+import { ifAllowed } from '../exit-error.ts';
+import { readRowsIfAllowed } from '../reads/registry-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { flag, listFlag } from '../verb.ts';
@@ -51,21 +54,23 @@ export function policyOf(values: PolicyValues): ServicePolicy {
   return { preferZone, minInstances, failover: names, failbackMs: Math.round(failbackAfter), warning };
 }
 
-export const uncheckedFailover = 'this user may not read the other datacenters, so their names were not checked';
-
-/** Resolves with a function that says why a policy cannot fail over; with undefined if the user may not know. */
-export async function readFailoverCheck(
-  session: Session,
-): Promise<((policy: ServicePolicy) => string | undefined) | undefined> {
+/**
+ * Resolves with a function that says why a policy cannot fail over. A user who may not read the datacenters gets their
+ * published names. Releases before 0.7.0 have published none, so the names in stored policies stand in for them.
+ */
+export async function readFailoverCheck(session: Session): Promise<(policy: ServicePolicy) => string | undefined> {
   let isHidden = false;
-  const { datacenters } = (await readRoutingIfAllowed(session, () => (isHidden = true))).table;
-  if (isHidden) return undefined;
-  const own = await ownDatacenter(session);
-  const known = datacenters.size === 0 ? 'none is known' : `known are ${[...datacenters.keys()].join(', ')}`;
+  const { datacenters, policies } = (await readRoutingIfAllowed(session, () => (isHidden = true))).table;
+  const [row] = isHidden ? await readRowsIfAllowed(session, datacenterNamesKey()) : [];
+  const published = row?.value.toString().split(',') ?? [...policies.values()].flatMap((it) => it?.failover ?? []);
+  const names = new Set(isHidden ? published.filter(Boolean) : datacenters.keys());
+  const own = await ifAllowed(ownDatacenter(session));
+  const known = names.size === 0 ? 'none is known' : `known are ${[...names].join(', ')}`;
+  const older = isHidden && !row ? '; if a release before 0.7.0 has added it, root must name it in a policy first' : '';
   return ({ failover }) => {
-    const unknown = failover.find((each) => !datacenters.has(each));
+    const unknown = failover.find((each) => !names.has(each));
     if (unknown === undefined) return undefined;
     if (unknown === own) return `${unknown} is this datacenter, which always comes first`;
-    return `unknown datacenter "${unknown}"; ${known}; "rollcall datacenter add" adds one`;
+    return `unknown datacenter "${unknown}"; ${known}; "rollcall datacenter add" adds one${older}`;
   };
 }

@@ -11,7 +11,7 @@ import { serviceOrAllOf, usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb } from '../verb.ts';
-import { policyOf, policyOptions, readFailoverCheck, uncheckedFailover } from './policy-options.ts';
+import { policyOf, policyOptions, readFailoverCheck } from './policy-options.ts';
 import { readServiceRouting } from './routing-read.ts';
 
 export const servicePolicy = defineVerb({
@@ -38,9 +38,7 @@ function nameOf(args: readonly string[], action: string): string {
 
 async function set(session: Session, name: string, policy: ServicePolicy): Promise<void> {
   if (policy.failover.length > 0) {
-    const check = await readFailoverCheck(session);
-    const why = check?.(policy);
-    if (check === undefined) session.out.complain(`Note: ${uncheckedFailover}`);
+    const why = (await readFailoverCheck(session))(policy);
     if (why !== undefined) throw new ExitError(exitCodes.error, `--failover: ${why}`);
   }
   const value = Buffer.from(formatPolicy(policy));

@@ -363,6 +363,10 @@ export const datacentersPrefix = declare('routing/datacenters/NAME', 'JSON', ['o
   secrets: ['link'],
   content: 'how to reach another [datacenter](datacenters.md)',
 });
+export const datacenterNamesKey = declare('registry/datacenters', 'text', ['operator'], operator, {
+  restore: 'always',
+  content: 'the names of the other datacenters, for users who may not read how to reach them',
+});
 export const policiesPrefix = declare('routing/policies/SERVICE', 'JSON', ['operator'], operator, {
   restore: 'always',
   content: 'the [policy](datacenters.md) of a service, which says when clients use another zone or datacenter',
