@@ -36,6 +36,8 @@ const warningsMax = 10;
 
 /** Throws an Error that names the entry, but never quotes a value. Of two entries for a key, the later one counts. */
 export function parseExport(bytes: Buffer, prefix: string): Import {
+  if (bytes.length > importLimits.bytes)
+    throw new Error(`more than ${formatSize(importLimits.bytes)}; import it in parts`);
   // JSON.parse would round flags above 2^53. Within a string, the closing quote of this name would be escaped.
   const text = decodeText(bytes, { hasComments: false });
   const list = jsonIn(text.replace(/("flags"\s*:\s*)(\d+)(?![\d.e])/gi, '$1"$2"'));

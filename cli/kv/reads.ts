@@ -1,13 +1,14 @@
 // `kv get`, `kv list` and `kv export`: read Consul's keys, with the output of `consul kv`.
 
 import { isUtf8 } from 'node:buffer';
+import { messageOf } from '../../common/runtime/error-text.ts';
 import type { KvEntry } from '../../registry/model/kv-entry.ts';
 import { keyBytes } from '../../registry/model/kv-layout.ts';
 import { failure } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, noOptions, textFlag, type Verb } from '../verb.ts';
-import { exportText } from './export-file.ts';
+import { exportText, parseExport } from './export-file.ts';
 import { keyText, readEntries, readPrefix } from './key-store.ts';
 import { keyOf } from './kv-arguments.ts';
 import { entryDetails, entryJson, printKv } from './kv-output.ts';
@@ -76,7 +77,13 @@ export const kvExport: Verb = defineVerb({
     const unfit = entries.find(({ key }) => !isUtf8(keyBytes(key)));
     if (unfit) session.out.complain(`Warning: the export changes names that are not UTF-8: ${keyText(unfit.key)}`);
     const text = exportText(entries);
-    session.out.write(session.out.terminals?.stdout ? text : Buffer.from(text));
+    const bytes = Buffer.from(text);
+    session.out.write(session.out.terminals?.stdout ? text : bytes);
+    try {
+      parseExport(bytes, '');
+    } catch (error) {
+      session.out.complain(`Warning: "rollcall kv import" cannot read this back as it is: ${messageOf(error)}`);
+    }
     return 0;
   },
 });
