@@ -5,7 +5,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { readDefinitionDirectory, readDefinitionFile } from '../agent/definitions/definition-directory.ts';
 import { DefinitionFiles, type FileContent } from '../agent/definitions/definition-files.ts';
-import { readSettingsFiles, type SettingsFile } from '../cli/apply/settings-files.ts';
+import { readSettingsFiles, type SettingsFile, settingsBudget } from '../cli/apply/settings-files.ts';
 import { isSettings, readSettings } from '../cli/apply/settings-reader.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import { defineOptions } from '../common/config/option.ts';
@@ -79,9 +79,10 @@ export async function runValidate(argv: readonly string[], { shell }: RunContext
 
 /** A path counts as settings for `apply` if one of its files has some. */
 async function readPaths(paths: readonly string[], named: readonly string[]): ReturnType<typeof readDefinitions> {
-  const [definitions, files]: [string[], SettingsFile[]] = [[], await readSettingsFiles(named, process.stdin)];
+  const budget = settingsBudget();
+  const [definitions, files]: [string[], SettingsFile[]] = [[], await readSettingsFiles(named, process.stdin, budget)];
   for (const path of paths) {
-    const read = await readSettingsFiles([path], process.stdin);
+    const read = await readSettingsFiles([path], process.stdin, budget);
     const isOnceOnly = path === '-' || attempt(() => statSync(path).isFIFO());
     if (isOnceOnly || read.some((file) => 'documents' in file && file.documents.some(isSettings))) files.push(...read);
     else definitions.push(path);

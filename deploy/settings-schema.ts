@@ -30,15 +30,20 @@ function mapping(description: string, fields: Iterable<readonly [string, Schema]
   return { description, type: 'object', properties: Object.fromEntries(fields), additionalProperties: false };
 }
 
+const shares: Schema = {
+  type: 'object',
+  additionalProperties: { type: ['number', 'string'], minimum: 0, maximum: 100, pattern: '^[0-9.]+ ?%?$' },
+};
+
 const sections: Record<SectionName, Schema> = {
   rules: mapping(
     'how proxies treat the traffic to the service',
     Object.values(trafficSettings).map((it) => [it.name, { description: it.help, ...ruleType(it) }]),
   ),
   split: {
-    description: 'the percentage of the traffic for each tag; an instance belongs to the first listed tag that it has',
-    type: 'object',
-    additionalProperties: { type: ['number', 'string'], minimum: 0, maximum: 100, pattern: '^[0-9.]+ ?%?$' },
+    description:
+      'the percentage of the traffic for each tag; in a list, an instance belongs to the first tag that it has',
+    anyOf: [shares, { type: 'array', items: shares }],
   },
   policy: mapping(
     'which instances the clients get: by zone, datacenter and warnings',

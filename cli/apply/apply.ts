@@ -20,11 +20,14 @@ const options = {
   file: { ...listFlag('FILE|DIR|-', 'a YAML or JSON file, a directory of them, or - for standard input'), short: 'f' },
   'dry-run': flag('print the differences, and change nothing'),
   'exit-code': flag('with --dry-run: exit with 1 if there are differences'),
+  'detailed-exit-code': flag('with --dry-run: exit with 2 if there are differences, and with 1 after any error'),
   prune: flag('also remove all sections and services that the files do not have'),
   force: flag('override the safety checks of splits and intentions'),
   timeout: durationFlag('10s', 'how long to wait for the hosts to confirm an intention'),
 } as const;
 
+/** The exit code, as with `terraform plan -detailed-exitcode`. */
+const differs = 2;
 const unchanged = 'nothing has changed';
 
 export const apply: Verb = defineVerb({
@@ -41,6 +44,8 @@ export const apply: Verb = defineVerb({
     const paths = [...values.file, ...args];
     if (paths.length === 0) throw usageError('apply needs -f with a file, a directory, or - for standard input');
     if (values.exitCode && !values.dryRun) throw usageError('--exit-code needs --dry-run');
+    if (values.detailedExitCode && (!values.dryRun || values.exitCode))
+      throw usageError('--detailed-exit-code needs --dry-run, and takes the place of --exit-code');
     const report = new Report(session, values.force);
     try {
       return await applyFiles(invocation, paths, report);
@@ -85,7 +90,7 @@ async function applyFiles(
   report.judge([...denials, ...(await checkPlans(session, all))], unchanged);
   if (values.dryRun) {
     report.say(`${counted(plans)} would change`);
-    return values.exitCode ? exitCodes.error : 0;
+    return values.detailedExitCode ? differs : values.exitCode ? exitCodes.error : 0;
   }
   const written: ServicePlan[] = [];
   try {

@@ -1,11 +1,15 @@
 // `export`: prints the stored settings as a file for `apply`, sorted, so that two exports differ only where the settings do.
 
+import { findingText } from '../../common/files/file-finding.ts';
 import { yamlBoolean } from '../../common/files/yaml-tags.ts';
-import { policyName } from '../../registry/model/routing-keys.ts';
-import { failure } from '../exit-error.ts';
+import { everyService, policyName } from '../../registry/model/routing-keys.ts';
+import { failure, ifAllowed } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import { defineVerb, noOptions, type Verb } from '../verb.ts';
+import { type Instances, readInstances } from './plan-checks.ts';
 import { sectionsOf, type Written } from './settings.ts';
+import { parsedSettings } from './settings-files.ts';
+import { readSettings } from './settings-reader.ts';
 import { kindNames, readStoredSettings, recordKinds } from './stored-settings.ts';
 
 export const exportSettings: Verb = defineVerb({
@@ -21,9 +25,18 @@ export const exportSettings: Verb = defineVerb({
     const names = [...new Set(args.length === 0 ? stored.keys() : args.map(policyName))].sort();
     const missing = names.find((name) => !stored.has(name));
     if (missing !== undefined) throw failure(`"${missing}" has no settings of its own`);
-    const services = names.map((name) => [name, sectionsOf(stored.get(name)!.records)] as const);
+    const hasOrder = names.some((name) => (stored.get(name)!.records.rules?.split?.length ?? 0) > 1);
+    const instances: Instances = (hasOrder && (await ifAllowed(readInstances(session)))) || new Map();
+    const divided = (name: string) =>
+      name === everyService ? [...instances.values()].flat() : (instances.get(name) ?? []);
+    const services = names.map((name) => [name, sectionsOf(stored.get(name)!.records, divided(name))] as const);
     const file = new Map([['services', new Map(services.filter(([, sections]) => sections.size > 0))]]);
-    session.out.write(`${format === 'json' ? jsonOf(file) : yamlOf(file, '').trimStart()}\n`);
+    const text = `${format === 'json' ? jsonOf(file) : yamlOf(file, '').trimStart()}\n`;
+    session.out.write(text);
+    const { findings } = readSettings([parsedSettings('the export', Buffer.from(text))]);
+    const refusal = findings.find(({ severity }) => severity === 'error');
+    if (refusal)
+      session.out.complain(`Warning: "rollcall apply" cannot read this back as it is: ${findingText(refusal)}`);
     const unreadable = names.flatMap((name) =>
       kindNames.flatMap((kind) => {
         const problem = stored.get(name)!.problems[kind];
@@ -37,6 +50,7 @@ export const exportSettings: Verb = defineVerb({
 });
 
 function jsonOf(value: Written): string {
+  if (Array.isArray(value)) return `[${value.map(jsonOf).join()}]`;
   if (!(value instanceof Map)) return JSON.stringify(value);
   return `{${[...value].map(([name, each]) => `${JSON.stringify(name)}:${jsonOf(each)}`).join()}}`;
 }
@@ -47,7 +61,7 @@ function yamlOf(value: Written, indent: string): string {
   const lines =
     value instanceof Map
       ? [...value].map(([name, each]) => `${scalarOf(name)}:${yamlOf(each, `${indent}  `)}`)
-      : (value as readonly string[]).map((each) => `- ${scalarOf(each)}`);
+      : (value as readonly Written[]).map((each) => `- ${yamlOf(each, `${indent}  `).trimStart()}`);
   return lines.map((line) => `\n${indent}${line}`).join('') || (value instanceof Map ? ' {}' : ' []');
 }
 

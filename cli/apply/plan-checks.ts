@@ -2,25 +2,32 @@
 // It only reads. plan-writer.ts checks the permissions.
 
 import type { FileFinding } from '../../common/files/file-finding.ts';
+import { memberTest } from '../../common/host/network.ts';
 import { sleep } from '../../common/runtime/wait.ts';
+import { nodesByAddress } from '../../network/intentions/refusals.ts';
+import { admissionTest, refusedCallers } from '../../network/intentions/review.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import { entriesOf } from '../../registry/model/intention-change.ts';
+import { dayMs } from '../../registry/model/key-ends.ts';
 import { everyService } from '../../registry/model/routing-keys.ts';
 import { splitText } from '../../registry/model/split.ts';
 import { byService, emptiedServices } from '../../registry/resolve/split-parts.ts';
 import { splitRefusals, splitWarnings } from '../../registry/resolve/split-review.ts';
+import { UsageIndex } from '../../registry/usage/callers.ts';
 import { ExitError } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
 import { cutTexts, guardingMs, pollMs } from '../intentions/enforce.ts';
-import { readDeclaredCallers, requireJoining, requireRelease } from '../intentions/input-checks.ts';
+import { entryOf, readDeclaredCallers, requireJoining, requireRelease } from '../intentions/input-checks.ts';
 import { standingOf } from '../intentions/standing.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import { readDivided } from '../rules/split-guard.ts';
 import { readAllLayouts } from '../service/all-layouts.ts';
+import { readUsageIfAllowed } from '../service/usage-read.ts';
 import type { Session } from '../session.ts';
-import { readFailoverCheck, uncheckedFailover } from '../sites/policy-options.ts';
+import { readFailoverCheck } from '../sites/policy-options.ts';
 import { changeOf, losesSplit, placeIn, type ServicePlan } from './plan.ts';
-import type { Place } from './settings.ts';
+import { type Place, rivalTags } from './settings.ts';
 
 /** `refusal`: an error that --force turns into a warning. */
 export type Objection = Omit<FileFinding, 'severity'> & { readonly severity: FileFinding['severity'] | 'refusal' };
@@ -54,6 +61,7 @@ export async function checkPlans(session: Session, plans: readonly ServicePlan[]
     ...(await checkPolicies(session, changed)),
     ...(await checkIntentions(session, changed, instances)),
     ...(await checkEnforcement(session, changed, instances)),
+    ...(await checkRevocations(session, changed)),
     ...(absent.length === 0 ? [] : at({ file: '', line: null, field: '' }, 'warning', [note])),
   ];
 }
@@ -126,7 +134,10 @@ async function checkSplits(
       divided = await readDivided(session, service);
     const place = placeIn(plan, 'split');
     found.push(...at(place, 'refusal', refusalsFor(divided)));
-    if (!losesSplit(plan)) found.push(...at(place, 'warning', splitWarnings(split, divided)));
+    if (losesSplit(plan)) continue;
+    const rivals = plan.wanted.isSplitOrdered ? [] : rivalTags(split, divided);
+    const rivalry = `an instance has the tags ${listed(rivals)}, and belongs to ${rivals[0]}; to choose the order, write the split as a list`;
+    found.push(...at(place, 'warning', [...splitWarnings(split, divided), ...(rivals.length > 0 ? [rivalry] : [])]));
   }
   return found;
 }
@@ -135,7 +146,6 @@ async function checkPolicies(session: Session, plans: readonly ServicePlan[]): P
   const failing = plans.filter((plan) => changeOf(plan, 'policy') && plan.after.policy?.failover.length);
   if (failing.length === 0) return [];
   const check = await readFailoverCheck(session);
-  if (check === undefined) return at(placeIn(failing[0]!, 'policy'), 'warning', [uncheckedFailover]);
   return failing.flatMap((plan) => at(placeIn(plan, 'policy'), 'error', [check(plan.after.policy!) ?? []].flat()));
 }
 
@@ -162,6 +172,8 @@ async function checkIntentions(
       return at(place, 'refusal', [`it is enforced, and without it everybody can call ${service}`]);
     if (before?.mode === 'enforce' && wanted.intention?.mode === undefined)
       return at(place, 'error', ['the stored mode is enforce, so say which mode you want: enforce or log']);
+    if (wanted.intention?.lacksAllow && (entriesOf(before).length > 0 || plan.stored.problems.intention))
+      return at(place, 'error', ['"allow" is missing, as in a file that was cut off; "allow: []" revokes all']);
     const cuts = after?.mode === 'enforce' && instances.has(service);
     const unknown = (after?.callers ?? []).filter((it) => !declared.has(it) && !before?.callers.includes(it));
     const unobserved = `nobody has observed the callers of ${service} yet, so enforce could cut some; apply the mode log first`;
@@ -169,7 +181,9 @@ async function checkIntentions(
     const kept = cuts && before?.mode === 'log' ? [...after.callers, ...after.networks] : undefined;
     const dropped = kept ? [...before!.callers, ...before!.networks].filter((it) => !kept.includes(it)) : [];
     const unwatched = `nobody has observed whether ${listed(dropped)} still calls ${service}; remove it in the mode log first`;
+    const admitsNobody = wanted.intention?.lacksAllow && after?.mode === 'enforce';
     return [
+      ...at(place, 'warning', admitsNobody ? [`"allow" is missing, so nobody can call ${service}`] : []),
       ...at(place, 'refusal', cuts && before === undefined ? [unobserved] : []),
       ...at(place, 'refusal', dropped.length > 0 ? [unwatched] : []),
       ...unknown.flatMap((caller) =>
@@ -178,6 +192,37 @@ async function checkIntentions(
         ]),
       ),
     ];
+  });
+}
+
+function revokedBy({ after, stored, wanted }: ServicePlan): string[] {
+  if (wanted.intention === undefined || wanted.intention.lacksAllow) return [];
+  return entriesOf(stored.records.intention).filter((it) => !entriesOf(after.intention).includes(it));
+}
+
+/** Names the revoked entries that have called in the last day, by the reports of use and those of the guards. */
+async function checkRevocations(session: Session, plans: readonly ServicePlan[]): Promise<Objection[]> {
+  const revoking = plans.filter((plan) => revokedBy(plan).length > 0);
+  if (revoking.length === 0) return [];
+  const [usage, records] = await Promise.all([readUsageIfAllowed(session), readGuardRecords(session)]);
+  const [index, nowMs] = [usage && new UsageIndex({ usage, instances: [] }), session.clock.wallMs()];
+  const owners = [...nodesByAddress(records, await recordedNodes(session))];
+  return revoking.flatMap((plan) => {
+    const [service, intention] = [plan.service, plan.after.intention!];
+    const uses = index?.callers(service).filter(({ isInUse, lastMs }) => isInUse || nowMs - lastMs < dayMs) ?? [];
+    const seen = refusedCallers(records, { service, intention, nowMs });
+    const active = revokedBy(plan).filter((entry) => {
+      const only = { ...intention, callers: [], networks: [], [entryOf(entry).list]: [entry] };
+      const isListed = memberTest(only.networks);
+      const hosts = records.callers.flatMap(({ name, node }) => (name === entry ? node : []));
+      hosts.push(...owners.flatMap(([address, node]) => (isListed(address) ? node : [])));
+      const hasAsked = uses.some(({ caller, host }) => caller?.service === entry || hosts.includes(host));
+      return hasAsked || seen.some(admissionTest(records, service, only));
+    });
+    const texts = active.map((entry) => `this revokes ${entry}, which has called ${service} in the last day`);
+    if (intention.mode === 'enforce' && active.length < revokedBy(plan).length)
+      texts.push('a revoked caller may be at work unseen: hosts report lookups, but not allowed connections');
+    return at(placeIn(plan, 'intention'), 'warning', texts);
   });
 }
 

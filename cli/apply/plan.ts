@@ -49,7 +49,7 @@ const noneWanted: WantedService = { places: {} };
 export function planOf({ nowMs, prunes, ...all }: PlanInput): ServicePlan[] {
   const plans = [...new Set([...all.wanted.keys(), ...all.stored.keys()])].sort().map((service): ServicePlan => {
     const [stored, wanted] = [all.stored.get(service) ?? noneStored, all.wanted.get(service) ?? noneWanted];
-    const after = recordsAfter(prunes ? {} : stored.records, wanted);
+    const after = recordsAfter(prunes ? {} : stored.records, { ...wanted, ...orderedSplit(wanted, stored) });
     const changes = kindNames.flatMap((kind): RecordChange[] => {
       const isReplaced = prunes || wanted[kind] !== undefined || (kind === 'rules' && wanted.split !== undefined);
       const repair = isReplaced && stored.problems[kind] ? 'the unreadable record is dropped' : '';
@@ -84,13 +84,24 @@ export function placeIn({ service, wanted }: ServicePlan, ...sections: readonly 
 
 const noRuleFields = Object.fromEntries([...settingFields, 'split'].map((field) => [field, undefined]));
 
+/** A mapping with the stored tags keeps their order, so that no instance changes its part. */
+function orderedSplit({ isSplitOrdered, split }: WantedService, stored: StoredService): Pick<WantedService, 'split'> {
+  const kept = (stored.records.rules?.split ?? []).map(({ tag }) => split?.find((share) => share.tag === tag));
+  return !isSplitOrdered && kept.length === split?.length && kept.every((it) => it !== undefined)
+    ? { split: kept }
+    : {};
+}
+
 function recordsAfter(kept: ServiceRecords, { intention, policy, rules, split }: WantedService): ServiceRecords {
   const { split: keptSplit, ...keptRules } = kept.rules ?? {};
   const shares = split ?? keptSplit;
   return {
     rules: { ...(rules ?? keptRules), ...(shares?.length ? { split: shares } : {}) },
     policy: policy ?? kept.policy,
-    intention: intention === undefined ? kept.intention : { ...intention, mode: intention.mode ?? 'log' },
+    intention:
+      intention === undefined
+        ? kept.intention
+        : { mode: intention.mode ?? 'log', callers: intention.callers, networks: intention.networks },
   };
 }
 

@@ -3,7 +3,7 @@
 import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
-import type { Document } from '../../common/files/document-tree.ts';
+import type { Budget, Document } from '../../common/files/document-tree.ts';
 import { type FileFinding, findingOf } from '../../common/files/file-finding.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
 import { invisibleNotes, nearestNote, withNote } from '../../common/files/invisible-characters.ts';
@@ -21,21 +21,24 @@ export type SettingsFile =
 
 const documentLimits = { keysPerMapping: settingsLimits.services, parts: settingsLimits.parts };
 
+export const settingsBudget = () => ({ ...settingsLimits, characters: settingsLimits.bytes });
+
 /** `-` stands for `input`. Never rejects: a path that cannot be read is a file with a problem. */
-export async function readSettingsFiles(paths: readonly string[], input: Readable): Promise<SettingsFile[]> {
+export async function readSettingsFiles(
+  paths: readonly string[],
+  input: Readable,
+  budget = settingsBudget(),
+): Promise<SettingsFile[]> {
   const files: SettingsFile[] = [];
   const seen = new Set<string>();
-  let bytesLeft: number = settingsLimits.bytes;
   for (const path of new Set(paths)) {
     let file = path === '-' ? 'standard input' : path;
     try {
-      const names = path === '-' ? [file] : filesAt(path, seen);
+      const names = path === '-' ? [file] : filesAt(path, seen, files);
       for (file of names) {
         const bytes = path === '-' ? await readInput(input) : readUserBytes(file, settingsLimits.bytes);
-        bytesLeft -= bytes.length;
-        if (bytesLeft < 0)
-          throw new FileProblem(`the files have more than ${formatSize(settingsLimits.bytes)} together`);
-        files.push(parsed(file, bytes));
+        files.push(parsedSettings(file, bytes, budget));
+        if (isSpent(budget)) return files;
       }
     } catch (error) {
       files.push({ file, problem: findingOf(file, error) });
@@ -44,10 +47,17 @@ export async function readSettingsFiles(paths: readonly string[], input: Readabl
   return files;
 }
 
-/** Subdirectories count too, or `--prune` would remove their services. `seen` ends loops of links. */
-function filesAt(path: string, seen: Set<string>, isNamed = true): string[] {
+const isSpent = (budget: Budget): boolean => Object.values(budget).some((left) => left < 0);
+
+/**
+ * Subdirectories count too, or `--prune` would remove their services. For the same reason, a broken link and an
+ * empty directory, such as a missing submodule, are added to `empty`. `seen` ends loops of links.
+ */
+function filesAt(path: string, seen: Set<string>, empty: SettingsFile[], isNamed = true): string[] {
   const isSettings = isNamed || /\.(?:ya?ml|json)$/i.test(path);
   const stats = statSync(path, { throwIfNoEntry: isSettings });
+  if (stats === undefined || (!isNamed && stats.isDirectory() && readdirSync(path).length === 0))
+    empty.push({ file: path, documents: [], invisible: new Map() });
   if (stats === undefined || !(stats.isDirectory() || isSettings)) return [];
   // A pipe has no real path.
   const identity = stats.isFIFO() ? path : realpathSync(path);
@@ -57,7 +67,7 @@ function filesAt(path: string, seen: Set<string>, isNamed = true): string[] {
   if (!stats.isDirectory()) return [path];
   // Hidden files belong to editors, to version control and to Kubernetes.
   const names = readdirSync(path).filter((name) => !name.startsWith('.'));
-  const files = names.sort().flatMap((name) => filesAt(join(path, name), seen, false));
+  const files = names.sort().flatMap((name) => filesAt(join(path, name), seen, empty, false));
   if (files.length === 0 && isNamed) throw new FileProblem('has no file named *.yaml, *.yml or *.json');
   return files;
 }
@@ -73,16 +83,21 @@ async function readInput(input: Readable): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-function parsed(file: string, bytes: Buffer): SettingsFile {
+export function parsedSettings(file: string, bytes: Buffer, budget = settingsBudget()): SettingsFile {
   let invisible: ReadonlyMap<number, string> = new Map();
   try {
+    budget.bytes -= bytes.length;
+    if (budget.bytes < 0)
+      throw new FileProblem(`the files have more than ${formatSize(settingsLimits.bytes)} together`);
     const text = decodeText(bytes);
     invisible = invisibleNotes(text);
     const isJson = text.trim() !== '' && (/\.json$/i.test(file) || jsonIn(text) !== undefined);
-    return { file, invisible, documents: (isJson ? readJson : readYaml)(text, documentLimits) };
+    return { file, invisible, documents: (isJson ? readJson : readYaml)(text, documentLimits, budget) };
   } catch (error) {
     const problem = findingOf(file, error);
-    const message = withNote(problem.message, nearestNote(invisible, problem.line ?? 1));
+    const together =
+      isSpent(budget) && budget.bytes + bytes.length < settingsLimits.bytes && 'the files before it count too';
+    const message = withNote(problem.message, together || nearestNote(invisible, problem.line ?? 1));
     return { file, problem: { ...problem, message } };
   }
 }

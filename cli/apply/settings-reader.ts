@@ -4,6 +4,7 @@
 import { nearestName } from '../../common/config/nearest.ts';
 import { type Option, propertyName } from '../../common/config/option.ts';
 import { parseOptionValue } from '../../common/config/option-value.ts';
+import { excerpt } from '../../common/config/rejected-values.ts';
 import type { Document, Tree } from '../../common/files/document-tree.ts';
 import type { FileFinding } from '../../common/files/file-finding.ts';
 import { withNote } from '../../common/files/invisible-characters.ts';
@@ -12,12 +13,13 @@ import { quoted } from '../../registry/model/dns-label.ts';
 import { intentionModes, parseIntention } from '../../registry/model/intention.ts';
 import { everyService, policyName } from '../../registry/model/routing-keys.ts';
 import { policyDefaults, type ServicePolicy } from '../../registry/model/service-policy.ts';
-import { type Split, splitProblem } from '../../registry/model/split.ts';
+import { type Split, splitProblem, type TagShare } from '../../registry/model/split.ts';
 import { settingFields, type TrafficSettings, trafficSettings } from '../../registry/model/traffic-settings.ts';
 import { ExitError, failure } from '../exit-error.ts';
 import { entryOf } from '../intentions/input-checks.ts';
 import { type PolicyValues, policyOf, policyOptions } from '../sites/policy-options.ts';
 import {
+  inUsualOrder,
   type Place,
   policyFields,
   type SectionName,
@@ -35,8 +37,8 @@ export interface Settings {
   readonly findings: readonly FileFinding[];
 }
 
-/** Further mistakes in a file are not reported. */
-const findingsMax = 100;
+/** Further mistakes are not reported. */
+const findingsMax = { file: 100, all: 10_000 } as const;
 const settingOfName = new Map(settingFields.map((field) => [trafficSettings[field].name, field]));
 
 /** A part of a file. */
@@ -91,7 +93,7 @@ class Part {
   }
 
   invalid(expected: string): never {
-    throw failure(`${quoted(this.text())} is not valid: expected ${expected}`);
+    throw failure(`${quoted(excerpt(this.text()))} is not valid: expected ${expected}`);
   }
 }
 
@@ -107,7 +109,8 @@ export function readSettings(files: readonly SettingsFile[]): Settings {
     const before = findings.length;
     const report = (place: Place, text: string): void => {
       const message = withNote(text, invisible.get(place.line ?? 0));
-      if (findings.length - before < findingsMax) findings.push({ ...place, severity: 'error', message });
+      if (findings.length < Math.min(before + findingsMax.file, findingsMax.all))
+        findings.push({ ...place, severity: 'error', message });
     };
     let count = 0;
     for (const { repeated, tree } of documents) {
@@ -156,6 +159,7 @@ function readService(services: Map<string, WantedService>, name: string, part: P
     if (section === 'intention' && name === everyService)
       throw failure('intentions have no wildcards: name one service');
     service.places[section] = content.place;
+    if (section === 'split' && 'items' in content.tree) service.isSplitOrdered = true;
     Object.assign(service, { [section]: readers[section](content) });
   }, sectionNames);
 }
@@ -172,13 +176,14 @@ function readRules(section: Part): TrafficSettings {
 }
 
 function readSplit(section: Part): Split {
-  const split = section.fields((tag, part) => {
+  const read = (tag: string, part: Part): TagShare => {
     const number = /^(\d+(?:\.\d+)?) ?%?$/.exec(part.text())?.[1] ?? part.invalid('a percentage from 0 to 100');
     return { tag, percent: Number(number) };
-  });
+  };
+  const split = section.items().flatMap((item) => item.fields(read));
   const problem = splitProblem(split);
   if (problem !== undefined) throw failure(problem);
-  return split;
+  return 'items' in section.tree ? split : inUsualOrder(split);
 }
 
 function readPolicy(section: Part): ServicePolicy {
@@ -207,5 +212,5 @@ function readIntention(section: Part): Required<WantedService>['intention'] {
   const intention = { mode, callers: [...lists.callers], networks: [...lists.networks] };
   const parsed = parseIntention(JSON.stringify({ ...intention, mode: 'enforce', createdMs: Number.MAX_SAFE_INTEGER }));
   if ('problem' in parsed) throw failure(parsed.problem);
-  return intention;
+  return 'fields' in section.tree && section.tree.fields.has('allow') ? intention : { ...intention, lacksAllow: true };
 }

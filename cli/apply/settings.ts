@@ -3,18 +3,20 @@
 
 import type { FileFinding } from '../../common/files/file-finding.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
+import type { Instance } from '../../registry/model/instance.ts';
 import type { Intention } from '../../registry/model/intention.ts';
 import { entriesOf } from '../../registry/model/intention-change.ts';
 import { policyDefaults, type ServicePolicy } from '../../registry/model/service-policy.ts';
 import type { ServiceRules } from '../../registry/model/service-rules.ts';
-import type { Split } from '../../registry/model/split.ts';
+import { type Split, splitText, tagShareOf } from '../../registry/model/split.ts';
 import { settingFields, type TrafficSettings, trafficSettings } from '../../registry/model/traffic-settings.ts';
 import type { policyOptions } from '../sites/policy-options.ts';
 
 export const sectionNames = ['rules', 'split', 'policy', 'intention'] as const;
 export type SectionName = (typeof sectionNames)[number];
 
-export const settingsLimits = { services: 10_000, files: 10_000, bytes: 8 * 1024 * 1024, parts: 1_000_000 } as const;
+/** For all files of a run together, so that it fits into 768 MiB of memory. */
+export const settingsLimits = { services: 10_000, files: 10_000, bytes: 8 * 2 ** 20, parts: 1e6, lexemes: 1.5e6 };
 
 export type Place = Pick<FileFinding, 'field' | 'file' | 'line'>;
 
@@ -22,8 +24,10 @@ export type Place = Pick<FileFinding, 'field' | 'file' | 'line'>;
 export interface WantedService {
   rules?: TrafficSettings;
   split?: Split;
+  /** The split was a list. The order of a mapping has no meaning, because tools sort its keys. */
+  isSplitOrdered?: boolean;
   policy?: ServicePolicy;
-  intention?: Omit<Intention, 'mode'> & { readonly mode: Intention['mode'] | undefined };
+  intention?: Omit<Intention, 'mode'> & { readonly mode: Intention['mode'] | undefined; readonly lacksAllow?: true };
   readonly places: Partial<Record<SectionName, Place>>;
 }
 
@@ -37,7 +41,7 @@ export interface ServiceRecords {
 export type RecordKind = keyof ServiceRecords;
 
 /** Mappings are maps, because an object would reorder the tags of a split that are numbers. */
-export type Written = string | number | boolean | readonly string[] | ReadonlyMap<string, Written>;
+export type Written = string | number | boolean | readonly Written[] | ReadonlyMap<string, Written>;
 
 /** All fields, with the names of the flags. */
 export function policyFields(policy: ServicePolicy): ReadonlyMap<string, Written> {
@@ -51,15 +55,32 @@ export function policyFields(policy: ServicePolicy): ReadonlyMap<string, Written
   return new Map(Object.entries(fields));
 }
 
+/** The order of a split that was a mapping. The smallest share comes first, so that a broad tag does not take a canary. */
+export function inUsualOrder(split: Split): Split {
+  return split.toSorted((a, b) => a.percent - b.percent || (a.tag < b.tag ? -1 : 1));
+}
+
+/** The tags of the split that some instance has together, so that their order matters. */
+export function rivalTags(split: Split, instances: readonly Instance[]): string[] {
+  const ofEach = instances.map((instance) => split.filter((share) => tagShareOf(instance, [share])));
+  return ofEach.find(({ length }) => length > 1)?.map(({ tag }) => tag) ?? [];
+}
+
 /** The sections that are not empty. A policy with only defaults counts, because it replaces that of `*`. */
-export function sectionsOf({ intention, policy, rules = {} }: ServiceRecords): ReadonlyMap<SectionName, Written> {
+export function sectionsOf(
+  { intention, policy, rules = {} }: ServiceRecords,
+  instances: readonly Instance[],
+): ReadonlyMap<SectionName, Written> {
   const sections = new Map<SectionName, Written>();
   const settings = settingFields.flatMap((field): [string, Written][] => {
     const [{ format, name }, value] = [trafficSettings[field], rules[field]];
     return value === undefined ? [] : [[name, format(value) === String(value) ? value : format(value)]];
   });
   if (settings.length > 0) sections.set('rules', new Map(settings));
-  if (rules.split?.length) sections.set('split', new Map(rules.split.map(({ percent, tag }) => [tag, percent])));
+  const { split = [] } = rules;
+  const mapOf = (shares: Split): Written => new Map(shares.map(({ percent, tag }) => [tag, percent]));
+  const needsList = splitText(split) !== splitText(inUsualOrder(split)) && rivalTags(split, instances).length > 0;
+  if (split.length > 0) sections.set('split', needsList ? split.map((it) => mapOf([it])) : mapOf(inUsualOrder(split)));
   if (policy !== undefined) {
     const defaults = policyFields(policyDefaults);
     sections.set(

@@ -46,6 +46,14 @@ export const documentLimits = {
 /** The limits that a kind of file may raise. */
 export type SizeLimits = Readonly<Record<'keysPerMapping' | 'parts', number>>;
 
+/** What is left of the limits. Files that are read together share one. */
+export interface Budget {
+  parts: number;
+  characters: number;
+  /** Before aliases are expanded: values, punctuation, blanks and comments, which the parser keeps in memory. */
+  lexemes: number;
+}
+
 export function tooDeep(line?: number): FileProblem {
   return new FileProblem(`is nested more than ${documentLimits.depth} levels deep`, line);
 }

@@ -2,17 +2,19 @@
 // parser, because JSON is YAML 1.2.
 
 import { messageOf } from '../runtime/error-text.ts';
-import type { Document, SizeLimits } from './document-tree.ts';
+import type { Budget, Document, SizeLimits } from './document-tree.ts';
 import { FileProblem } from './file-problem.ts';
 import { lineAt } from './user-text.ts';
 import { readYaml } from './yaml-documents.ts';
 
 /** Returns no document for `null`. Throws a FileProblem. */
-export function readJson(text: string, limits?: SizeLimits): readonly Document[] {
-  const problem = jsonProblem(text);
+export function readJson(text: string, limits?: SizeLimits, budget?: Budget): readonly Document[] {
+  // The engine has no limit, and the YAML parser refuses so many brackets anyway.
+  const isHuge = budget !== undefined && 4 * text.replace(/[^[{]+/g, '').length > budget.lexemes;
+  const problem = isHuge ? undefined : jsonProblem(text);
   if (problem !== undefined) throw problem;
   // In valid JSON, a tab is always a blank, and YAML refuses some of them.
-  return readYaml(text.replaceAll('\t', ' '), limits);
+  return readYaml(text.replaceAll('\t', ' '), limits, budget);
 }
 
 /** Undefined for valid JSON. */

@@ -5,6 +5,7 @@
 import type { CST, ErrorCode, LineCounter, ParsedNode, YAMLMap } from 'yaml';
 import { lateLibraries } from '../runtime/late-libraries.ts';
 import {
+  type Budget,
   type Document,
   documentLimits,
   type RepeatedKey,
@@ -17,7 +18,6 @@ import {
 import { FileProblem } from './file-problem.ts';
 import { mergeTag, tagged, unknownTag } from './yaml-tags.ts';
 
-/** Values, punctuation, blanks and comments. */
 const lexemesPerPart = 3;
 const documentsMax = 10_000;
 
@@ -33,27 +33,30 @@ const reasons: Partial<Record<ErrorCode, string>> = {
 };
 
 /** Leaves out documents without content. Throws a FileProblem. */
-export function readYaml(text: string, limits: SizeLimits = documentLimits): readonly Document[] {
+export function readYaml(text: string, limits: SizeLimits = documentLimits, budget?: Budget): readonly Document[] {
   // The library creates an Error for every mistake, and their stack traces would take seconds.
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
   try {
-    return documentsOf(text, limits);
+    return documentsOf(
+      text,
+      limits,
+      budget ?? { ...documentLimits, ...limits, lexemes: lexemesPerPart * limits.parts },
+    );
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
   }
 }
 
-function documentsOf(text: string, limits: SizeLimits): readonly Document[] {
+function documentsOf(text: string, limits: SizeLimits, budget: Budget): readonly Document[] {
   const yaml = lateLibraries.yaml();
   const lines = new yaml.LineCounter();
   const lineAt = (offset: number): number => lines.linePos(offset).line;
-  const budget = { parts: limits.parts, characters: documentLimits.characters };
   const documents: Document[] = [];
   let count = 0;
   // The library's test for repeated keys is quadratic. A `%YAML 1.1` line must not change types.
   const composer = new yaml.Composer({ uniqueKeys: false, schema: 'core', resolveKnownTags: false, merge: false });
-  for (const { contents, errors } of composer.compose(tokensOf(text, lines, limits))) {
+  for (const { contents, errors } of composer.compose(tokensOf(text, lines, limits, budget))) {
     const [error] = errors;
     if (error?.code === 'TAG_RESOLVE_FAILED') throw new FileProblem(unknownTag, lineAt(error.pos[0]));
     if (error !== undefined) {
@@ -69,11 +72,11 @@ function documentsOf(text: string, limits: SizeLimits): readonly Document[] {
 }
 
 /** Stops at a limit before the parser has spent memory on the rest. */
-function* tokensOf(text: string, lines: LineCounter, limits: SizeLimits): Generator<CST.Token> {
+function* tokensOf(text: string, lines: LineCounter, limits: SizeLimits, budget: Budget): Generator<CST.Token> {
   const yaml = lateLibraries.yaml();
   const parser = new yaml.Parser(lines.addNewLine);
   lines.addNewLine(0);
-  let [lexemes, scalars] = [0, 0];
+  let scalars = 0;
   for (const lexeme of new yaml.Lexer().lex(text)) {
     for (const token of parser.next(lexeme)) {
       if (token.type === 'error') throw new FileProblem('is not valid YAML: unexpected text', lines.lineStarts.length);
@@ -83,7 +86,9 @@ function* tokensOf(text: string, lines: LineCounter, limits: SizeLimits): Genera
     const open = parser.stack.at(-1);
     if (parser.stack.length > documentLimits.depth + 2) throw tooDeep(line);
     if (lexeme === yaml.CST.SCALAR) scalars++;
-    if (++lexemes > lexemesPerPart * limits.parts || scalars > limits.parts) throw tooManyParts(line, limits);
+    if (scalars > limits.parts) throw tooManyParts(line, limits);
+    budget.lexemes -= weightOf(lexeme);
+    if (budget.lexemes < 0) throw new FileProblem('has too many names, values and brackets', line);
     const isMapping = open?.type === 'block-map' || (open?.type === 'flow-collection' && open.start.source === '{');
     if (isMapping && open.items.length > limits.keysPerMapping + 1) throw tooManyKeys(line, limits);
     if (open !== undefined && 'items' in open && open.items.length > documentLimits.itemsPerList + 1) {
@@ -93,13 +98,16 @@ function* tokensOf(text: string, lines: LineCounter, limits: SizeLimits): Genera
   yield* parser.end();
 }
 
-interface Budget {
-  parts: number;
-  characters: number;
+/** By measured memory. Lists and mappings are large, and so are the lines and escapes of a long text. */
+function weightOf(lexeme: string): number {
+  const start = /^(?:[[{!&%*]|[?-]$)/.test(lexeme) ? 4 : /^["']/.test(lexeme) ? 2 : /^\s/.test(lexeme) ? 0.5 : 1;
+  return lexeme.length < 8 ? start : start + lexeme.length / 16 + lexeme.replace(/[^\\\n]+/g, '').length;
 }
 
+type Cost = Readonly<Omit<Budget, 'lexemes'>>;
+
 /** A tree, and what one more use of it costs. */
-interface Anchored extends Readonly<Budget> {
+interface Anchored extends Cost {
   readonly tree: Tree;
   readonly height: number;
 }
@@ -193,7 +201,7 @@ class TreeBuilder {
     return fields;
   }
 
-  #spend({ parts, characters }: Readonly<Budget>, line: number): void {
+  #spend({ parts, characters }: Cost, line: number): void {
     this.#budget.parts -= parts;
     this.#budget.characters -= characters;
     if (this.#budget.parts < 0) throw tooManyParts(line, this.#limits);

@@ -1,6 +1,6 @@
 // `apply` and `export` on a secured core node, as root and as a user with the role deployer.
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { runVerb } from '../../cli/main.ts';
@@ -51,11 +51,21 @@ test.serial('a dry run prints the differences that a real run then stores', asyn
   ].join('\n');
   t.like(await apply(example, '--dry-run'), { exitCode: 0, stdout: `${lines}\n2 services would change\n` });
   t.like(await apply(example, '--dry-run --exit-code'), { exitCode: 1 });
+  t.like(await apply(example, '--dry-run --detailed-exit-code'), { exitCode: 2 });
+  for (const flags of [
+    '',
+    '--dry-run --exit-code',
+    '--dry-run -w nope',
+    '--dry-run --nope',
+    '--dry-run -f /nonexistent',
+  ])
+    t.like(await apply(example, `--detailed-exit-code ${flags}`.trim()), { exitCode: 1 }, flags);
   t.deepEqual(await records(), []);
   t.deepEqual(await apply(example), { exitCode: 0, stdout: `${lines}\n2 services changed\n`, stderr: '' });
   t.is(await stored('rules/web'), '{"split":[{"tag":"canary","percent":5}]}');
   t.like(await site.stored(), { mode: 'log', callers: ['billing'], networks: ['10.9.0.0/24'] });
   t.like(await apply(example, '--dry-run --exit-code'), { exitCode: 0, stdout: 'no differences\n' });
+  t.like(await apply(example, '--dry-run --detailed-exit-code'), { exitCode: 0 });
 });
 
 test.serial('applying an export writes nothing, whatever the commands have stored', async (t) => {
@@ -106,7 +116,78 @@ test.serial('an empty file never prunes, also among others and in a subdirectory
   t.regex((await site.run(`apply -f ${directory} --prune`)).stderr, /web.yml has no service, and an empty file never/);
   writeFileSync(join(directory, 'team/web.yml'), `services:\n  web:${example.split('  web:')[1]}`);
   t.like(await site.run(`apply -f ${directory} --prune`), { exitCode: 0, stdout: 'no differences\n' });
+  rmSync(join(directory, 'team/web.yml'));
+  t.regex((await site.run(`apply -f ${directory} --prune`)).stderr, /team has no service, and an empty file never/);
+  rmSync(join(directory, 'team'), { recursive: true });
+  symlinkSync('gone', join(directory, 'team'));
+  t.regex((await site.run(`apply -f ${directory} --prune`)).stderr, /team has no service, and an empty file never/);
   t.deepEqual(await records(), before);
+});
+
+test.serial('a file that is cut after any line is refused, or names all that it removes', async (t) => {
+  await apply(
+    `services:
+  db: {intention: {mode: enforce, allow: [billing, report]}, rules: {balance: least, idle-timeout: 1m}}
+  web: {split: {canary: 5, stable: 95}, policy: {prefer-zone: true, warning: last}}`,
+    '--force',
+  );
+  const lines = (await exported()).split('\n');
+  for (const flags of ['--force', '--force --prune']) {
+    for (let length = 1; length < lines.length; length++) {
+      const cut = `${lines.slice(0, length).join('\n')}\n`;
+      const { exitCode, stdout } = await apply(cut, `${flags} --dry-run -w json`);
+      if (/(?::|mode: enforce)\n$/.test(cut)) t.is(exitCode, 1, cut);
+      for (const { after, before, kind, text } of exitCode === 0 ? JSON.parse(stdout).changes : []) {
+        t.regex(text, /removed|revoked|\(was /, cut);
+        if (kind === 'intention' && after !== null) t.deepEqual(after.callers, before.callers.slice(0, 1), cut);
+      }
+    }
+  }
+});
+
+test.serial('only "allow: []" empties a list, and a revoked caller of the last day is named', async (t) => {
+  const intention = (fields: string) => `services: {db: {intention: {${fields}}}}`;
+  t.like(await apply(intention('mode: log')), { exitCode: 0 });
+  await apply(intention('allow: [billing, 127.0.3.1, 10.9.0.0/24]'));
+  for (const flags of ['', '--force', '--prune'])
+    t.regex((await apply(intention('mode: log'), flags)).stderr, /"allow" is missing.*\n.*nothing has changed\n/);
+  await site.report('db-1', { seen: [sighting('address', '127.0.3.1')] });
+  t.teardown(() => site.report('db-1'));
+  const use = { name: 'db', how: 'dns', lastMs: Date.now(), caller: { service: 'billing', evidence: 'token' } };
+  await site.put('usage/callers/app-1~host', { datacenter: 'dc1', sinceMs: 1, writtenMs: Date.now(), uses: [use] });
+  t.teardown(() => site.core.run('del', '--prefix', '/rollcall/usage/callers/'));
+  for (const flags of ['--dry-run', '']) {
+    const { exitCode, stderr } = await apply(intention('allow: []'), flags);
+    t.is(exitCode, 0);
+    t.deepEqual(stderr.match(/(?<=this revokes )[^,]+/g), ['billing', '127.0.3.1']);
+  }
+  t.like(await site.stored(), { callers: [], networks: [] });
+});
+
+test.serial('the order of a split is that of a list, and never that of a mapping', async (t) => {
+  const split = (shares: string) => `services: {web: {split: ${shares}}}`;
+  for (const shares of ['{stable: 50, 10: 0, 2: 5}', '{2: 5, 10: 0, stable: 50}']) {
+    await site.core.run('del', '--prefix', '/rollcall/routing/');
+    const { stderr, stdout } = await apply(split(shares), '--force');
+    t.regex(stdout, /split 10=0 2=5 stable=50\n/);
+    t.regex(stderr, /an instance has the tags 10, stable, and belongs to 10/);
+  }
+  t.regex((await apply(split('[{stable: 50}, {10: 0}, {2: 5}]'))).stdout, /split stable=50 10=0 2=5 /);
+  t.is((await apply(split('{2: 5, 10: 0, stable: 50}'))).stdout, 'no differences\n');
+  const before = await stored('rules/web');
+  for (const format of ['', '-w json']) {
+    const file = await exported(format);
+    await site.core.run('del', '--prefix', '/rollcall/routing/');
+    await apply(file);
+    t.is(await stored('rules/web'), before);
+  }
+});
+
+test.serial('an export that cannot be read back says so', async (t) => {
+  await site.put('routing/policies/web', { minInstances: 2 });
+  t.regex((await site.run('export')).stderr, /"rollcall apply" cannot read this back.*min-instances/);
+  await site.core.run('put', '/rollcall-kv/data//slash', 'a');
+  t.regex((await site.run('kv export')).stderr, /"rollcall kv import" cannot read this back.*begins with a slash/);
 });
 
 test.serial('one failed check stops all writes, and names its line', async (t) => {
@@ -190,6 +271,23 @@ test.serial('a deployer changes its own services, and an operator no policy or i
   t.like(await ci('apply -f -', example), { exitCode: 0, stderr: '' });
   t.is((await ci('export')).stdout, await exported());
   t.regex((await half('apply -f - --prune', example.split('  web:')[0])).stderr, /--prune: .*deployer:web/);
+
+  const failover = (name: string) => `services: {web: {policy: {failover: [${name}]}}}`;
+  const verdicts = (name: string) =>
+    Promise.all([
+      apply(failover(name), '--dry-run'),
+      ci('apply -f - --dry-run --force', failover(name)),
+      ci(`service policy set db --failover ${name}`),
+    ]).then((results) => results.map(({ exitCode }) => exitCode));
+  t.deepEqual(await verdicts('dc2'), [1, 1, 1]);
+  await site.run('datacenter add dc2 --urls http://127.0.0.1:1 --dial-timeout 100ms --command-timeout 2s');
+  t.deepEqual(await verdicts('dc2'), [0, 0, 0]);
+  t.deepEqual(await verdicts('dc-tow'), [1, 1, 1]);
+  await site.run('datacenter remove dc2');
+  t.deepEqual(await verdicts('dc2'), [1, 1, 1]);
+  // As after an upgrade: a stored policy has the name, and no names are published.
+  await site.core.run('del', '/rollcall/registry/datacenters');
+  t.like(await ci('apply -f -', failover('dc2')), { exitCode: 0 });
 });
 
 test.serial('a concurrent change ends the run and stays, and the next run does the rest', async (t) => {

@@ -26,7 +26,7 @@ const plain = `services:
 
 test('files from Windows, JSON and other ways to write YAML mean the same', async (t) => {
   const expected = await read(plain);
-  t.like(expected, { problems: '', wanted: { web: { split: [{ tag: '2' }, { tag: '1.10' }] } } });
+  t.like(expected, { problems: '', wanted: { web: { split: [{ tag: '1.10' }, { tag: '2' }] } } });
   const crlf = `\ufeff${plain.replaceAll('\n', '\r\n')}`;
   const json = `{\n\t"$schema": "x",\n\t"services": {"web": {"rules": {"idle-timeout": "300s", "tag-header": false, "max-connections": "10"},
 \t"split": {"2": "5%", "1.10": 0.5}, "policy": {"prefer-zone": true, "failover": "DC2"}, "intention": {"mode": "log", "allow": "Billing"}}}}`;
@@ -74,6 +74,22 @@ test('a file may have 10,000 services, and no more', async (t) => {
   const file = (length: number) => `services:\n${Array.from({ length }, (_, n) => `  s${n}: {}\n`).join('')}`;
   t.is(Object.keys((await read(file(10_000))).wanted).length, 10_000);
   t.regex((await read(file(10_001))).problems, /more than 10000 keys/);
+});
+
+test('the limits hold for all files together', async (t) => {
+  const directory = temporaryDirectory(t);
+  const keys = Array.from({ length: 500 }, (_, n) => `k${n}: 1`).join();
+  for (const name of ['a', 'b', 'c'])
+    writeFileSync(
+      join(directory, `${name}.yaml`),
+      `x-a: &a {${keys}}\nx-b: [${'{<<: *a},'.repeat(600)}]\nservices: {${name}: {}}`,
+    );
+  const { findings } = readSettings(await readSettingsFiles([directory], Readable.from([])));
+  t.regex(
+    findings.map(findingText).join('\n'),
+    /^\S+b.yaml:2: has more than 1000000 .*the files before it count too\S*$/,
+  );
+  t.regex((await read(`x-a: [${'[[[[[[[[[[]]]]]]]]]],'.repeat(15_000)}]\n`.repeat(2))).problems, /too many names/);
 });
 
 test('validate tells settings from definitions, and points the settings of a role to their flags', (t) => {
