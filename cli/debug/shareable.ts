@@ -69,7 +69,7 @@ const lineStarts = [
 
 /** Only the first group is kept: the type of an uncaught error, a frame of its stack, or how systemd saw the end. */
 const crashLines = [
-  /^((?:rollcall(?: [a-z]+){0,2}: unexpected error: )?(?:[A-Z][A-Za-z]{0,40})?Error)\b/,
+  /^((?:rollcall(?: [a-z]+){0,2}: unexpected error: )?(?:[A-Z][A-Za-z]{0,40})?Error\b(?: \[ERR_[A-Z_]+\])?)/,
   /^( {4}at [\w.<>#$ [\]]{0,200}\(?(?:file:\/\/|node:)[\w./@+%-]{1,300}:\d+:\d+\)?)$/,
   /^(rollcall-[a-z]+\.service: (?:Main process exited, code=[a-z]+, status=[\w/]+|Failed with result '[a-z-]+'))/,
 ];
