@@ -30,10 +30,13 @@ export function givenValues(argv: readonly string[], env: Environment): string[]
 export function withoutValues(message: string, values: readonly string[]): string {
   const withQuotes = values.filter((value) => value.includes('"'));
   const plain = withQuotes.reduce((text, value) => text.replaceAll(`"${value}"`, () => `"${excerpt(value)}"`), message);
-  const known = values.flatMap((value) => [value, maskBrokenUrls(value)]).join('\0');
+  const known = values
+    .flatMap((value) => [value, maskBrokenUrls(value)])
+    .join('\0')
+    .toLowerCase();
   const shortened = plain.replace(/(?<!command |mean |\\)"((?:[^"\\]|\\.)*)"/gs, (whole, inner: string) => {
     const text = String(jsonIn(whole) ?? inner).replace(/(?:…|\.{3})$/, '');
-    return known.includes(text) && excerpt(text) !== text ? `"${excerpt(text)}"` : whole;
+    return known.includes(text.toLowerCase()) && excerpt(text) !== text ? `"${excerpt(text)}"` : whole;
   });
   return withoutLines(shortened, values);
 }

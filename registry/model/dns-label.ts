@@ -106,7 +106,9 @@ export function labelProblem(what: string, name: string, octetsMax: number = lab
   const rule = `letters, digits, "-" and "_", starting and ending with a letter or digit, at most ${octetsMax} long`;
   // dnsLabel allows a name to start with `_`, but a registration may not.
   const suggestion = dnsLabel(name.replace(/^[^a-z0-9]+|(?<![^a-z0-9])[^a-z0-9]+$/gi, ''), octetsMax);
-  return `${what} ${quoted(name)} cannot be a DNS label (${rule}); use ${quoted(suggestion)} instead`;
+  // The suggestion would repeat a token, or the following lines of a damaged file.
+  const advice = /[\n=]|\.[\w-]{20}/.test(name) ? '' : `; use ${quoted(suggestion)} instead`;
+  return `${what} ${quoted(name)} cannot be a DNS label (${rule})${advice}`;
 }
 
 /** Quotes `text` for a message, truncated to 80 characters, with control characters escaped. */

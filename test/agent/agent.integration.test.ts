@@ -239,7 +239,7 @@ test('settings that cannot work end with one line that names them', async (t) =>
   const taken = await backend(t);
   const cases: readonly (readonly [args: readonly string[], code: number, line: RegExp])[] = [
     [['--config-dir', '/nowhere'], 2, /^rollcall agent: --config-dir \/nowhere: does not exist/],
-    [['--node', 'not a name'], 2, /^rollcall agent: --node: name "not a name" cannot be a DNS label/],
+    [['--node', 'not a name'], 2, /^rollcall agent: --node: name "not \.\.\." cannot be a DNS label/],
     [['--advertise', '0.0.0.0'], 2, /^rollcall agent: --advertise: "0\.0\.0\.0" means all interfaces/],
     [['--advertise', '1.2.3'], 2, /^rollcall agent: --advertise: "1\.2\.3" is neither an IP address nor a host name/],
     [['--lease-ttl', '1s'], 2, /^rollcall agent: --lease-ttl: "1s" is not valid: expected a duration from 2s to 24h/],

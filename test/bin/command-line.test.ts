@@ -76,6 +76,8 @@ test.serial('no error has the whole of a value that may be a secret', async (t) 
     ['service', 'rules', 'set', 'web', '--idle-timeout', '{"password": "zzsecret"}'],
     ['dns', '--recursor', '127.0.0.1,zzsecret'],
     ['server', 'zzsecret'],
+    ['dns', '--domain', 'a\nROLLCALL_PASSWORD=zzsecret'],
+    ['agent', '--node', 'web-1\nROLLCALL_PASSWORD=zzsecret'],
     ['server', `--config-file=${config}`],
     ['validate', '--role=server', `--config-file=${config}`],
   ]) {
