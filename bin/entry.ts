@@ -3,7 +3,7 @@
 // For everything else, it loads main.ts.
 
 import { readFileSync } from 'node:fs';
-import { installFatalHandlers } from './process-shell.ts';
+import { installFatalHandlers, writeOutput } from './process-shell.ts';
 
 function renderedHelp(argv: readonly string[]): string | undefined {
   const hasFlag = argv.at(-1) === '--help' || argv.at(-1) === '-h';
@@ -17,5 +17,5 @@ const help = renderedHelp(process.argv.slice(2));
 if (help === undefined) await import('./main.ts');
 else {
   installFatalHandlers('rollcall', { serves: false });
-  process.stdout.write(help);
+  writeOutput(help);
 }

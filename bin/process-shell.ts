@@ -23,11 +23,12 @@ export interface ProcessShell {
 }
 
 let isOutputCut = false;
+let onOutputError = (_error: Error): void => {};
 
 export const processShell: ProcessShell = {
   env: process.env,
   print(text) {
-    process.stdout.write(text);
+    writeOutput(text);
     return isOutputCut ? 1 : 0;
   },
   onStopSignal(listener) {
@@ -91,16 +92,16 @@ export function installFatalHandlers(command: string, { serves }: { readonly ser
     isOutputCut ||= code !== 'EPIPE';
     if (!serves) process.exit(isOutputCut ? 1 : undefined);
   };
-  const stdout: Writable = process.stdout.on('error', fail);
-  if (stdout instanceof Socket) return;
-  // For a file, Node.js ignores a short write, which is how a disk reports that it has just filled up.
-  stdout._write = (chunk: Buffer, _encoding, done) => {
-    try {
-      writeFileSync(1, chunk);
-    } catch (error) {
-      fail(error as Error);
-      return done(error as Error);
-    }
-    done();
-  };
+  process.stdout.on('error', fail);
+  onOutputError = fail;
+}
+
+/** Writes to stdout. For a file, Node.js ignores a short write, which is how a disk reports that it has just filled up. */
+export function writeOutput(chunk: string | Uint8Array): void {
+  if ((process.stdout as Writable) instanceof Socket) return void process.stdout.write(chunk);
+  try {
+    writeFileSync(1, chunk);
+  } catch (error) {
+    onOutputError(error as Error);
+  }
 }

@@ -17,6 +17,7 @@ import { fetchText } from '../common/http/send-request.ts';
 import { silentLogger } from '../common/log.ts';
 import { realSenses } from '../network/bystanders/real-senses.ts';
 import { tcpReach, testPort } from '../registry/keeper/tcp-reach.ts';
+import { writeOutput } from './process-shell.ts';
 import type { RunContext } from './run-role.ts';
 
 /** Returns to the start of the line and erases it. */
@@ -28,9 +29,7 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
     env: context.shell.env,
     input: process.stdin,
     out: {
-      write: (chunk) => {
-        process.stdout.write(chunk);
-      },
+      write: writeOutput,
       complain: (line) => {
         process.stderr.write(`${line}\n`);
       },
