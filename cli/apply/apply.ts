@@ -17,7 +17,11 @@ import { readSettings } from './settings-reader.ts';
 import { readStoredSettings } from './stored-settings.ts';
 
 const options = {
-  file: { ...listFlag('FILE|DIR|-', 'a YAML or JSON file, a directory of them, or - for standard input'), short: 'f' },
+  file: {
+    ...listFlag('FILE|DIR|-', 'a YAML or JSON file, a directory of them, or - for standard input'),
+    short: 'f',
+    refusesEmpty: true,
+  },
   'dry-run': flag('print the differences, and change nothing'),
   'exit-code': flag('with --dry-run: exit with 1 if there are differences'),
   'detailed-exit-code': flag('with --dry-run: exit with 2 if there are differences, and with 1 after any error'),

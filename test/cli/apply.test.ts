@@ -58,6 +58,7 @@ test.serial('a dry run prints the differences that a real run then stores', asyn
     '--dry-run -w nope',
     '--dry-run --nope',
     '--dry-run -f /nonexistent',
+    '--dry-run --file=',
   ])
     t.like(await apply(example, `--detailed-exit-code ${flags}`.trim()), { exitCode: 1 }, flags);
   t.deepEqual(await records(), []);
