@@ -12,6 +12,7 @@ import { VacancyFollower } from './overview/vacancy-follower.ts';
 import { UsageCache } from './usage/usage-cache.ts';
 
 const countEveryMs = 1_000;
+const restMsMax = 30_000;
 /** Longer than any interval at which Prometheus can scrape without gaps. */
 const wantedForMs = 600_000;
 
@@ -57,7 +58,7 @@ export class HealthCounter {
     else this.#sources = void this.#sources?.close();
     onCounts(this.#count());
     // A large registry takes at most a fiftieth of the time.
-    this.#task.rest(50 * (clock.monotonicMs() - startMs));
+    this.#task.rest(Math.min(restMsMax, 50 * (clock.monotonicMs() - startMs)));
     return this.#sources && countEveryMs;
   }
 

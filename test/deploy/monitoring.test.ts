@@ -16,6 +16,7 @@ import { createProxyMetrics } from '../../proxy/proxy-metrics.ts';
 import { registerInstanceMetrics } from '../../proxy/reports/instance-metrics.ts';
 import { registerServiceMetrics } from '../../proxy/reports/status-report.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
+import { registerHealthMetrics } from '../../registry/health-counter.ts';
 import { registerRegistryMetrics } from '../../registry/resolve/registry-metrics.ts';
 import { registerSiteMetrics } from '../../registry/resolve/site-metrics.ts';
 import { registerVacancyMetric } from '../../registry/usage/vacancy-metric.ts';
@@ -49,6 +50,7 @@ function metricNames(): ReadonlySet<string> {
   registerRegistryMetrics(dns, { catalog: new Catalog([]), lostForMs: 0 });
   registerSiteMetrics(dns, { remotes: new Map(), placements: new Map() } as never);
   registerVacancyMetric(dns, () => []);
+  registerHealthMetrics(dns, () => undefined);
   registerSyncMetrics(dns, 'prod', () => undefined);
   registerTaskMetrics(dns, { clock: realClock } as never);
   registerLimitMetric(dns, {});

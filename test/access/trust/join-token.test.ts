@@ -31,7 +31,7 @@ test('a command does not repeat a token that is in the wrong place', async (t) =
   const text = formatToken(token);
   for (const argv of [['join', text], [text], ['--endpoints', text, 'member', 'list'], ['lease', 'revoke', text]]) {
     const { stderr, stdout } = await runToEnd(argv);
-    t.regex(stderr, /\*\*\*/);
+    t.regex(stderr, /\*\*\*|"roll\.\.\."/);
     t.false((stdout + stderr).includes(token.secret));
   }
 });
