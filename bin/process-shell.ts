@@ -23,6 +23,7 @@ export interface ProcessShell {
 }
 
 let isOutputCut = false;
+let endsWithReader = true;
 let onOutputError = (_error: Error): void => {};
 
 export const processShell: ProcessShell = {
@@ -77,7 +78,7 @@ export function complain(text: string): void {
 /**
  * Ends the process on uncaught errors: continuing in an unknown state is worse. Output that cannot be
  * written whole is a failure, unless the reader has left (`rollcall get … | head`). Both end a
- * command that prints, but not one that serves, whose log is then read by nobody.
+ * command that prints, but not one that serves, whose log is then read by nobody. See also `outliveReader`.
  */
 export function installFatalHandlers(command: string, { serves }: { readonly serves: boolean }): void {
   const die = (error: unknown): void => {
@@ -90,10 +91,15 @@ export function installFatalHandlers(command: string, { serves }: { readonly ser
   const fail = ({ code, message }: NodeJS.ErrnoException): void => {
     if (code !== 'EPIPE' && !isOutputCut) complain(`${command}: cannot write the output: ${message}`);
     isOutputCut ||= code !== 'EPIPE';
-    if (!serves) process.exit(isOutputCut ? 1 : undefined);
+    if (!serves && (isOutputCut || endsWithReader)) process.exit(isOutputCut ? 1 : undefined);
   };
   process.stdout.on('error', fail);
   onOutputError = fail;
+}
+
+/** Lets the command finish its work, and keep its exit code, when the reader of its output has left. */
+export function outliveReader(): void {
+  endsWithReader = false;
 }
 
 /** Writes to stdout. For a file, Node.js ignores a short write, which is how a disk reports that it has just filled up. */

@@ -17,7 +17,7 @@ import { fetchText } from '../common/http/send-request.ts';
 import { silentLogger } from '../common/log.ts';
 import { realSenses } from '../network/bystanders/real-senses.ts';
 import { tcpReach, testPort } from '../registry/keeper/tcp-reach.ts';
-import { writeOutput } from './process-shell.ts';
+import { outliveReader, writeOutput } from './process-shell.ts';
 import type { RunContext } from './run-role.ts';
 
 /** Returns to the start of the line and erases it. */
@@ -30,6 +30,7 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
     input: process.stdin,
     out: {
       write: writeOutput,
+      outliveReader,
       complain: (line) => {
         process.stderr.write(`${line}\n`);
       },

@@ -45,6 +45,18 @@ export const verbSummaries: readonly VerbSummary[] = [
  * Whether the word is the beginning of a verb. Unique abbreviations are accepted, as with etcdctl
  * (`compact`).
  */
+/** These may print without end, so they end with their reader. `apply | head` must not stop halfway. */
+const streamingVerbs = [
+  'cluster-health',
+  'elect',
+  'get',
+  'lease keep-alive',
+  'make-mirror',
+  'service traffic',
+  'service watch',
+  'watch',
+];
+
 export function isVerb(word: string): boolean {
   return matching(verbs, [word]).length > 0;
 }
@@ -86,6 +98,7 @@ function safeOutput(out: Output): Output {
     complain: (line) => out.complain(printableLine(withoutJoinTokens(line))),
     progress: (text) => out.progress(printableLine(text)),
     terminals: out.terminals,
+    outliveReader: out.outliveReader,
   };
 }
 
@@ -176,6 +189,7 @@ async function run(named: Verb, argv: readonly string[], environment: SessionEnv
   }
   const { positionals: args, afterDashes, origins, trailingFlag, values } = loaded;
   const [verb, invocation] = withActionAlias(named, { args, afterDashes, trailingFlag, values, given: origins });
+  if (!streamingVerbs.includes(verb.name)) environment.out.outliveReader?.();
   const format = origins.get('write-out');
   const isJson = values.writeOut === 'json' && !(format?.kind === 'environment' && format.name === 'ETCDCTL_WRITE_OUT');
   const runWith = (out: Output): Promise<number> => runInSession(verb, invocation, origins, { ...environment, out });

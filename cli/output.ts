@@ -6,6 +6,8 @@ export type Fields = Readonly<Record<string, unknown>>;
 export interface Output {
   /** Writes to stdout. `fields` appear only with `-w json` (json-output.ts). */
   write(chunk: string | Uint8Array, fields?: Fields): void;
+  /** From now on, the process does not end when the reader of stdout leaves. */
+  readonly outliveReader?: (() => void) | undefined;
   /** Asks for a password, if that must not go to stdout. */
   readonly prompt?: (text: string) => void;
   /** Writes a line to stderr. */

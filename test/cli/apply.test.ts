@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { runVerb } from '../../cli/main.ts';
 import type { withCalls } from '../../common/client/with-calls.ts';
-import { temporaryDirectory } from '../harness/rollcall.ts';
+import { execute, rollcallBin, temporaryDirectory } from '../harness/rollcall.ts';
 import { confirmed, guardedSite, sighting } from './intentions/guarded-site.ts';
 import { recordedEnvironment, runToEnd } from './verb-run.ts';
 
@@ -315,6 +315,21 @@ test.serial('a concurrent change ends the run and stays, and the next run does t
   t.regex(complaints(), /somebody else has just changed s2000; 992 of 2000 services are known to be stored/);
   t.regex((await site.run(`apply -f ${file}`)).stdout, /\n1008 services changed\n$/);
   t.is(await stored('rules/s2000'), '{"split":[{"tag":"old","percent":0}],"balance":"least"}');
+});
+
+test.serial('a reader that leaves early neither stops a run nor hides its exit code', async (t) => {
+  const file = join(temporaryDirectory(scope), 'piped.yaml');
+  writeFileSync(
+    file,
+    `services:\n${Array.from({ length: 300 }, (_, n) => `  s${n}: {rules: {balance: least}}\n`).join('')}`,
+  );
+  const piped = async (...flags: string[]) => {
+    const command = [process.execPath, rollcallBin, ...site.core.flags(), 'apply', '-f', file, ...flags];
+    return (await execute('bash', ['-c', 'set -o pipefail; "$@" | true', '-', ...command])).code;
+  };
+  t.is(await piped('--dry-run', '--detailed-exit-code'), 2);
+  t.is(await piped(), 0);
+  t.is((await records()).length, 300);
 });
 
 test.serial('an unreadable record fails an export, and only --force replaces it', async (t) => {
