@@ -1,6 +1,6 @@
 // Adapter: the files that keep passwords and tokens.
 
-import { appendFile, stat, unlink } from 'node:fs/promises';
+import { appendFile, stat, truncate, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { readUserBytesLater, readUserTextLater } from '../common/files/user-file.ts';
 import { encodedLike } from '../common/files/user-text.ts';
@@ -34,7 +34,14 @@ export async function writeSecretFile(path: string, text: string): Promise<void>
  */
 export async function appendToFile(path: string, text: string): Promise<void> {
   const present = await readUserBytesLater(path).catch(() => Buffer.alloc(0));
-  await appendFile(path, encodedLike(present, text), { mode: 0o644 }).catch(failed);
+  const size = (await stat(path).catch(() => undefined))?.size ?? 0;
+  // A full disk leaves half a line, and an agent refuses a file with that.
+  const undo = (error: Error): Promise<never> =>
+    truncate(path, size).then(
+      () => failed(error),
+      () => failed(error),
+    );
+  await appendFile(path, encodedLike(present, text), { mode: 0o644 }).catch(undo);
 }
 
 /** Resolves with whether there was such a file. */

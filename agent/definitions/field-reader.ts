@@ -2,8 +2,8 @@
 // once, each with its position. It knows types of values; read-service.ts knows which fields exist.
 
 import { nearestName } from '../../common/config/nearest.ts';
+import { excerpt } from '../../common/config/rejected-values.ts';
 import { yamlBoolean } from '../../common/files/yaml-tags.ts';
-import { maskUrls } from '../../common/runtime/mask-urls.ts';
 import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
 
 /** Keys and list indexes, starting at the top of the document. */
@@ -66,7 +66,7 @@ const secretField = /^(?:headers?|body|script|(?:script_?)?args|token)$/i;
  */
 export function shown(value: unknown): string {
   const masked = (name: string, content: unknown): unknown =>
-    secretField.test(name) ? '***' : typeof content === 'string' ? maskUrls(content) : content;
+    secretField.test(name) ? '***' : typeof content === 'string' ? excerpt(content) : content;
   const text = JSON.stringify(value, masked) ?? String(value);
   return text.length <= shownLengthMax ? text : `${text.slice(0, shownLengthMax)}…`;
 }

@@ -74,7 +74,31 @@ const crashLines = [
   /^(rollcall-[a-z]+\.service: (?:Main process exited, code=[a-z]+, status=[\w/]+|Failed with result '[a-z-]+'))/,
 ];
 
-/** Each line without its details, but with the codes of system errors. Other lines are dropped. */
+/** The usual causes of a failed start, which follow a path or an address in their line. */
+const causes = [
+  ...[
+    'is in use',
+    'is taken',
+    'belongs to',
+    'was removed',
+    'has expired',
+    'was revoked',
+    'is damaged',
+    'has data format',
+  ],
+  ...[
+    'is not valid',
+    'YAML',
+    'no interface',
+    'no such',
+    'No space left',
+    'is full',
+    'cannot be read',
+    'cannot be written',
+  ],
+];
+
+/** Each line without its details, but with known causes and the codes of system errors. Other lines are dropped. */
 export function shareableLog(text: string): string {
   const lines = text.split('\n').flatMap((line) => {
     const json = /^\{"level":"(\w+)","ts":"([^"]+)","msg":"/.exec(line);
@@ -84,8 +108,11 @@ export function shareableLog(text: string): string {
     const rest = plain.slice(whole.length).replace(/^"[^"]*" /, '');
     const words = /^(?:[A-Za-z'-]+(?:[,;]? |$|(?=[:"])))*/.exec(rest)![0].trim();
     const codes = line.match(/\bE[A-Z]{2,15}\b/g)?.filter((code) => code in constants.errno) ?? [];
+    const found = causes.filter((cause) => rest.includes(cause) && !words.includes(cause));
     if (crash !== undefined) return `${[crash, ...codes].join(' ')}\n`;
-    return start === undefined ? [] : `${[start, words, ...codes].join(' ')}\n`;
+    return start === undefined
+      ? []
+      : `${[start, words, ...found.map((cause) => `(${cause})`), ...codes].filter(Boolean).join(' ')}\n`;
   });
   return lines.join('');
 }

@@ -114,6 +114,8 @@ function readSetting(context: FileContext, key: string, value: Tree): void {
   }
   const text = context.table[name]!.kind === 'boolean' ? String(yamlBoolean(written) ?? written) : written;
   // `wal-dir:` and `wal-dir: ""` mean the default, in the file as in the environment.
+  if (text === '' && key.endsWith('token-file') && 'value' in value && value.value === null)
+    context.warnings.push(`${where}: has no value, so no file is used`);
   if (text === '') return;
   // The value may be in the following lines.
   const note = invisibleName(text) && nearestNote(context.invisible, line);

@@ -25,8 +25,9 @@ export function parseOptionValue(option: Option, text: string, inFile = false): 
   switch (option.kind) {
     case 'string':
       // The system's error would quote the rest of a damaged file, or a key that was given in place of its path.
-      if (option.placeholder === 'FILE' && /\n|[A-Z_]{4}=|# /.test(text))
+      if (option.placeholder === 'FILE' && /\n|[A-Z_]{4}=|# |-{5}/.test(text))
         return { expected: 'only the path of a file' };
+      if (option.placeholder === 'DIR' && text.includes('\n')) return { expected: 'only the path of a directory' };
       return { value: text };
     case 'boolean':
       return parseBoolean(text);

@@ -107,7 +107,8 @@ export function labelProblem(what: string, name: string, octetsMax: number = lab
   // dnsLabel allows a name to start with `_`, but a registration may not.
   const suggestion = dnsLabel(name.replace(/^[^a-z0-9]+|(?<![^a-z0-9])[^a-z0-9]+$/gi, ''), octetsMax);
   // The suggestion would repeat a token, or the following lines of a damaged file.
-  const advice = /[\n=]|\.[\w-]{20}/.test(name) ? '' : `; use ${quoted(suggestion)} instead`;
+  const advice =
+    /[\n=]|\.[\w-]{20}/.test(name) || name.split(' ').length > 2 ? '' : `; use ${quoted(suggestion)} instead`;
   return `${what} ${quoted(name)} cannot be a DNS label (${rule})${advice}`;
 }
 

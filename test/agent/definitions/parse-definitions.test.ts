@@ -229,7 +229,7 @@ const broken: readonly [title: string, file: string, text: string, expected: rea
     ].join('\n'),
     [
       'a.yaml:4: checks[0].http: expected a URL such as http://10.0.0.5:8080/healthz, or a path such as /healthz, got "ftp://x/"',
-      'a.yaml:5: checks[1].tcp: expected HOST:PORT such as 10.0.0.5:8080, or :8080 on the address of the service, got "somewhere"',
+      'a.yaml:5: checks[1].tcp: expected HOST:PORT such as 10.0.0.5:8080, or :8080 on the address of the service, got "some..."',
       'a.yaml:6: checks[2].status: expected one of passing, warning, critical, got "ok"',
       'a.yaml:6: checks[2].method: expected an HTTP method such as GET, got "FETCH"',
       'a.yaml:6: checks[2].rise: expected a whole number from 1 to 9007199254740991, got 0',

@@ -49,7 +49,7 @@ const refused: readonly (readonly [change: Partial<RunFlags>, message: string])[
     { port: undefined, check: 'http:/up' },
     '--check: "/up" uses the port of the service, which has none: add a port, or use a URL',
   ],
-  [{ tag: ['a\nb'] }, '--tag: expected a tag (text on one line), got "a\\nb"'],
+  [{ tag: ['a\nb'] }, '--tag: expected a tag (text on one line), got "a..."'],
   [{ meta: ['=x'] }, '--meta: expected name=value, got "=x"'],
   [{ check: 'http' }, '--check: expected http:/PATH, an http URL, tcp, tcp:HOST:PORT, grpc or none, got "http"'],
   [{ check: 'tcp', timeout: 1 }, '--timeout: expected a duration of at least 10ms, got "1ms"'],
