@@ -52,7 +52,7 @@ export async function readHealth(session: Session, { isLocal = false } = {}): Pr
   const callers: Health['callers'] = usage ? callersOfVacant({ usage, vacancies, isExempt }) : new Map();
   const alarms = new Map<string, Vacancy>();
   for (const label of callers.keys())
-    alarms.set(label, { name: label, sinceMs: 0, ...vacancies.get(label), alarmMs: nowMs });
+    alarms.set(label, { name: label, sinceMs: 0, ...vacancies.get(label), isRetired: undefined, alarmMs: nowMs });
   for (const label of retired) alarms.set(label, { name: label, sinceMs: 0, isRetired: true });
   const facts = {
     catalog,

@@ -1,6 +1,6 @@
 // `node list`: the nodes of the registry, and the agents that disappeared in the last day.
 
-import { goneForMs } from '../../registry/journal/explanation.ts';
+import { failedTtlSeconds } from '../../registry/model/failed-records.ts';
 import { timeText } from '../format/wall-time.ts';
 import { readNodes } from '../reads/node-read.ts';
 import { readRegistry } from '../reads/registry-read.ts';
@@ -17,7 +17,7 @@ export const nodeList = defineVerb({
   async run({ args, session }) {
     if (args.length > 0) throw usageError('node list takes no arguments');
     const instances = (await readRegistry(session)).instances.map(({ instance }) => instance);
-    const entries = await readJournalIfPossible(session, session.clock.wallMs() - goneForMs);
+    const entries = await readJournalIfPossible(session, session.clock.wallMs() - failedTtlSeconds * 1_000);
     const rows = await readNodes(session, { instances, entries });
     printService(session, {
       header: ['NODE', 'ADDRESS', 'STATUS', 'SINCE', session.words('PASSING'), 'TOTAL', 'PROBLEM', 'RELEASE'],

@@ -2,7 +2,7 @@
 
 import { nearestNames } from '../../common/config/nearest.ts';
 import { printableLine } from '../../common/printable-text.ts';
-import { goneForMs } from '../../registry/journal/explanation.ts';
+import { failedTtlSeconds } from '../../registry/model/failed-records.ts';
 import { isServing } from '../../registry/model/instance.ts';
 import { failure } from '../exit-error.ts';
 import { readNodes } from '../reads/node-read.ts';
@@ -21,7 +21,7 @@ export const nodeShow: Verb = defineVerb({
   async run({ args: [name, ...more], session }) {
     if (!name || more.length > 0) throw usageError('node show needs one argument, the name of the node');
     const all = (await readRegistry(session)).instances.map(({ instance }) => instance);
-    const entries = await readJournalIfPossible(session, session.clock.wallMs() - goneForMs);
+    const entries = await readJournalIfPossible(session, session.clock.wallMs() - failedTtlSeconds * 1_000);
     const nodes = await readNodes(session, { instances: all, entries });
     const row = nodes.find(({ node }) => node === name);
     if (row === undefined) {

@@ -89,10 +89,10 @@ export function deniedServices(problem: string): readonly string[] {
   return problem.startsWith(deniedText) ? problem.slice(deniedText.length).split(',') : [];
 }
 
-/** The problems of definition files and of containers, for which a service may be missing or outdated. */
+/** The problems of definition files, of containers and of permissions, for which a service may be missing or outdated. */
 export function rejectedDefinitions({ problems = [] }: Pick<Node, 'problems'>): readonly string[] {
   const isDefinition = (text: string): boolean =>
-    /\.(?:ya?ml|json|hcl)$|^container (?!engine$)\S+$/i.test(text.split(':', 1)[0]!);
+    text.startsWith(deniedText) || /\.(?:ya?ml|json|hcl)$|^container (?!engine$)\S+$/i.test(text.split(':', 1)[0]!);
   return problems.filter(
     (text) => isDefinition(text) && !/: (?:has no effect|services kept from its last valid version): /.test(text),
   );

@@ -54,9 +54,11 @@ export class History {
   readonly #services = new Map<string, ServiceHistory>();
   /** Nodes whose last entry says that they expired, with that entry. */
   readonly #nodes = new Map<string, JournalEntry>();
+  /** By node: when it came back after its last failure. */
+  readonly #returns = new Map<string, Pick<JournalEntry, 'atMs' | 'revision'>>();
   readonly #forgotten = new ForgottenHosts();
   #version = 0;
-  /** The version with which a host was last forgotten. */
+  /** The version with which a host was last forgotten, or has last returned. */
   #forgetVersion = 0;
   /** When the journal begins; undefined if it is empty or not read yet. */
   #startMs: number | undefined;
@@ -93,7 +95,7 @@ export class History {
     if (entry.kind === 'node' || isOfSync) {
       const node = isOfSync ? entry.node : entry.name;
       if (entry.event === 'expired') this.#nodes.set(node, entry);
-      else this.#nodes.delete(node);
+      else if (this.#nodes.delete(node) && entry.event === 'registered') this.#noteReturn(node, entry);
     }
     if (entry.kind !== 'instance') return;
     const name = entry.service.toLowerCase();
@@ -114,11 +116,18 @@ export class History {
     known.version = this.#version;
   }
 
+  /** The API no longer lists the instances that a host had before its failure. */
+  #noteReturn(node: string, { atMs, revision }: JournalEntry): void {
+    this.#returns.set(node, { atMs, revision });
+    this.#forgetVersion = this.#version;
+  }
+
   /** Drops the nodes, and the services that are gone, whose last entry is older than any record of a failed host. */
   dropOld(nowMs: number, isPresent: (label: string) => boolean): void {
     const sinceMs = nowMs - failedTtlSeconds * 1_000;
     this.#forgotten.dropBefore(sinceMs);
-    for (const [name, { atMs }] of this.#nodes) if (atMs < sinceMs) this.#nodes.delete(name);
+    for (const nodes of [this.#nodes, this.#returns])
+      for (const [name, { atMs }] of nodes) if (atMs < sinceMs) nodes.delete(name);
     for (const [name, { newestMs }] of this.#services) {
       if (newestMs < sinceMs && !isPresent(labelOfService(name))) this.#services.delete(name);
     }
@@ -149,7 +158,7 @@ export class History {
     // Most services have none, and comparing all entries takes a while.
     if (this.#of(service).lostMs < sinceMs && failed.length === 0) return [];
     return goneInstances(this.lastEntriesOf(service), present, sinceMs, failed).flatMap(({ end, isLost }) =>
-      isLost ? end : [],
+      isLost && (end.atMs === 0 || end.revision >= (this.#returns.get(end.node)?.revision ?? 0)) ? end : [],
     );
   }
 

@@ -1,6 +1,7 @@
 // `status`, `doctor`, `service list`, the dashboard and the metrics agree about each kind of trouble, and
 // about its end, on a secured cluster.
 
+import { rmSync } from 'node:fs';
 import { get } from 'node:http';
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
@@ -184,6 +185,13 @@ test.serial('all five agree about failed hosts, for as long as the API lists the
   await agree('its return', well);
   await b.process.end('SIGKILL');
   await agree('its second failure', { condition: 'missing', available: '1 of 2', failedHosts: 1 });
+  rmSync(`${b.directory}/registrations.log`);
+  await b.start('--lease-ttl=5s', '--advertise=127.0.0.2');
+  await agree('its return without the instance', { condition: 'ok', available: '1 of 1' });
+  await register(b).then(() => report(b, 'pass'));
+  await agree('a new instance', well);
+  await b.process.end('SIGKILL');
+  await agree('its last failure', { condition: 'missing', available: '1 of 2', failedHosts: 1 });
   await core.run('node', 'forget', 'b');
   await agree('node forget', { condition: 'ok', available: '1 of 1' });
   await a.process.end('SIGKILL');

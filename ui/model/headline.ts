@@ -134,7 +134,8 @@ function judge({ services, nodes, cluster, latest }: Judged, nowMs: number): Hea
     ranked.push({ rank, name: node.name, problem: () => nodeProblem(node, { services, down, nowMs }) });
   }
   for (const { name, rejected } of rejecting) {
-    const text = `has rejected the definition in ${short(rejected![0]!.split(':', 1)[0]!, 40)}`;
+    const [source = '', why] = rejected![0]!.split(':');
+    const text = why === undefined ? short(source, 80) : `has rejected the definition in ${short(source, 40)}`;
     ranked.push({
       rank: journalRank,
       name,

@@ -65,7 +65,8 @@ test('a drained node stays drained until --undo, and a dead one is listed as fai
   await ok('node forget b');
   t.deepEqual(await forgotten, []);
   t.deepEqual(await members(), ['a 1']);
-  t.notRegex((await ok('node list')) + (await ok('service list')), /^(b|web) /m);
+  t.notRegex(await ok('node list'), /^b /m);
+  t.notRegex(await ok('service list'), /^web +0 +[1-9]/m, 'only its callers may keep the service listed');
   t.is((await host.api('/v1/agent/force-leave/b', {})).status, 404);
 });
 
