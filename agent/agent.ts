@@ -13,6 +13,7 @@ import type { MaybePromise } from '../common/wire/api/call.ts';
 import type { HostIntentions } from '../network/intentions/host-intentions.ts';
 import type { NodeDetails } from '../registry/model/node.ts';
 import { ProblemList } from '../registry/model/problem-list.ts';
+import type { NameClaim } from '../registry/publish/name-claim.ts';
 import { registerAgentMetrics } from './agent-metrics.ts';
 import type { ContainerService } from './docker/containers.ts';
 import { GuardedServices } from './guarded-services.ts';
@@ -34,6 +35,7 @@ import type { RegistrationStore } from './store/registration-store.ts';
 export interface AgentOptions
   extends Omit<ServiceTableOptions, 'onChange' | 'onService' | 'onRemoval' | 'hostAddress'> {
   readonly hostAddress: HostAddress;
+  readonly claim?: NameClaim;
   readonly details?: NodeDetails;
   readonly joined?: JoinedAccess | undefined;
   readonly intentions?: HostIntentions | undefined;
@@ -55,6 +57,7 @@ export class Agent implements AgentControl {
   readonly publisher: Publisher;
   readonly problems: ProblemList;
   readonly polls: LongPolls;
+  readonly claim: NameClaim | undefined;
   /** Undefined unless the host has joined. */
   readonly guarded: GuardedServices | undefined;
   /** Reads the definition directory again, and resolves with its errors. */
@@ -84,7 +87,8 @@ export class Agent implements AgentControl {
     const publisher: Publisher = new Publisher({ ...options, problems, table });
     this.table = table;
     this.publisher = publisher;
-    this.guarded = intentions && new GuardedServices(intentions, table, hostAddress);
+    this.claim = options.claim;
+    this.guarded = intentions && new GuardedServices(intentions, table, hostAddress, this.claim);
     this.files = new FileSource({ ...options, table, onProblems: (all) => problems.set('files', all) });
     this.registrations = new ApiSource({ ...options, table, defaults: { node } });
     this.runs = new RunSource({

@@ -9,6 +9,7 @@ import type { GuardedContainer } from '../network/intentions/callers.ts';
 import type { HostIntentions } from '../network/intentions/host-intentions.ts';
 import type { Offer } from '../network/intentions/port-claims.ts';
 import { labelOfService } from '../registry/model/dns-label.ts';
+import type { NameClaim } from '../registry/publish/name-claim.ts';
 import type { ServiceDefinition } from './definitions/service-definition.ts';
 import { Refusal } from './refusal.ts';
 import type { LocalService } from './state/local-service.ts';
@@ -23,13 +24,16 @@ export class GuardedServices {
   readonly #intentions: HostIntentions;
   readonly #table: ServiceTable;
   readonly #hostAddress: HostAddress;
+  readonly #claim: NameClaim | undefined;
   readonly #ahead = new Set<Offer>();
   #containers: readonly GuardedContainer[] | undefined;
 
-  constructor(intentions: HostIntentions, table: ServiceTable, hostAddress: HostAddress) {
+  constructor(intentions: HostIntentions, table: ServiceTable, hostAddress: HostAddress, claim?: NameClaim) {
     this.#intentions = intentions;
     this.#table = table;
     this.#hostAddress = hostAddress;
+    this.#claim = claim;
+    if (claim !== undefined) claim.onChange = () => intentions.changed();
     intentions.reported.onChange = () => table.guardsChanged();
     hostAddress.onChange(() => intentions.changed());
   }
@@ -37,7 +41,12 @@ export class GuardedServices {
   /** All sources have been read. */
   begin(): void {
     const offers = (): Offer[] => this.#offers();
-    this.#intentions.attach(() => ({ advertised: this.#hostAddress.current, containers: this.#containers, offers }));
+    this.#intentions.attach(() => ({
+      advertised: this.#hostAddress.current,
+      containers: this.#containers,
+      offers,
+      lacksName: this.#claim?.isLacking === true,
+    }));
   }
 
   setContainers(containers: readonly GuardedContainer[]): void {

@@ -203,6 +203,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     leaseTtlMs: values.leaseTtl,
     registeredBytesMax: values.maxRegisteredBytes,
     hasJoined: setup.joined !== undefined,
+    mayBeCopy: setup.joined?.mayBeCopy,
     limitList: setup.limitList,
     onLease: setup.onLease,
     pace: setup.pace,

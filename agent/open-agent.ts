@@ -6,6 +6,7 @@ import { messageOf } from '../common/runtime/error-text.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { agentHolder, type HolderPlace } from '../registry/model/lease-record.ts';
 import { deniedProblems } from '../registry/publish/denied-key.ts';
+import { NameClaim } from '../registry/publish/name-claim.ts';
 import { Registrar } from '../registry/publish/registrar.ts';
 import type { RegistrarOptions } from '../registry/publish/registrar-options.ts';
 import { Agent, type AgentOptions } from './agent.ts';
@@ -34,6 +35,8 @@ export interface OpenAgentOptions extends Omit<AgentOptions, 'store' | 'recall' 
   readonly hasFiles: boolean;
   /** The ports of this host that receive datagrams. */
   readonly udpPorts: () => ReadonlySet<number>;
+  /** See `NameClaimOptions`. */
+  readonly mayBeCopy?: boolean | undefined;
   /** For the record of its lease. */
   readonly machine?: Omit<HolderPlace, 'address'>;
   /** Whether the `process` of such a record runs on this machine. */
@@ -57,8 +60,10 @@ export interface OpenedAgent {
 export function openAgent(options: OpenAgentOptions): OpenedAgent {
   const { clock, data, dropExpired, leaseTtlMs, log, node } = options;
   const { files, fileVersions, journal, states, store } = data;
+  const claim = new NameClaim(options);
   const agent = new Agent({
     ...options,
+    claim,
     store,
     recall: (serviceId, check) => states.recall(serviceId, check),
     recallService: (serviceId) => states.recallService(serviceId),
@@ -105,6 +110,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
         leaseTtlSeconds: Math.ceil(leaseTtlMs / 1000),
         journal,
         holder,
+        claim,
         onDenied,
         merge: (key, stored) => agent.table.adoptTags(key, stored),
       });

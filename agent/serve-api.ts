@@ -111,6 +111,7 @@ export function serveApi(parts: ApiParts): AgentApi {
     node,
     nodes,
     checks: () => ownChecks(agent),
+    lacksName: () => agent.claim?.isLacking === true,
   });
   agent.publisher.onChange = () => kv.keeper.checksChanged();
   const dashboard = agentDashboard({

@@ -10,7 +10,7 @@ import type { HostRequest } from '../trust/join-routes.ts';
 import { JoinDelayed, JoinRefused } from '../trust/join-routes.ts';
 import { tokenIdOf } from '../trust/join-token.ts';
 import type { HostCase, HostStep, Received, ShownToken } from './host-case.ts';
-import { belongsToOther, claimOf, clearingOf, hasTwin, isRestored, isValid, refuseLive, termsOf } from './host-case.ts';
+import { belongsToOther, claimOf, clearingOf, isRestored, isValid, refuseLive, termsOf } from './host-case.ts';
 import { combined, grantedIn } from './host-rights.ts';
 import type { ValidToken } from './judge-token.ts';
 import { judgeToken } from './judge-token.ts';
@@ -83,10 +83,11 @@ function renew({ request, signer }: HostCase, host: HostRecord): HostStep {
 function changeToken(facts: HostCase, token: ShownToken, host: HostRecord): Change {
   const [{ mayBeCopy, node }, { role }] = [facts.request, facts];
   if (!isValid(token)) throw token;
-  // The token of a copy must not change the rights of its original. The lease of an earlier boot ends soon.
+  // The token of a copy must not change the rights of its original. The lease of an earlier boot or release ends soon.
   if (mayBeCopy)
     throw new JoinRefused(`this machine may be a copy of "${node}"; "rollcall node reset" makes it a new host`);
-  if (hasTwin(facts)) throw new JoinDelayed(`"${node}" also runs on another machine, so it keeps its rights for now`);
+  if (facts.request.home !== undefined && facts.agents.some(({ home }) => home !== facts.request.home))
+    throw new JoinDelayed(`"${node}" may also run on another machine, so it keeps its rights for now`);
   const rights = { granted: grantedIn(role, node, host), formerRights: combined(host.formerRights, host) };
   return {
     writes: { [hostRecordKey(node)]: { ...host, ...termsOf(token), ...rights }, ...token.spending },

@@ -83,7 +83,7 @@ function validityOfOwn(state: HostState): Validity {
 }
 
 /** Whether the settings have a token that this host has not joined with. */
-export function hasNewToken(state: HostState | undefined, { token }: HostSelf): boolean {
+export function hasNewToken(state: HostState | undefined, { token }: Pick<HostSelf, 'token'>): boolean {
   return token !== undefined && tokenIdOf(token.secret) !== state?.tokenId;
 }
 

@@ -75,6 +75,10 @@ export class JoinedHost implements JoinedAccess {
     return this.#identity.clockAheadMs;
   }
 
+  get mayBeCopy(): boolean | undefined {
+    return this.#identity.state.mayBeCopy;
+  }
+
   get refusal(): string | undefined {
     return this.#upkeep.refusal;
   }
@@ -171,6 +175,7 @@ export interface JoinedAccess {
   readonly refusal: string | undefined;
   /** By how much its clock was ahead of that of a core node, if this process has joined. */
   readonly clockAheadMs?: number | undefined;
+  readonly mayBeCopy?: boolean | undefined;
   /** Why it may not register this service. Answers at once if its token allows that. Never rejects. */
   refusalOf(service: string): MaybePromise<string | undefined>;
 }

@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { hardwareAddresses } from '../../common/host/host-network.ts';
 import { dataHome } from '../../common/runtime/data-home.ts';
+import { directoryUser } from '../../common/runtime/directory-user.ts';
 import { makeDirectory, removeFile, replaceFiles } from '../../common/runtime/durable-files.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
 import { StartError } from '../../common/runtime/role.ts';
@@ -25,6 +26,8 @@ export interface MachineDisk {
   home(dataDir: string): Promise<string>;
   /** The hardware addresses of the machine, of which a copy of its disk has others. */
   macs?(): readonly string[];
+  /** The id of another process that uses the data directory. */
+  otherUser?(dataDir: string): string | undefined;
 }
 
 export function machineDisk(environment: CredentialsEnvironment): MachineDisk {
@@ -46,5 +49,6 @@ export function machineDisk(environment: CredentialsEnvironment): MachineDisk {
     use: (contents) => holdFiles(contents, environment),
     home: async (dataDir) => (await dataHome(dataDir)).id,
     macs: hardwareAddresses,
+    otherUser: directoryUser,
   };
 }

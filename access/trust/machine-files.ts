@@ -69,6 +69,12 @@ export class MachineFiles<State extends { readonly kind: MachineKind }> {
     return this.#disk.macs?.() ?? [];
   }
 
+  /** Throws a StartError if another process runs on these files. */
+  demandUnused(): void {
+    const user = this.#disk.otherUser?.(this.#dataDir);
+    if (user !== undefined) throw new StartError(`--data-dir ${this.#dataDir}: is in use by the process ${user}`);
+  }
+
   /** Undefined if the machine has not joined. */
   async state(): Promise<State | undefined> {
     const text = await this.#disk.read(this.pathOf(stateFile));

@@ -45,6 +45,8 @@ export interface SessionKeeperOptions extends TaskEnvironment {
   readonly sessions: Pick<SessionStore, 'end'>;
   /** The checks of this node and of its services, by id. */
   readonly checks: () => ReadonlyMap<string, CheckStatus>;
+  /** Another machine may have the name of this node, and the checks here say nothing about its sessions. */
+  readonly lacksName?: () => boolean;
   /** This node has sessions at this revision. */
   readonly onSessions: (revision: number) => void;
 }
@@ -112,6 +114,7 @@ export class SessionKeeper {
         const isFailing = status === undefined || status === 'critical';
         if (!isFailing || this.#healthy.has(check)) healthy.add(check);
         if (!isFailing || this.#ending.has(session.id) || !(isSettled || healthy.has(check))) continue;
+        if (this.#options.lacksName?.()) continue;
         log.info('a session ends because of its check', { session: session.id, check, status: status ?? 'gone' });
         this.#ending.add(session.id);
         sessions

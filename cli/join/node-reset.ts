@@ -1,11 +1,11 @@
 // Adapter for `node reset`: removes what makes this machine one particular host, so that it, and each
 // copy of its disk, joins as a new one. It needs no cluster, so a copy cannot harm its original with it.
 
-import { existsSync, readdirSync, readFileSync, readlinkSync, realpathSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
 import { runTool } from '../../common/host/run-tool.ts';
-import { attempt } from '../../common/runtime/attempt.ts';
+import { directoryUser } from '../../common/runtime/directory-user.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { hostSettingsPath } from '../host-settings.ts';
@@ -76,12 +76,9 @@ function refuseCoreNode(directory: string): void {
   throw new Error(`${directory} belongs to a core node, which must not be copied; use a machine that is only a host`);
 }
 
-/** A running agent keeps files there open, and would go on with the key that it has in memory. */
+/** A running host would go on with the key that it has in memory. */
 function refuseInUse(directory: string): void {
   refuseCoreNode(directory);
-  const isInside = (link: string): boolean => attempt(() => readlinkSync(link))?.startsWith(`${directory}/`) === true;
-  const user = (attempt(() => readdirSync('/proc')) ?? []).find((pid) =>
-    attempt(() => readdirSync(`/proc/${pid}/fd`))?.some((descriptor) => isInside(`/proc/${pid}/fd/${descriptor}`)),
-  );
+  const user = directoryUser(directory);
   if (user !== undefined) throw new Error(`the process ${user} uses ${directory}; stop it first`);
 }

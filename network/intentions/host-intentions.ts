@@ -365,11 +365,12 @@ export class HostIntentions {
     return this.#sightings.add({ ...refused, name, callers, lastMs: Math.round(clock.wallMs() - ageMs) });
   }
 
-  /** A host that does not know what its kernel has, or from where it calls, leaves its records as they are. */
+  /** A host that does not know what its kernel has, from where it calls, or whose its name is, leaves its records as they are. */
   #wanted(): WantedRecords | undefined {
     const { problem, state, status } = this.#guard;
     const hasGuard = status !== undefined || (problem !== undefined && state !== 'none');
-    if ((hasGuard && this.#footing.charge !== 'own') || this.#local!().advertised === undefined) return undefined;
+    const { advertised, lacksName } = this.#local!();
+    if ((hasGuard && this.#footing.charge !== 'own') || advertised === undefined || lacksName) return undefined;
     const [{ machine, obstacles }, { intentions, saved }] = [this.#planned!, this.#knowledge];
     // A restored cluster uses its revisions a second time.
     const confirmed = this.#confirmed.filter((it) => it.revision <= (intentions.get(it.service)?.revision ?? 0));

@@ -58,6 +58,8 @@ export const noKnowledge: SavedKnowledge = {
 /** What the agent of this process knows. */
 export interface LocalFacts {
   readonly advertised: string | undefined;
+  /** Another machine may have the name of this node. The records under that name are then not ours. */
+  readonly lacksName?: boolean;
   /** The oldest first. */
   readonly offers: () => readonly Offer[];
   /** Undefined until the engine has listed them. */

@@ -9,12 +9,12 @@ import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import { type ChangeNote, noteOperation } from '../model/change-note.ts';
 import { holderText } from '../model/holder-text.ts';
-import { parseKey } from '../model/key-layout.ts';
 import { isReaderRecord } from '../model/reader-record.ts';
 import { auditKeys, seemsIntact } from './audit.ts';
 import { withAdvice } from './denied-key.ts';
 import type { DesiredRecord } from './desired-record.ts';
 import { adviceFor, isSameNode } from './key-conflict.ts';
+import type { NameClaim } from './name-claim.ts';
 import type { LeaseHolder } from './own-lease-record.ts';
 import type { Publication, Publications } from './reconcile.ts';
 import { deleteOwned, keysOfLease, type PutOutcome, type RecordPut, readKeys, recordPutter } from './record-calls.ts';
@@ -34,6 +34,7 @@ const unknownValue = { value: '', essence: '', modRevision: 0 } as const;
 export interface PublishedKeysOptions extends SharedRecordsOptions {
   readonly log: Logger;
   readonly holder?: LeaseHolder;
+  readonly claim?: NameClaim;
   /** What an earlier owner has put. The map is changed from now on. */
   readonly known?: Map<string, Publication> | undefined;
   readonly retired: RetiredLeases;
@@ -113,7 +114,8 @@ export class PublishedKeys {
   async put(put: Put): Promise<void> {
     const { key, record } = put;
     const isNew = !this.#known.has(key);
-    if (isNew && parseKey(key).kind === 'node' && (await this.#yieldsNode(put))) return;
+    const { claim } = this.#options;
+    if (isNew && claim?.isLacking && (await this.#yields(put, claim))) return;
     if (isNew && this.#doubtful.has(key) && !this.#shared.has(key)) this.#shared.forget(key);
     const outcome = await this.#put(put).catch((error: unknown) => {
       const isDenied = isApiError(error, 'permissionDenied');
@@ -125,17 +127,18 @@ export class PublishedKeys {
       throw withAdvice(error, key);
     });
     this.#denied.delete(key);
+    if (key === claim?.key) claim.set(true);
     this.#options.written.at(outcome.modRevision, key);
     if (isNew) this.#logClaim(put, record, outcome);
   }
 
-  /** A machine keeps the record of its node for as long as its lease lives, so that a clone cannot take it. */
-  async #yieldsNode({ key, leaseId, record }: Put): Promise<boolean> {
+  /** While another machine has the name of this node, it keeps each key for as long as its lease lives. */
+  async #yields({ key, leaseId }: Put, claim: NameClaim): Promise<boolean> {
     const { onYield, retired, service } = this.#options;
-    const found = (await readKeys(service, [key])).get(key);
-    if (found === undefined || found.leaseId === 0n || found.leaseId === leaseId || retired.has(found.leaseId))
-      return false;
-    if (isSameNode(key, [found.value.toString(), record.value])) return false;
+    const isForeign = (id: bigint): boolean => id !== 0n && id !== leaseId && !retired.has(id);
+    await claim.settle(isForeign);
+    const found = claim.isLacking ? (await readKeys(service, [key])).get(key) : undefined;
+    if (found === undefined || !isForeign(found.leaseId)) return false;
     this.#yield(key, found.leaseId);
     onYield();
     return true;
@@ -143,6 +146,7 @@ export class PublishedKeys {
 
   #yield(key: string, leaseId: bigint): void {
     this.#known.set(key, { kind: 'yielded', leaseId });
+    if (key === this.#options.claim?.key) this.#options.claim.set(false);
     const message = `another agent or process registered this key; leaving it alone until it is deleted${adviceFor(key)}`;
     this.#options.log.warn(message, { key, lease: leaseId.toString(16) });
   }

@@ -4,6 +4,7 @@ import type { Pace } from '../../common/client/pace.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { CallOrder } from './call-order.ts';
+import type { NameClaim } from './name-claim.ts';
 import type { LeaseHolder } from './own-lease-record.ts';
 import type { Publication } from './reconcile.ts';
 import type { LeaseJournal } from './retired-leases.ts';
@@ -32,6 +33,8 @@ export interface RegistrarOptions extends TaskEnvironment {
   readonly order?: CallOrder;
   /** Who holds the lease. Without it, instances are dropped as soon as the lease expires. */
   readonly holder?: LeaseHolder;
+  /** For an agent, which may have the name of another machine. */
+  readonly claim?: NameClaim;
   /** Called with a shared record that somebody else has written. */
   readonly merge?: MergeRecord;
   /** Called after each pass with the wanted keys that its user may not write. */

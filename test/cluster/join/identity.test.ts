@@ -5,7 +5,7 @@ import test from 'ava';
 import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
 import { eventually } from '../../harness/eventually.ts';
-import { call, foundCluster, hostNode } from '../../harness/joined-cluster.ts';
+import { call, foundCluster, hostNode, Machine } from '../../harness/joined-cluster.ts';
 
 test.serial('a host has the rights of its last valid token, and what an operator has granted', async (t) => {
   t.timeout(180_000);
@@ -147,6 +147,8 @@ test.serial('a copy that has booted under the name of its original takes nothing
   await original.register('web');
   await core.hasInstances('web/gold');
   const { pid } = original.process.child;
+  const second = new Machine(t, original.directory, '', ['host', '--node=other']);
+  t.regex(await second.refusal(), /is in use by the process \d+/);
   const copy = await hostNode(t, 'gold');
   cpSync(original.directory, copy.directory, { recursive: true });
   const doctor = async () => (await runToEnd([...core.flags(), 'doctor'])).stdout;

@@ -6,6 +6,7 @@ import { apiError } from '../../../common/wire/api/errors.ts';
 import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
 import type { DesiredRecord } from '../../../registry/publish/desired-record.ts';
+import { NameClaim } from '../../../registry/publish/name-claim.ts';
 import type { LeaseHolder } from '../../../registry/publish/own-lease-record.ts';
 import { ownLeaseRecord } from '../../../registry/publish/own-lease-record.ts';
 import { Registrar } from '../../../registry/publish/registrar.ts';
@@ -27,11 +28,12 @@ function world() {
     warnings.push([message, fields.key ?? fields.keys].filter((each) => each !== undefined).join(': '));
   };
   const log: Logger = { ...silentLogger, warn: note, error: note };
-  const start = (journal?: LeaseJournal, holder?: LeaseHolder) =>
+  const start = (journal?: LeaseJournal, holder?: LeaseHolder, claim?: NameClaim) =>
     new Registrar({
       ...{ service: cluster.service, clock, random: seededRandom(seed++), log, leaseTtlSeconds: 15 },
       ...(holder === undefined ? {} : { holder }),
       ...(journal === undefined ? {} : { journal }),
+      ...(claim === undefined ? {} : { claim }),
     });
   return { clock, cluster, warnings, start };
 }
@@ -710,7 +712,7 @@ test('an instance that moves to another key is never away, also while the cluste
 });
 
 test('two hosts with one node name are a warning, an agent that starts again is none', async (t) => {
-  const { clock, cluster, warnings, start } = world();
+  const { clock, warnings, start } = world();
   const key = '/rollcall/nodes/localhost';
   start().setDesired(records({ [key]: '10.0.0.1' }));
   await clock.runFor(100);
@@ -723,7 +725,33 @@ test('two hosts with one node name are a warning, an agent that starts again is 
   await clock.runFor(100);
   t.is(warnings.length, 1);
   t.regex(warnings[0]!, /another agent has the same node name "localhost"\..* set a different --node on each host/);
-  t.regex(cluster.contents().join(), /10\.0\.0\.1/, 'the first machine keeps its record');
+});
+
+test('a second machine with the name of a node replaces no key of the first, until that has left', async (t) => {
+  const { clock, cluster, start } = world();
+  const boot = async (address: string, word: string, mayBeCopy = false) => {
+    const claim = new NameClaim({ service: cluster.service, node: 'a', hostAddress: { current: address }, mayBeCopy });
+    const registrar = start(undefined, undefined, claim);
+    registrar.setDesired(records({ [claim.key]: address, '/fixed': word, [`/own-${word}`]: '1' }));
+    await clock.runFor(2_000);
+    return { claim, registrar };
+  };
+  const owner = () => cluster.contents().find((line) => line.startsWith('/fixed'));
+  const original = await boot('10.0.0.1', 'original');
+  const twin = await boot('10.0.0.1', 'twin', true);
+  const clone = await boot('10.0.0.2', 'clone');
+  t.deepEqual(
+    [original, twin, clone].map(({ claim }) => claim.isLacking),
+    [false, true, true],
+  );
+  t.true(cluster.contents().includes('/own-clone=1'));
+  await stopped(clock, twin.registrar);
+  t.is(owner(), '/fixed=original');
+  await stopped(clock, original.registrar);
+  await clock.runFor(3_000);
+  t.deepEqual([owner(), clone.claim.isLacking], ['/fixed=clone', false]);
+  await boot('10.0.0.2', 'reinstalled');
+  t.is(owner(), '/fixed=reinstalled');
 });
 
 const agentHolder = { node: 'host-a', name: 'agent', dropExpired: false };

@@ -1,0 +1,58 @@
+// Decides which of two machines with one node name has that name: the one whose lease has the record
+// of the node. The other one, usually a clone, writes nothing in the place of the first. It yields its
+// keys (published-keys.ts), publishes no callers or guarded ports, and ends no sessions.
+
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { nodeKey } from '../model/key-layout.ts';
+import { parseNodeValue } from '../model/node.ts';
+import { readKeys } from './record-calls.ts';
+
+export interface NameClaimOptions {
+  readonly service: Service;
+  readonly node: string;
+  readonly hostAddress: { readonly current: string | undefined };
+  /** Otherwise, a record with its own address is that of its last installation. */
+  readonly mayBeCopy?: boolean | undefined;
+}
+
+export class NameClaim {
+  readonly key: string;
+  onChange = (): void => {};
+  readonly #options: NameClaimOptions;
+  /** Undefined until the cluster has answered. */
+  #isOwn: boolean | undefined;
+  #reading: Promise<void> | undefined;
+
+  constructor(options: NameClaimOptions) {
+    this.#options = options;
+    this.key = nodeKey(options.node);
+  }
+
+  /** Whether another machine has the name, or may have it. */
+  get isLacking(): boolean {
+    return this.#isOwn !== true;
+  }
+
+  /** Resolves when it is known who has the name. `isForeign`: whether a lease is not one of this machine's. */
+  async settle(isForeign: (leaseId: bigint) => boolean): Promise<void> {
+    if (this.#isOwn !== undefined) return;
+    this.#reading ??= this.#read(isForeign).finally(() => {
+      this.#reading = undefined;
+    });
+    await this.#reading;
+  }
+
+  set(isOwn: boolean): void {
+    if (isOwn === this.#isOwn) return;
+    this.#isOwn = isOwn;
+    this.onChange();
+  }
+
+  async #read(isForeign: (leaseId: bigint) => boolean): Promise<void> {
+    const { hostAddress, mayBeCopy, node, service } = this.#options;
+    const found = (await readKeys(service, [this.key])).get(this.key);
+    if (found === undefined || !isForeign(found.leaseId)) return this.set(true);
+    const parsed = parseNodeValue(found.value, node);
+    this.set(!mayBeCopy && 'node' in parsed && parsed.node.address === hostAddress.current);
+  }
+}
