@@ -197,6 +197,7 @@ test.serial('all five agree about failed hosts, for as long as the API lists the
   await a.process.end('SIGKILL');
   const down = { condition: 'down', available: '0 of 1', failedHosts: 1 };
   await agree('the last instance', down);
+  await eventually('the entry', async () => /expired +web\/web +a /.test(await core.run('service', 'history')));
   // As after a day, or in a busy cluster: only the API still knows of the failure.
   await core.run('del', '--prefix', '/rollcall/journal/');
   const page = openPage(t, await start('second-viewer'));
