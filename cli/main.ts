@@ -45,12 +45,13 @@ export const verbSummaries: readonly VerbSummary[] = [
  * Whether the word is the beginning of a verb. Unique abbreviations are accepted, as with etcdctl
  * (`compact`).
  */
-/** These may print without end, so they end with their reader. `apply | head` must not stop halfway. */
+/** These may run without end, so they end with their reader. `apply | head` must not stop halfway. */
 const streamingVerbs = [
   'cluster-health',
   'elect',
   'get',
   'lease keep-alive',
+  'lock',
   'make-mirror',
   'service traffic',
   'service watch',

@@ -8,6 +8,7 @@ import type { Environment } from './environment.ts';
 /** A shorter text is a typing error rather than a secret. */
 const secretCharsMin = 8;
 const secretFile = /(?:password|token|join)[-_]file$/i;
+const pathLike = /\/|\.[a-z]{2,6}$/;
 const shownCharsMax = 200;
 /** A socket, a URL up to its path, `host:port` or a number, with the separator of a list. */
 const address = /^(?:unixs?:\/\/[\w./-]*|[a-z]+:\/\/[\w.:*@[\]-]*|[\w.:[\]-]*:\d{1,5}\b|[\d.+-]+)[,; ]*/i;
@@ -29,7 +30,7 @@ export function givenValues(argv: readonly string[], env: Environment): string[]
     ...ours.map((name) => [name, env[name] ?? '']),
   ];
   // A secret may stand in place of its file. As a later line, it is removed from any error.
-  return named.map(([name, value]) => (secretFile.test(name!) && !value!.includes('/') ? `\n${value}` : value!));
+  return named.map(([name, value]) => (secretFile.test(name!) && !pathLike.test(value!) ? `\n${value}` : value!));
 }
 
 /** For an error of usage: shortens whatever it quotes of `values`, whichever code has rejected them. */
