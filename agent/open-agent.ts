@@ -102,7 +102,11 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
       void memory.changed();
     },
     begin(sourcesRead) {
-      const place = (): HolderPlace => ({ ...options.machine, address: options.hostAddress.current });
+      const place = (): HolderPlace => ({
+        ...options.machine,
+        mayBeCopy: options.mayBeCopy,
+        address: options.hostAddress.current,
+      });
       const holder = { node, name: agentHolder, dropExpired, place };
       const onDenied = (keys: readonly string[]): void => agent.problems.set('rights', deniedProblems(keys));
       const started = new Registrar({

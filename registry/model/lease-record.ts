@@ -21,6 +21,8 @@ export interface HolderPlace {
   readonly release?: string | undefined;
   /** The `DataHome.id` of the process, which tells a machine from its copy. No agent before version 0.7 says so. */
   readonly home?: string | undefined;
+  /** See `HostState.mayBeCopy`. */
+  readonly mayBeCopy?: boolean | undefined;
 }
 
 export interface LeaseRecord extends HolderPlace {
@@ -65,16 +67,12 @@ export function formatLeaseRecord(record: LeaseRecord): string {
   });
 }
 
-function placeIn({
-  address,
-  home,
-  hostName,
-  process,
-  release,
-}: Partial<Record<keyof HolderPlace, unknown>>): HolderPlace {
-  return Object.fromEntries(
-    Object.entries({ address, hostName, process, release, home }).filter(([, it]) => typeof it === 'string'),
+function placeIn(place: Partial<Record<keyof HolderPlace, unknown>>): HolderPlace {
+  const { address, home, hostName, mayBeCopy, process, release } = place;
+  const texts = Object.entries({ address, hostName, process, release, home }).filter(
+    ([, it]) => typeof it === 'string',
   );
+  return { ...Object.fromEntries(texts), ...(mayBeCopy === true && { mayBeCopy }) };
 }
 
 /** Undefined if the value is not a record. */

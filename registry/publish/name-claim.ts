@@ -1,13 +1,20 @@
 // Decides which of two machines with one node name has that name: the one whose lease has the record
-// of the node. The other one, usually a clone, writes nothing in the place of the first. It yields its
-// keys (published-keys.ts), publishes no callers or guarded ports, and ends no sessions.
+// of the node, unless only that one may be a copy. The other one writes nothing in the place of the
+// first. It yields its keys (published-keys.ts), publishes no callers or guarded ports, and ends no sessions.
 
+import type { Clock } from '../../common/runtime/clock.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { nodeKey } from '../model/key-layout.ts';
+import { leaseRecordKey, parseLeaseRecord } from '../model/lease-record.ts';
 import { parseNodeValue } from '../model/node.ts';
 import { readKeys } from './record-calls.ts';
 
+/** For an election, which extends all leases, and for the next audit. */
+const slackMs = 5_000;
+
 export interface NameClaimOptions {
+  readonly clock: Clock;
+  readonly leaseTtlMs: number;
   readonly service: Service;
   readonly node: string;
   readonly hostAddress: { readonly current: string | undefined };
@@ -21,6 +28,7 @@ export class NameClaim {
   readonly #options: NameClaimOptions;
   /** Undefined until the cluster has answered. */
   #isOwn: boolean | undefined;
+  #sinceMs = 0;
   #reading: Promise<void> | undefined;
 
   constructor(options: NameClaimOptions) {
@@ -31,6 +39,12 @@ export class NameClaim {
   /** Whether another machine has the name, or may have it. */
   get isLacking(): boolean {
     return this.#isOwn !== true;
+  }
+
+  /** The other lease has outlived its TTL, so a machine renews it. A copy leaves it its keys also while it is away. */
+  get isCopy(): boolean {
+    const { clock, leaseTtlMs, mayBeCopy = false } = this.#options;
+    return mayBeCopy && this.#isOwn === false && clock.monotonicMs() - this.#sinceMs > leaseTtlMs + slackMs;
   }
 
   /** Resolves when it is known who has the name. `isForeign`: whether a lease is not one of this machine's. */
@@ -45,6 +59,7 @@ export class NameClaim {
   set(isOwn: boolean): void {
     if (isOwn === this.#isOwn) return;
     this.#isOwn = isOwn;
+    this.#sinceMs = this.#options.clock.monotonicMs();
     this.onChange();
   }
 
@@ -52,7 +67,9 @@ export class NameClaim {
     const { hostAddress, mayBeCopy, node, service } = this.#options;
     const found = (await readKeys(service, [this.key])).get(this.key);
     if (found === undefined || !isForeign(found.leaseId)) return this.set(true);
-    const parsed = parseNodeValue(found.value, node);
-    this.set(!mayBeCopy && 'node' in parsed && parsed.node.address === hostAddress.current);
+    const [parsed, recordKey] = [parseNodeValue(found.value, node), leaseRecordKey(node, found.leaseId)];
+    const record = (await readKeys(service, [recordKey])).get(recordKey);
+    const isOfCopy = record !== undefined && parseLeaseRecord(record.value)?.mayBeCopy === true;
+    this.set(!mayBeCopy && (isOfCopy || ('node' in parsed && parsed.node.address === hostAddress.current)));
   }
 }

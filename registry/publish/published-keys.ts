@@ -243,7 +243,8 @@ export class PublishedKeys {
    */
   async audit(): Promise<boolean> {
     const { counters, log, retired, service } = this.#options;
-    const { damaged: changed, rewritten, taken } = await auditKeys(service, this.#known, () => retired.all());
+    const { damaged: found, rewritten, taken } = await auditKeys(service, this.#known, () => retired.all());
+    const changed = found.filter((key) => !this.#options.claim?.isCopy || this.#known.get(key)?.kind !== 'yielded');
     counters.audits++;
     // Others may change shared keys, and a failed put may have left its key as it was.
     const isUnconfirmed = (known?: Publication): boolean => known?.kind === 'held' && known.modRevision === 0;

@@ -730,8 +730,19 @@ test('two hosts with one node name are a warning, an agent that starts again is 
 test('a second machine with the name of a node replaces no key of the first, until that has left', async (t) => {
   const { clock, cluster, start } = world();
   const boot = async (address: string, word: string, mayBeCopy = false) => {
-    const claim = new NameClaim({ service: cluster.service, node: 'a', hostAddress: { current: address }, mayBeCopy });
-    const registrar = start(undefined, undefined, claim);
+    const claim = new NameClaim({
+      clock,
+      leaseTtlMs: 15_000,
+      service: cluster.service,
+      node: 'a',
+      hostAddress: { current: address },
+      mayBeCopy,
+    });
+    const registrar = start(
+      undefined,
+      { node: 'a', name: 'agent', dropExpired: false, place: () => ({ mayBeCopy }) },
+      claim,
+    );
     registrar.setDesired(records({ [claim.key]: address, '/fixed': word, [`/own-${word}`]: '1' }));
     await clock.runFor(2_000);
     return { claim, registrar };
@@ -750,8 +761,21 @@ test('a second machine with the name of a node replaces no key of the first, unt
   await stopped(clock, original.registrar);
   await clock.runFor(3_000);
   t.deepEqual([owner(), clone.claim.isLacking], ['/fixed=clone', false]);
-  await boot('10.0.0.2', 'reinstalled');
+  const reinstalled = await boot('10.0.0.2', 'reinstalled');
   t.is(owner(), '/fixed=reinstalled');
+  await stopped(clock, clone.registrar);
+
+  // A machine that may be a copy, and has seen the other one stay, does not step in for it.
+  const copy = await boot('10.0.0.3', 'copy', true);
+  await clock.runFor(30_000);
+  await stopped(clock, reinstalled.registrar);
+  await clock.runFor(30_000);
+  t.deepEqual([owner(), copy.claim.isLacking], [undefined, true]);
+  // If it has started first, the original takes its keys back.
+  await boot('10.0.0.4', 'early-copy', true);
+  t.is(owner(), '/fixed=early-copy');
+  await boot('10.0.0.2', 'rebooted');
+  t.is(owner(), '/fixed=rebooted');
 });
 
 const agentHolder = { node: 'host-a', name: 'agent', dropExpired: false };
