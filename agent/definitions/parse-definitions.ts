@@ -100,9 +100,6 @@ function readDocuments(
     const options = { lineOf: lineOf.bind(undefined, tree), wasAccepted, warnings };
     const reader = new FieldReader(source, options, problems);
     const file = isConsulFile(value) ? readConsulFile(value, reader, defaults) : readOwnFile(value, reader, defaults);
-    const last = isMapping(value) && Array.isArray(value.services) ? value.services.at(-1) : value;
-    if (isMapping(last) && last.checks === null && last.port !== undefined)
-      reader.warnOfChange([], '"checks" has no value, as in a file that was cut off, so the instance is never checked');
     const services = file.services.filter(
       ({ id }) => !ids.has(id) || reader.fail([], `another service in this file has the id "${id}"`),
     );
