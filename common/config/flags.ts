@@ -95,6 +95,7 @@ export function parseFlags(table: OptionTable, argv: readonly string[], position
       if (text === undefined || isFlag(text, lookup))
         throw new UsageError(`${flag.written}: needs a value${choicesOf(table[flag.name]!)}`);
     }
+    if (text === '' && table[flag.name]!.refusesEmpty) throw new UsageError(`${flag.written}: the value is empty`);
     addAssignment(assignments, table[flag.name]!, {
       name: flag.name,
       text,

@@ -122,7 +122,6 @@ function invisibleIn({ invisible, origin, text }: Assignment, sources: OptionSou
 }
 
 function parseAssignment(option: Option, { text, origin }: Assignment, invisible: string | undefined): OptionValue {
-  if (option.refusesEmpty && text.trim() === '') throw usageErrorAt(origin, 'the value is empty');
   const parsed = parseOptionValue(option, text, origin.kind === 'file');
   if ('value' in parsed) return parsed.value;
   throw usageErrorAt(origin, withNote(`"${excerpt(text)}" is not valid: expected ${parsed.expected}`, invisible));

@@ -22,7 +22,7 @@ interface OptionBase {
   readonly placeholder?: string;
   /** The default shown in --help if it depends on other settings: `<name>.rollcall`. */
   readonly defaultText?: string;
-  /** An empty value is an error, because it most likely comes from a variable that is not set. */
+  /** An empty value of the flag is an error, because it most likely comes from a variable that is not set. */
   readonly refusesEmpty?: boolean;
   /** A single letter for the flag: `w` for `-w`. */
   readonly short?: string;
