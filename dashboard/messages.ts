@@ -214,7 +214,7 @@ export interface ServiceDetails {
   readonly total: number;
   /** Worst first; may be fewer than `total`. */
   readonly instances: readonly InstanceDetails[];
-  /** Those that disappeared in the last day, latest first. */
+  /** Those that disappeared in the last day or belong to failed hosts, latest first. */
   readonly gone: readonly JournalEntry[];
   /** Absent if none applies. */
   readonly rules?: readonly AppliedRule[];

@@ -1,5 +1,5 @@
 // `explain`: why each instance of a service is answered or not, since when, and what to do; and
-// the instances that disappeared in the last day.
+// the instances that disappeared in the last day or belong to failed hosts.
 
 import { printableLine } from '../../common/printable-text.ts';
 import { shellWord } from '../../common/shell-word.ts';

@@ -1,4 +1,4 @@
-// `node list`: the nodes of the registry, and the agents that disappeared in the last day.
+// `node list`: the nodes of the registry, and the agents that have failed or have just left.
 
 import { failedTtlSeconds } from '../../registry/model/failed-records.ts';
 import { timeText } from '../format/wall-time.ts';
