@@ -34,7 +34,8 @@ export async function writeSecretFile(path: string, text: string): Promise<void>
  */
 export async function appendToFile(path: string, text: string): Promise<void> {
   const present = await readUserBytesLater(path).catch(() => Buffer.alloc(0));
-  const size = (await stat(path).catch(() => undefined))?.size ?? 0;
+  const absent = (error: NodeJS.ErrnoException) => (error.code === 'ENOENT' ? { size: 0 } : failed(error));
+  const { size } = await stat(path).catch(absent);
   // A full disk leaves half a line, and an agent refuses a file with that.
   const undo = (error: Error): Promise<never> =>
     truncate(path, size).then(
