@@ -22,7 +22,7 @@ export interface CallerSetting {
   readonly address?: string;
 }
 
-/** The programs that one setting stands for now. */
+/** The programs that one setting currently stands for. */
 export interface ResolvedCaller extends DeclaredCaller {
   /** The user of the setting, if the machine does not have it. */
   readonly absentUser?: string;
