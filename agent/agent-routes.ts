@@ -5,7 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { posix } from 'node:path';
 import type { RouterContext } from '@koa/router';
-import type { Context } from 'koa';
+import type { Context, Next } from 'koa';
 import type { Access } from '../access/acl/access.ts';
 import type { HostAcls } from '../access/acl/host-acls.ts';
 import { toRead, toReadAll, toWrite } from '../access/acl/rights.ts';
@@ -25,7 +25,6 @@ import { addEmptyLists } from './api/empty-lists.ts';
 import { addExternalRoutes, type ExternalRoutesOptions } from './api/external-routes.ts';
 import { type HotAnswer, HotAnswers } from './api/hot-answers.ts';
 import { addKvRoutes } from './api/kv-routes.ts';
-import { answerOtherMethods } from './api/other-methods.ts';
 import { addRunRoutes } from './api/run-routes.ts';
 import { addServiceRoutes } from './api/service-routes.ts';
 import { addSessionRoutes, type SessionChecks } from './api/session-routes.ts';
@@ -209,4 +208,22 @@ function addProcessRoutes(router: Routes, { audience, control, isStarting }: Age
       setJsonBody(context, reason === undefined ? { health: 'true', reason: '' } : { health: 'false', reason });
     });
   }
+}
+
+/**
+ * Answers requests whose path exists, but not for their method: with 405 and the methods that it has, or with 200 if
+ * that was the question. Runs after the routes.
+ */
+async function answerOtherMethods(context: RouterContext, next: Next): Promise<void> {
+  await next();
+  const { matched = [], method } = context;
+  const [first] = matched;
+  if (first === undefined || context.status !== 404 || context.body != null) return;
+  // Of several patterns that match the path, the first is the most specific.
+  const methods = matched.filter(({ path }) => path === first.path).flatMap((layer) => layer.methods);
+  const allowed = ['OPTIONS', ...new Set(methods.filter((each) => each !== 'HEAD'))];
+  context.set('Allow', allowed.join(','));
+  context.status = method === 'OPTIONS' ? 200 : 405;
+  context.body = method === 'OPTIONS' ? '' : `method ${method} not allowed`;
+  if (method === 'OPTIONS') context.remove('Content-Type');
 }

@@ -11,7 +11,7 @@ import { outgoingCall } from '../common/client/outgoing-call.ts';
 import { discoverEndpoints, discoveredServerName, type LookupSrv } from '../common/client/srv-endpoints.ts';
 import type { Credentials } from '../common/client/token-keeper.ts';
 import type { Responder } from '../common/config/forwarding-rules.ts';
-import { type Logger, silentLogger } from '../common/log.ts';
+import { type LogFields, type Logger, silentLogger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
 import { UsageError } from '../common/runtime/role.ts';
@@ -24,7 +24,6 @@ import type { DatacenterRecord } from '../registry/model/datacenter-record.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { manualWords, scriptWords, type Wording } from '../registry/model/wording.ts';
 import type { RemoteAccess } from '../registry/sites/site-access.ts';
-import { createDebugLog } from './debug-log.ts';
 import type { GlobalValues } from './global-options.ts';
 import type { FindMachine } from './host-settings.ts';
 import type { LocalAgent } from './local-agent.ts';
@@ -202,5 +201,23 @@ function discoveryOf(global: GlobalValues, { lookupSrv }: SessionEnvironment): E
   return {
     name: `SRV records of ${global.discoverySrv}`,
     find: () => discoverEndpoints(global, { lookupSrv, complain: () => {} }),
+  };
+}
+
+/**
+ * Output of --debug: the client's log as lines on stderr. Does not use winston, which takes longer to load than a
+ * `get` takes to run.
+ */
+function createDebugLog(out: Output, bound: LogFields = {}): Logger {
+  const at = (level: string) => (message: string, fields?: LogFields) => {
+    const pairs = Object.entries({ ...bound, ...fields }).map(([name, value]) => ` ${name}=${String(value)}`);
+    out.complain(`${level} ${message}${pairs.join('')}`);
+  };
+  return {
+    error: at('ERROR'),
+    warn: at('WARN '),
+    info: at('INFO '),
+    debug: at('DEBUG'),
+    child: (fields) => createDebugLog(out, { ...bound, ...fields }),
   };
 }

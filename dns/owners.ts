@@ -3,13 +3,13 @@
 // other names are NXDOMAIN.
 //
 //   …service, …instance         see service-owners.ts
-//   …grpc.port                  the same for a named port, see port-owners.ts
+//   …grpc.port                  the same for a named port
 //   geo-db.query                A AAAA SRV, see query-owners.ts
 //   …virtual                    A, see virtual-owners.ts
 //   host-a.node                 A AAAA TXT; a name with dots has them here, too
 //   0a000005.addr               A AAAA, see consul-names.ts
-//   _services._dns-sd._udp      PTR, see browse-owners.ts
-//   _etcd-server._tcp, n1.peer  see bootstrap-owners.ts
+//   _services._dns-sd._udp      PTR, see service-owners.ts
+//   _etcd-server._tcp, n1.peer  the members of the cluster
 //   _web._tcp                   the same as _web._tcp.service
 //   ns, _ns.service             A AAAA of the name server
 //   (every name)                SOA; the domain also has NS, and so have `service`, `instance` and
@@ -18,15 +18,13 @@
 import { secondNodeAddress } from '../registry/model/second-address.ts';
 import { octetsOf } from './addresses.ts';
 import type { AnswerRecords } from './answer.ts';
-import { memberServices } from './bootstrap.ts';
-import { bootstrapOwner, memberOwner } from './bootstrap-owners.ts';
+import { type BootstrapRow, type BootstrapSide, memberServices } from './bootstrap.ts';
 import { addressOwner, isDatacenter, withoutDatacenter } from './consul-names.ts';
-import { type Name, nameOf } from './name.ts';
+import { type Name, nameFromText, nameOf } from './name.ts';
 import { bare, emptyOwner, type Owner, owner, type Sources, Versions } from './owner.ts';
-import { portOwner } from './port-owners.ts';
 import { RecordType } from './protocol.ts';
 import { queryOwner } from './query-owners.ts';
-import type { ResourceRecord } from './record.ts';
+import type { AnswerRecord, ResourceRecord } from './record.ts';
 import { instanceOwner, serviceOwner } from './service-owners.ts';
 import { addressRecord, metaStrings, octetsRecord } from './service-records.ts';
 import { txtRecord } from './text-record.ts';
@@ -145,4 +143,65 @@ function nodeOwner(sources: Sources, name: Name, labels: readonly string[]): Own
       type,
     );
   });
+}
+
+/** `labels` are the labels above `_tcp`. */
+function bootstrapOwner(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {
+  const { bootstrap } = sources;
+  const rows = labels.length === 1 ? bootstrap.rows(labels[0]!) : undefined;
+  if (rows === undefined) return undefined;
+  return owner(new Versions(bootstrap, sources.catalog, sources.hosts), (type) =>
+    type === RecordType.SRV ? rows.map((row) => bootstrapRecord(sources, name, row)) : [],
+  );
+}
+
+function bootstrapRecord(sources: Sources, name: Name, { port, target }: BootstrapRow): AnswerRecord {
+  const { zone } = sources;
+  const ttl = zone.ttlSeconds;
+  const isHost = target.kind === 'host';
+  const targetName = isHost ? nameFromText(target.host) : nameOf(target.label, target.side) + zone.apex;
+  const addresses = octetsOf(sources, isHost ? target.host : target.address) ?? [];
+  const data = { kind: 'srv', priority: 0, weight: 0, port, target: targetName } as const;
+  return {
+    record: { name, type: RecordType.SRV, ttl, data },
+    glue: addresses.map((octets) => octetsRecord(targetName, octets, ttl)),
+  };
+}
+
+/**
+ * The names of the cluster's members: `_etcd-server._tcp` and its siblings, `n1.peer`, `n1.client`. bootstrap.ts
+ * supplies the data. `labels` are the labels above `peer` or `client`.
+ */
+function memberOwner(
+  { zone, bootstrap }: Sources,
+  name: Name,
+  labels: readonly string[],
+  side: BootstrapSide,
+): Owner | undefined {
+  if (labels.length === 0) return bootstrap.hasSide(side) ? emptyOwner(bootstrap) : undefined;
+  const address = labels.length === 1 ? bootstrap.address(side, labels[0]!) : undefined;
+  if (address === undefined) return undefined;
+  return owner(bootstrap, (type) => bare([addressRecord(name, address, zone.ttlSeconds)], type));
+}
+
+/**
+ * The names below `port`, in Consul's form. They are those of service-owners.ts without DNS-SD, for the instances that
+ * have a port of that name, and with its number and protocol:
+ *
+ *   web.service.grpc.port          v2.web.service.grpc.port
+ *   _web._tcp.service.grpc.port    _web._tcp.grpc.port
+ *   web-1.web.instance.grpc.port   web.virtual.grpc.port
+ *
+ * `labels` are the labels above `port`.
+ */
+function portOwner(all: Sources, name: Name, labels: readonly string[]): Owner | undefined {
+  const [port, kind] = [labels.at(-1), labels.at(-2)];
+  // Any service may have a port of that name.
+  if (kind === undefined) return emptyOwner(undefined);
+  const sources = { ...all, port };
+  if (kind.startsWith('_')) return serviceOwner(sources, name, labels.slice(0, -1));
+  if (kind === 'virtual') return virtualOwner(sources, name, labels.slice(0, -2));
+  if (kind !== 'service' && kind !== 'instance') return undefined;
+  if (labels.length === 2) return emptyOwner(undefined);
+  return (kind === 'service' ? serviceOwner : instanceOwner)(sources, name, labels.slice(0, -2));
 }

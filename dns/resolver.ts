@@ -9,15 +9,15 @@ import type { HostUsage } from '../registry/usage/host-usage.ts';
 import { type Answer, type AnswerRecords, isEmpty, type Question, type Refusal } from './answer.ts';
 import { datacenterIn } from './consul-names.ts';
 import type { DnsRights } from './dns-rights.ts';
-import { localhostOwner } from './localhost-owner.ts';
-import { labelsAbove, type Name, nameOf } from './name.ts';
-import type { Owner, Sources } from './owner.ts';
+import { isWithin, labelsAbove, type Name, nameFromText, nameOf } from './name.ts';
+import { bare, type Owner, owner, type Sources } from './owner.ts';
 import { findOwner, isBootstrapName } from './owners.ts';
 import { ExtendedError, Rcode, RecordType } from './protocol.ts';
+import type { ResourceRecord } from './record.ts';
 import { RegistryLookup } from './registry-lookup.ts';
-import { reverseOwner } from './reverse-owners.ts';
-import type { AddressSource } from './virtual-owners.ts';
-import { VirtualLookup } from './virtual-owners.ts';
+import { isLoopback, reversedAddress, reverseOwner } from './reverse-owners.ts';
+import { octetsRecord, pointerRecord } from './service-records.ts';
+import { type AddressSource, VirtualLookup } from './virtual-owners.ts';
 import { negativeSoa, zoneOf } from './zone.ts';
 
 export interface ZoneView extends Pick<Sources, 'bootstrap' | 'hosts' | 'zone'> {
@@ -178,4 +178,24 @@ function anyRecords({ zone }: Sources, name: Name, owner: Owner): AnswerRecords 
     sets.find((records) => records === 'unknown') ??
     []
   );
+}
+
+const localhost = nameFromText('localhost');
+const loopback4 = Buffer.from([127, 0, 0, 1]);
+const loopback6 = Buffer.from([...Array<number>(15).fill(0), 1]);
+
+/**
+ * `localhost` and the names below it always mean the client's own machine (RFC 6761 section 6.3), and the loopback
+ * addresses lead back to `localhost` (RFC 6303). They are answered here and never forwarded: another server may say
+ * something else.
+ */
+function localhostOwner(name: Name, ttl: number): Owner | undefined {
+  const records = localRecords(name, ttl);
+  return records === undefined ? undefined : owner(undefined, (type) => bare(records, type));
+}
+
+function localRecords(name: Name, ttl: number): readonly ResourceRecord[] | undefined {
+  if (isWithin(name, localhost)) return [octetsRecord(name, loopback4, ttl), octetsRecord(name, loopback6, ttl)];
+  const address = reversedAddress(name);
+  return address !== undefined && isLoopback(address) ? [pointerRecord(name, ttl, localhost)] : undefined;
 }

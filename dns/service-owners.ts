@@ -14,20 +14,22 @@
 import { partOf, type Selection } from '../registry/catalog/selection.ts';
 import { transportOf } from '../registry/catalog/service-entry.ts';
 import { dnsLabel } from '../registry/model/dns-label.ts';
-import { byId, byTagName, everySplit, type Selector, wholeService } from '../registry/resolve/selector.ts';
+import { asAnswered, byId, byTagName, everySplit, type Selector, wholeService } from '../registry/resolve/selector.ts';
 import type { AnswerRecords } from './answer.ts';
-import { browseOwner } from './browse-owners.ts';
 import type { Name } from './name.ts';
-import { emptyOwner, type Owner, owner, type Sources } from './owner.ts';
+import { bare, emptyOwner, type Owner, owner, type Sources } from './owner.ts';
 import { RecordType } from './protocol.ts';
+import type { AnswerRecord } from './record.ts';
 import { bindingRecords } from './service-bindings.ts';
 import {
   addressRecords,
   browseRecords,
   dependenciesOf,
+  pointerRecord,
   type Subject,
   srvRecords,
   textRecords,
+  transportName,
 } from './service-records.ts';
 
 const transports = new Set(['_tcp', '_udp', '_sctp', '_dccp']);
@@ -186,4 +188,38 @@ function withTransport(selection: Selection, transport: string): Selection {
 function hasTags(selection: Selection): boolean {
   for (const { instance } of selection.members()) if (instance.tags.length > 0) return true;
   return false;
+}
+
+const browseLabels = new Set(['b', 'db', 'lb']);
+
+/**
+ * The entry points for browsing services (RFC 6763 sections 9 and 11): `_services._dns-sd._udp` lists every
+ * `_web._tcp.service`; `b`, `db` and `lb` lead to `service`. These names exist at the domain and below `service`.
+ * `labels` are the labels above `_udp`.
+ */
+function browseOwner(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {
+  const { zone, catalog } = sources;
+  if (labels.length === 0 || (labels.length === 1 && labels[0] === '_dns-sd')) return emptyOwner(catalog);
+  if (labels.length > 2 || labels[1] !== '_dns-sd') return undefined;
+  if (browseLabels.has(labels[0]!)) {
+    return owner(catalog, (type) => bare([pointerRecord(name, zone.ttlSeconds, zone.services)], type));
+  }
+  if (labels[0] !== '_services') return undefined;
+  return owner(catalog, (type) => (type === RecordType.PTR ? serviceTypeRecords(sources, name) : []));
+}
+
+function serviceTypeRecords({ zone, registry, remote }: Sources, name: Name): AnswerRecord[] {
+  const records: AnswerRecord[] = [];
+  const catalog = registry.list('everything');
+  for (const entry of catalog?.services() ?? []) {
+    const { serving } = asAnswered(entry, catalog!.routing.policyOf(entry.label));
+    const transports = new Set(
+      serving.filter(({ instance }) => registry.sees(instance)).map(({ instance }) => transportOf(instance)),
+    );
+    for (const transport of transports) {
+      const target = transportName(zone, entry.label, transport, remote);
+      records.push({ record: pointerRecord(name, zone.ttlSeconds, target), glue: [] });
+    }
+  }
+  return records;
 }

@@ -5,7 +5,13 @@ import { isRead } from '../common/client/retry-policy.ts';
 import type { OpenStream } from '../common/client/service-stream.ts';
 import { type Call, failedStream, type MaybePromise } from '../common/wire/api/call.ts';
 import { decorated, type UnaryCall } from '../common/wire/api/decorated-service.ts';
-import type { RangeRequest, RangeResponse, TxnRequest, TxnResponse } from '../common/wire/api/generated/messages.ts';
+import type {
+  RangeRequest,
+  RangeResponse,
+  ResponseHeader,
+  TxnRequest,
+  TxnResponse,
+} from '../common/wire/api/generated/messages.ts';
 import type { MethodName, Service } from '../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { forwardCall } from './forwarded-call.ts';
@@ -13,7 +19,6 @@ import { CallerGroups } from './front/caller-groups.ts';
 import { ClientKeepalives } from './front/client-keepalives.ts';
 import { ProxyAdmission } from './front/proxy-admission.ts';
 import { RangeCache } from './front/range-cache.ts';
-import { observeResponse, type ResponseObserver } from './front/response-observer.ts';
 import { SeenRevisions } from './front/seen-revisions.ts';
 import { SharedKeepalives } from './front/shared-keepalives.ts';
 import { steadyRangeStream, steadyTxn } from './front/steady-reads.ts';
@@ -102,4 +107,45 @@ function orRefuse<Request, Response>(open: OpenStream<Request, Response>): OpenS
       return failedStream(out, error as Error);
     }
   };
+}
+
+/** Calls after which a client may have fewer rights than before. */
+const rights: ReadonlySet<MethodName> = new Set<MethodName>([
+  'authEnable',
+  'authDisable',
+  'userDelete',
+  'userChangePassword',
+  'userRevokeRole',
+  'roleDelete',
+  'roleRevokePermission',
+]);
+
+interface ResponseObserver {
+  readonly seen: SeenRevisions;
+  readonly rightsChanged: () => void;
+}
+
+/**
+ * Learns from the responses to unary calls: which revision the client has seen, whether the cluster still has the same
+ * history, and whether permissions may have changed. `seenRevision`: what the client had seen when it made the call.
+ */
+function observeResponse(
+  { seen, rightsChanged }: ResponseObserver,
+  method: MethodName,
+  request: unknown,
+  response: unknown,
+  client: { readonly peer: string; readonly seenRevision: number },
+): void {
+  if (rights.has(method)) rightsChanged();
+  const { header } = response as { readonly header?: ResponseHeader };
+  if (header === undefined || header.revision === 0) return;
+  if (header.revision < client.seenRevision && isNewest(method, request)) seen.reset(header);
+  seen.note(header);
+  seen.saw(client.peer, header.revision);
+}
+
+/** Whether the response cannot be older than anything that was acknowledged before the request. */
+function isNewest(method: MethodName, request: unknown): boolean {
+  if (method === 'range') return !(request as RangeRequest).serializable;
+  return method === 'put' || method === 'deleteRange';
 }

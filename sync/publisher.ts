@@ -13,8 +13,6 @@ import { Registrar } from '../registry/publish/registrar.ts';
 import { noLeaseJournal } from '../registry/publish/retired-leases.ts';
 import { additionsFirst, type WriteCounters } from './additions-first.ts';
 import type { SyncInheritance } from './inheritance.ts';
-import { ListedRecords } from './listed-records.ts';
-import { OpenProblems } from './open-problems.ts';
 import type { Feed, FeedListener, Source } from './source.ts';
 import { WantedOrigins } from './wanted-origins.ts';
 
@@ -255,4 +253,69 @@ function withInfoAsDebug(log: Logger): Logger {
     debug: (message, fields) => log.debug(message, fields),
     child: (fields) => withInfoAsDebug(log.child(fields)),
   };
+}
+
+/**
+ * What a sync keeps besides instances, such as the nodes and prepared queries of Consul. As with origins, it begins
+ * with what the registry has, and a list shrinks only when the source knows all of it.
+ */
+class ListedRecords {
+  /** By key. */
+  readonly #values: Map<string, string>;
+
+  constructor(registered: ReadonlyMap<string, string>) {
+    this.#values = new Map(registered);
+  }
+
+  *records(): Generator<readonly [string, DesiredRecord]> {
+    for (const [key, value] of this.#values) yield [key, { value, essence: value }];
+  }
+
+  /** `values`: by the rest of the key after `prefix`. Returns the changes by key; undefined deletes. */
+  replace(
+    prefix: string,
+    values: ReadonlyMap<string, string>,
+    isPartial = false,
+  ): ReadonlyMap<string, DesiredRecord | undefined> {
+    const changes = new Map<string, DesiredRecord | undefined>();
+    for (const key of this.#values.keys()) {
+      if (isPartial || !key.startsWith(prefix) || values.has(key.slice(prefix.length))) continue;
+      this.#values.delete(key);
+      changes.set(key, undefined);
+    }
+    for (const [name, value] of values) {
+      if (this.#values.get(prefix + name) === value) continue;
+      this.#values.set(prefix + name, value);
+      changes.set(prefix + name, { value, essence: value });
+    }
+    return changes;
+  }
+}
+
+/** The problems that are open, by their subject. Each is logged once, when it begins. */
+class OpenProblems {
+  readonly #log: Logger;
+  readonly #bySubject = new Map<string, readonly string[]>();
+
+  constructor(log: Logger) {
+    this.#log = log;
+  }
+
+  /** Replaces the problems of a subject. Returns whether they have changed. */
+  set(subject: string, texts: readonly string[]): boolean {
+    const before = this.#bySubject.get(subject) ?? [];
+    const added = texts.filter((text) => !before.includes(text));
+    for (const text of added) this.#log.warn(text);
+    if (texts.length === 0) this.#bySubject.delete(subject);
+    else this.#bySubject.set(subject, texts);
+    return added.length > 0 || texts.length !== before.length;
+  }
+
+  subjects(): Iterable<string> {
+    return this.#bySubject.keys();
+  }
+
+  all(): readonly string[] {
+    return [...this.#bySubject.values()].flat();
+  }
 }

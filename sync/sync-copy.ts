@@ -4,20 +4,22 @@
 // stays out.
 
 import { outgoingCall } from '../common/client/outgoing-call.ts';
+import { isRead } from '../common/client/retry-policy.ts';
+import { withCalls } from '../common/client/with-calls.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { randomMark } from '../common/runtime/random.ts';
 import { Task, untilDone } from '../common/runtime/task.ts';
 import { TaskStatus } from '../common/runtime/task-status.ts';
+import type { Call } from '../common/wire/api/call.ts';
+import * as m from '../common/wire/api/generated/messages.ts';
 import { TxnRequest } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import { remove } from '../common/wire/api/txn.ts';
+import { createdAt, eitherOr, putWith, remove } from '../common/wire/api/txn.ts';
 import { Election, type Term } from '../registry/keeper/election.ts';
 import { syncLeaderKey } from '../registry/model/sync-records.ts';
 import type { WriteCounters } from './additions-first.ts';
-import { type Fence, fenced } from './fenced-service.ts';
 import { readInheritance } from './inheritance.ts';
 import { Publisher, type PublisherOptions } from './publisher.ts';
-import { Reign } from './reign.ts';
 import { SyncKeys } from './sync-keys.ts';
 
 /** After a crash, changes wait this long for the next copy. The answers stay meanwhile. */
@@ -241,5 +243,83 @@ export class SyncCopy {
     this.#isTroubleLogged = reason !== undefined;
     if (reason === undefined) log.info('the source can be read again');
     else log.error('cannot use the source; the registered instances stay as they are', { reason });
+  }
+}
+
+interface Fence {
+  /** The election key. */
+  readonly key: string;
+  /** The revision at which this copy has created it. Writes wait for this. */
+  readonly term: () => Promise<number>;
+}
+
+/**
+ * The cluster for an elected copy. All copies use the same lease, so that alone would let one that was paused and
+ * replaced write old states over new ones. Each write therefore compares the election key.
+ */
+function fenced(service: Service, { key, term }: Fence): Service {
+  const write = async (success: m.RequestOp[], call: Call): Promise<m.TxnResponse> => {
+    const response = await service.txn(m.TxnRequest.create({ compare: [createdAt(key, await term())], success }), call);
+    if (!response.succeeded) throw new Error('the term of this copy has ended');
+    return response;
+  };
+  return withCalls(service, {
+    async put(request, call) {
+      const { header, responses } = await write([putWith(request)], call);
+      return { header, prevKv: responses[0]?.responsePut?.prevKv };
+    },
+    async txn(request, call) {
+      if (isRead('txn', request)) return service.txn(request, call);
+      const { header, responses } = await write([eitherOr(request.compare, request.success, request.failure)], call);
+      return { ...responses[0]!.responseTxn!, header };
+    },
+  });
+}
+
+/**
+ * Terms of one copy between which no other copy has led. A copy that is too slow to renew its lease succeeds itself,
+ * so its work lasts for the reign, and only its writes wait for the next term.
+ */
+class Reign {
+  /** The revision of its latest election. */
+  latest: number;
+  /** `SyncKeys.reads` at its beginning. */
+  readonly reads: number;
+  isOver = false;
+  #isInOffice = true;
+  #waiting: (() => void)[] = [];
+
+  constructor(revision: number, reads: number) {
+    this.reads = reads;
+    this.latest = revision;
+  }
+
+  get isInOffice(): boolean {
+    return this.#isInOffice && !this.isOver;
+  }
+
+  /** Resolves with the revision of the election as soon as there is a term. Rejects when the reign is over. */
+  async term(): Promise<number> {
+    while (!this.#isInOffice && !this.isOver) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    if (this.isOver) throw new Error('this copy is no longer the leader');
+    return this.latest;
+  }
+
+  suspend(): void {
+    this.#isInOffice = false;
+  }
+
+  resume(revision: number): void {
+    [this.latest, this.#isInOffice] = [revision, true];
+    this.#wake();
+  }
+
+  end(): void {
+    this.isOver = true;
+    this.#wake();
+  }
+
+  #wake(): void {
+    for (const resolve of this.#waiting.splice(0)) resolve();
   }
 }

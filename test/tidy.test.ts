@@ -46,7 +46,9 @@ function sources(): Source[] {
 
 function source(path: string): Source {
   const text = readFileSync(join(root, path), 'utf8');
-  const withoutComments = text.replace(/(?<![\w/])\/\*[\s\S]*?\*\//g, '').replace(/(^|[^:'"`\\])\/\/.*$/gm, '$1');
+  const withoutComments = text
+    .replace(/(?<![\w/])\/\*(?!\w+\})[\s\S]*?\*\//g, '')
+    .replace(/(^|[^:'"`\\])\/\/.*$/gm, '$1');
   const specifiers = [...withoutComments.matchAll(/(?:from|import)\s*\(?\s*'([^']+)'/g)].map((match) => match[1]!);
   const imports = specifiers.map((name) =>
     name.startsWith('.') ? relative(root, join(root, dirname(path), name)) : name,

@@ -5,7 +5,7 @@ import { hiddenSecret, hiddenSecretText } from '../../common/consul/consul-api.t
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { Disk } from '../../common/runtime/disk.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import type { Task } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
 import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -14,7 +14,6 @@ import { type Reporter, reporterKey } from '../../registry/model/usage-keys.ts';
 import { type Access, accessOf, type Lack } from './access.ts';
 import { anonymousToken, type Token } from './acl-records.ts';
 import type { Stored } from './acl-table.ts';
-import { endLoginsWithMethods } from './ended-methods.ts';
 import { FollowedAcls } from './followed-acls.ts';
 import { HostLogins } from './host-logins.ts';
 import { needText, type Rights } from './rights.ts';
@@ -237,4 +236,29 @@ export class HostAcls {
     this.#expiry = undefined;
     for (const listener of this.#listeners) listener();
   }
+}
+
+/**
+ * Deletes the tokens of an auth method from the host's disk as soon as the host sees the method go. They are refused
+ * from then on anyway, but a restore of the cluster could bring the method back. The caller stops the task.
+ */
+function endLoginsWithMethods(rules: FollowedAcls, logins: HostLogins, environment: TaskEnvironment): Task {
+  let known: readonly string[] = [];
+  const ended = new Set<string>();
+  const run = async (): Promise<void> => {
+    const ids = [...ended];
+    await logins.remove(ids);
+    for (const id of ids) ended.delete(id);
+  };
+  const task = new Task(environment, { name: 'delete the tokens of a deleted auth method', run });
+  rules.onChange(() => {
+    const { table } = rules;
+    const methods = new Set([...table.all('methods').map(({ id }) => id), ...table.unreadable('methods')]);
+    const gone = known.filter((id) => !methods.has(id));
+    known = [...methods];
+    if (gone.length === 0) return;
+    for (const { id, login } of logins.all()) if (gone.includes(login?.method ?? '')) ended.add(id);
+    task.want();
+  });
+  return task;
 }

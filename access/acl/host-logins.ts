@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import type { Disk } from '../../common/runtime/disk.ts';
 import { DurableMap } from '../../common/runtime/durable-map.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
-import { FairShare } from '../../common/runtime/fair-share.ts';
+import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
+import { hiddenName, shownName } from '../../common/runtime/holder-names.ts';
 import { type Limit, nearShare, usedShare } from '../../common/runtime/limit-list.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { parseAclRecord, type Token } from './acl-records.ts';
 import type { Stored } from './acl-table.ts';
-import { loginHolder } from './login-holder.ts';
 
 /** Of tokens, and separately of logouts. */
 export const loginsMax = 10_000;
@@ -162,4 +162,18 @@ export class HostLogins {
     }
     return file;
   }
+}
+
+/**
+ * Whose share of a host's logins a token uses: that of its method, of what the binding rules have given it, and of the
+ * subject of its JWT.
+ */
+function loginHolder({ login, nodeIdentities, policies, roles, serviceIdentities }: Token): Holder {
+  return [
+    shownName('method', login?.methodName),
+    shownName('service', serviceIdentities[0]?.name) ||
+      shownName('node', nodeIdentities[0]?.name) ||
+      hiddenName('rights', [...roles, ...policies].join()),
+    login?.subject ?? '',
+  ];
 }

@@ -4,6 +4,7 @@ import type { RouterContext } from '@koa/router';
 import { readLastUses } from '../../access/acl/acl-reads.ts';
 import { type AclList, aclLists, anonymousToken } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
+import type { HostAcls } from '../../access/acl/host-acls.ts';
 import { toRead, toWrite } from '../../access/acl/rights.ts';
 import { reads, writes } from '../../access/acl/route-needs.ts';
 import { hiddenSecret, hiddenSecretText } from '../../common/consul/consul-api.ts';
@@ -23,13 +24,20 @@ import { asked, setIndex } from '../requests/kv-answers.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { noAcls } from '../requests/not-offered.ts';
 import type { KnownDatacenters } from '../requests/other-datacenters.ts';
-import { type ReadQuery, readQuery } from '../requests/read-query.ts';
+import { first, type QueryFields, type ReadQuery, readQuery } from '../requests/read-query.ts';
 import { clientOf, holdRequest } from '../requests/request-holder.ts';
 import { answerDone } from '../requests/text-answers.ts';
 import { singular } from './acl-bodies.ts';
 import { AclChanges, type AclRequest, absent, pathNames } from './acl-changes.ts';
-import { listShapes } from './acl-lists.ts';
-import { expansionOf, type Shape, tokenShape } from './acl-shapes.ts';
+import {
+  bindingShape,
+  expansionOf,
+  methodShape,
+  policyShape,
+  roleShape,
+  type Shape,
+  tokenShape,
+} from './acl-shapes.ts';
 import { AclStore } from './acl-store.ts';
 import { Logins, type LoginsOptions } from './logins.ts';
 
@@ -204,4 +212,51 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
       else throw new Refusal(404, `Token ${quoted(name)} is unknown`);
     }),
   );
+}
+
+interface ListRequest {
+  readonly table: AclTable;
+  readonly acls: Pick<HostAcls, 'isOver' | 'logins'>;
+  readonly query: QueryFields;
+  /** By accessor: the day of a token's last use. */
+  readonly uses: ReadonlyMap<string, string> | undefined;
+}
+
+/** The lists of Consul's ACL API, narrowed by their query parameters. */
+function listShapes(list: AclList, { acls, query, table, uses }: ListRequest): readonly Shape[] {
+  const has = (parameter: string, values: readonly (string | undefined)[]): boolean => {
+    const wanted = first(query[parameter])?.toLowerCase();
+    return !wanted || values.some((value) => value?.toLowerCase() === wanted);
+  };
+  switch (list) {
+    case 'policies':
+      return table.all(list).map((policy) => ({ ...policyShape(policy), Rules: undefined }));
+    case 'roles':
+      return table.all(list).flatMap((role) => (has('policy', role.policies) ? [roleShape(role, table)] : []));
+    case 'methods':
+      return table
+        .all(list)
+        .toSorted((a, b) => (a.name.toLowerCase() < b.name.toLowerCase() ? -1 : 1))
+        .map((method) => ({ ...methodShape(method), Config: undefined }));
+    case 'bindings':
+      return table
+        .all(list)
+        .filter((rule) => has('authmethod', [table.get('methods', rule.method)?.name]))
+        .map((rule) => bindingShape(rule, table))
+        .filter((shape) => shape !== undefined);
+    case 'tokens':
+      return [...table.all(list), ...acls.logins.all().filter(({ id }) => table.get(list, id) === undefined)]
+        .filter(
+          (it) => has('policy', it.policies) && has('role', it.roles) && has('authmethod', [it.login?.methodName]),
+        )
+        .filter(
+          (it) =>
+            !acls.isOver(it) &&
+            has(
+              'servicename',
+              it.serviceIdentities.map(({ name }) => name),
+            ),
+        )
+        .map((token) => ({ ...tokenShape(token, table), LastUsed: uses?.get(token.id) }));
+  }
 }

@@ -4,14 +4,18 @@
 import type { Context } from 'koa';
 import { toRead } from '../../access/acl/rights.ts';
 import { reads } from '../../access/acl/route-needs.ts';
+import type { Filter } from '../../common/consul/filter-expression.ts';
 import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
-import type { Catalog } from '../../registry/catalog/catalog.ts';
+import { sleep } from '../../common/runtime/wait.ts';
+import { KeyValue } from '../../common/wire/api/generated/messages.ts';
+import { Catalog } from '../../registry/catalog/catalog.ts';
+import { instanceKey, nodeKey, rollcallLayout } from '../../registry/model/key-layout.ts';
 import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
-import { answerTo, catalogReads, serviceNamesIn, unchangedTest } from '../requests/catalog-reads.ts';
+import { answerTo, type CatalogRead, catalogReads, serviceNamesIn, unchangedTest } from '../requests/catalog-reads.ts';
 import { agentMember } from '../requests/consul-shapes.ts';
 import { type CatalogPolls, unsureWaitMs } from '../requests/long-polls.ts';
 import { datacenterIn, otherDatacenter } from '../requests/other-datacenters.ts';
@@ -28,9 +32,7 @@ import type { ReadUse, ReadUses } from '../requests/read-uses.ts';
 import { holdRequest } from '../requests/request-holder.ts';
 import { RowTexts } from '../requests/row-texts.ts';
 import { AnswerCache, type CachedAnswer, compressedOctetsMin } from './answer-cache.ts';
-import { AnswerRests } from './answer-rests.ts';
 import type { HotAnswers } from './hot-answers.ts';
-import { checkFilter } from './sample-rows.ts';
 
 /**
  * How long a hot answer outlives changes of other services. The next request then goes the usual
@@ -248,4 +250,71 @@ class WaitingReads {
       unsubscribe();
     }
   }
+}
+
+/** A quicker answer costs little more than its request. */
+const costlyMs = 2;
+const restPerWork = 4;
+const restMsMax = 250;
+
+/**
+ * When a blocking query may have its answer built again. In a deploy, a large service changes faster than its answer
+ * can be built. A rest after each costly one lets the next contain many changes, and leaves time for DNS and the
+ * proxy. Queries that do not block never wait here.
+ */
+export class AnswerRests {
+  readonly #clock: Clock;
+  /** By question. Each took `costlyMs` within the last `restMsMax`, so they are few. */
+  readonly #rests = new Map<string, Promise<unknown>>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Undefined if the answer may be built at once. */
+  of(question: string): Promise<unknown> | undefined {
+    return this.#rests.get(question);
+  }
+
+  build<T>(question: string, build: () => T): T {
+    const begunMs = this.#clock.monotonicMs();
+    const answer = build();
+    const tookMs = this.#clock.monotonicMs() - begunMs;
+    if (tookMs < costlyMs || this.#rests.has(question)) return answer;
+    const rest = sleep(this.#clock, Math.min(restMsMax, tookMs * restPerWork)).then(() => this.#rests.delete(question));
+    this.#rests.set(question, rest);
+    return answer;
+  }
+}
+
+/** The node, the service and the instance have this name. As a state, it stands for all checks. */
+const name = 'any';
+
+function sampleCatalog(): Catalog {
+  const layout = rollcallLayout();
+  const catalog = new Catalog([layout]);
+  const check = { id: name, status: 'passing', output: '' };
+  const listening = { address: '127.0.0.1', port: 1, ports: [{ name, port: 1, isDefault: true }] };
+  const entries = {
+    [nodeKey(name)]: { name, address: '127.0.0.1', zone: name },
+    [instanceKey(name, name)]: { ...listening, node: name, zone: name, tags: [name], checks: [check] },
+  };
+  const stored = Object.entries(entries).map(([key, value]) =>
+    KeyValue.create({ key: Buffer.from(key), value: Buffer.from(JSON.stringify(value)), modRevision: 1 }),
+  );
+  catalog.load(layout, stored, 1);
+  return catalog;
+}
+
+let catalog: Catalog | undefined;
+
+/**
+ * A catalog with one of everything. A filter that names a field which does not exist is refused with its help, because
+ * an empty answer would hide the mistake until there is something to find. Throws a FilterProblem if the filter does
+ * not fit the rows of this endpoint.
+ */
+function checkFilter(read: CatalogRead, filter: Filter | undefined): void {
+  if (filter === undefined) return;
+  catalog ??= sampleCatalog();
+  answerTo(read, catalog, name, { ...readQuery({}), filter, datacenter: '' });
 }

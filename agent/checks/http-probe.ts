@@ -1,18 +1,16 @@
 // An HTTP check: 2xx is passing, 429 is warning, and everything else is critical (Consul's rule).
-// Redirects are followed unless the definition disables that (http-redirect.ts). Every probe opens
+// Redirects are followed unless the definition disables that. Every probe opens
 // a new connection, because a check tests whether a client could connect now. The summary of a
 // failure has the message of the body, if there is one (body-message.ts).
 
-import type { LookupFunction } from 'node:net';
+import { isIP, type LookupFunction } from 'node:net';
 import type { HttpAnswer } from '../../common/http/answer-reader.ts';
 import { askHttp, type HttpQuestion } from '../../common/http/ask-http.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { bodyMessage } from './body-message.ts';
 import { basicAuthorization, secretMasker, shownUrl } from './check-secrets.ts';
-import { type HttpHop, hostOf, redirected } from './http-redirect.ts';
 import { type Probe, type ProbeResult, probeFailure, probeOutput, probeOutputBytesMax, probeResult } from './probe.ts';
 import { openProbeSocket, type Restricted, type SocketTarget } from './probe-socket.ts';
-import { SteadyWording } from './steady-wording.ts';
 
 /** How many redirects to follow; the limit of Go and Consul. */
 const redirectsMax = 10;
@@ -117,4 +115,102 @@ function headOf(target: HttpTarget, { method, url }: HttpHop): string {
 export function httpCheckStatus(code: number): CheckStatus {
   if (code >= 200 && code <= 299) return 'passing';
   return code === 429 ? 'warning' : 'critical';
+}
+
+/** One request of a probe. */
+interface HttpHop {
+  readonly url: URL;
+  readonly method: string;
+  readonly headers: Readonly<Record<string, readonly string[]>>;
+  readonly body: string;
+  /** The name to ask for, which the certificate must have; by default, that of the URL. */
+  readonly tlsServerName?: string | undefined;
+}
+
+/** RFC 9110 section 15.4. */
+const repeatingCodes: readonly number[] = [307, 308];
+const fetchingCodes: readonly number[] = [301, 302, 303];
+const bodyHeader = /^content-(?:encoding|language|location|type)$/i;
+
+/**
+ * Which request follows a redirect of an HTTP check. The rules are those of Go's client, and so of Consul's checks,
+ * except for what may have a secret: no `Referer` is sent, and no other origin gets the check's headers or its body.
+ * Undefined if the response is the result. `first` is the URL of the check. What one hop drops stays dropped.
+ */
+function redirected(hop: HttpHop, { code, location = '' }: HttpAnswer, first: URL): HttpHop | undefined {
+  const isRepeat = repeatingCodes.includes(code);
+  if (!(isRepeat || fetchingCodes.includes(code)) || location === '') return undefined;
+  // The header has one character for each byte, and servers send UTF-8.
+  const reference = location.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
+  if (!URL.canParse(reference, hop.url.href)) return undefined;
+  const url = new URL(reference, hop.url);
+  if (url.protocol !== 'http:' && url.protocol !== 'https:') return undefined;
+  const isUpgrade = url.hostname === first.hostname && first.protocol === 'http:' && url.protocol === 'https:';
+  const isTrusted = url.origin === first.origin || isUpgrade;
+  const namesHost = URL.canParse(reference) || url.host !== hop.url.host;
+  const isDropped = (name: string): boolean =>
+    !isTrusted || (!isRepeat && bodyHeader.test(name)) || (namesHost && name.toLowerCase() === 'host');
+  // Go asks every server for the check's name, which a server with another name could not prove.
+  const hasOtherName = url.hostname !== first.hostname && isIP(hostOf(url)) === 0;
+  return {
+    url,
+    method: isRepeat || hop.method === 'HEAD' ? hop.method : 'GET',
+    headers: Object.fromEntries(Object.entries(hop.headers).filter(([name]) => !isDropped(name))),
+    body: isRepeat && isTrusted ? hop.body : '',
+    tlsServerName: hasOtherName ? undefined : hop.tlsServerName,
+  };
+}
+
+/** Without the brackets of an IPv6 address. */
+function hostOf({ hostname }: URL): string {
+  return hostname.startsWith('[') ? hostname.slice(1, -1) : hostname;
+}
+
+/** A failing service may have several reasons in turn. After more than this, none is shown. */
+const wordingsMax = 4;
+const omitted = '…';
+
+/**
+ * Keeps the text of repeated failures the same although it has times, counters or request ids: every change of the
+ * text would be written to the registry. What differs from one response to the next is left out, so the text never has
+ * an old value.
+ *
+ * Worked example:
+ *   response  request 8f3a: no database   request 91bc: no database   request 07d1: no database
+ *   text      request 8f3a: no database   request …: no database      request …: no database
+ */
+export class SteadyWording {
+  /** Words and what is between them. */
+  #parts: readonly string[] = [];
+  #wordings = 0;
+
+  /** Returns the text to show for `message`; empty if the messages have nothing in common. */
+  next(message: string): string {
+    if (this.#wordings > wordingsMax) return '';
+    const parts = message.split(/([\s,;:=()[\]{}"']+)/);
+    const common = commonParts(this.#parts, parts);
+    if (common === undefined) this.#wordings++;
+    this.#parts = common ?? parts;
+    return this.#wordings > wordingsMax ? '' : this.#parts.join('');
+  }
+
+  /** The next message begins a new series. */
+  reset(): void {
+    this.#parts = [];
+    this.#wordings = 0;
+  }
+}
+
+/** Undefined if `after` says something else than `before`. */
+function commonParts(before: readonly string[], after: readonly string[]): readonly string[] | undefined {
+  if (before.length !== after.length) return undefined;
+  let otherWords = 0;
+  const common = after.map((part, index) => {
+    const earlier = before[index]!;
+    if (part === earlier || earlier === omitted) return earlier;
+    // Ids and numbers are expected to differ.
+    if (!/\d/.test(part) || !/\d/.test(earlier)) otherWords++;
+    return omitted;
+  });
+  return otherWords > after.length / 8 ? undefined : common;
 }

@@ -1,5 +1,5 @@
 // Finds the names and brackets of an HCL file, for the lines of problems and for limits. It does
-// not judge the syntax and knows no values; hcl-document.ts gets those from the library.
+// not judge the syntax and knows no values; parse-definitions.ts gets those from the library.
 
 import {
   type Document,

@@ -3,16 +3,18 @@
 // with a problem is left out and costs the others nothing; definition-files.ts decides what happens
 // then (it keeps the last valid version).
 
-import { lineOf } from '../../common/files/document-tree.ts';
+import Module from 'node:module';
+import { type Document, lineOf, plainValue } from '../../common/files/document-tree.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
 import { invisibleNotes, nearestNote, withNote } from '../../common/files/invisible-characters.ts';
 import { readJson } from '../../common/files/json-document.ts';
 import { withPlainLines } from '../../common/files/user-text.ts';
 import { readYaml } from '../../common/files/yaml-documents.ts';
+import { attempt } from '../../common/runtime/attempt.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import { type AddedCheck, isConsulFile, mentionedServices, readConsulFile } from './consul-file.ts';
 import { FieldReader, isMapping, noEffect, type Problem } from './field-reader.ts';
-import { readHcl, type ValuedDocument, withValue } from './hcl-document.ts';
+import { hclOutline } from './hcl-outline.ts';
 import { readService } from './read-service.ts';
 import { type DefinitionDefaults, definitionLimits, type ServiceDefinition } from './service-definition.ts';
 
@@ -180,4 +182,43 @@ function readServices(value: unknown, reader: FieldReader, defaults: DefinitionD
 /** `$schema` is for editors, and `x-…` is a place for anchors, as in Compose files. */
 function withoutExtensions(value: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
   return Object.fromEntries(Object.entries(value).filter(([name]) => name !== '$schema' && !name.startsWith('x-')));
+}
+
+interface ValuedDocument extends Document {
+  readonly value: unknown;
+}
+
+function withValue(document: Document): ValuedDocument {
+  return { ...document, value: plainValue(document.tree) };
+}
+
+/**
+ * Reads a file in HCL. The library gives the value, in which every block is a list of objects; hcl-outline.ts gives
+ * the lines, and has refused before what would take the library too long. Throws a FileProblem.
+ */
+function readHcl(text: string): readonly ValuedDocument[] {
+  // As in Consul, such a file may have JSON.
+  if (text.trimStart().startsWith('{')) return readJson(text).map(withValue);
+  const outline = hclOutline(text);
+  const answer = parsed(`${text}\n`);
+  if (answer.startsWith('{')) return [{ ...outline, value: JSON.parse(answer) }];
+  // The rest of the library's message may quote the text.
+  const line = /^unable to parse JSON: At (\d+):/.exec(answer)?.[1];
+  const reason = 'is not valid HCL: look for a missing quote, comma, bracket or "="';
+  throw new FileProblem(reason, line === undefined ? undefined : Math.min(Number(line), text.split('\n').length));
+}
+
+/** The library changes two global things when it loads, and needs whole stack traces to run. */
+function parsed(text: string): string {
+  const { stackTraceLimit } = Error;
+  const hadRequire = 'require' in globalThis;
+  try {
+    // `parse` returns JSON, or a message that begins with "unable to". It may throw.
+    const library: { parse(text: string): string } = Module.createRequire(import.meta.url)('./hcl-library.cjs');
+    Error.stackTraceLimit = Number.POSITIVE_INFINITY;
+    return attempt(() => library.parse(text)) ?? '';
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+    if (!hadRequire) Reflect.deleteProperty(globalThis, 'require');
+  }
 }

@@ -4,10 +4,15 @@ import type { RouterContext } from '@koa/router';
 import { toRead, toWrite } from '../../access/acl/rights.ts';
 import { reads, writes } from '../../access/acl/route-needs.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { hiddenName } from '../../common/runtime/holder-names.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
+import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { get, put, remove } from '../../common/wire/api/txn.ts';
 import { eventsPrefix } from '../../registry/model/key-kinds.ts';
 import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
@@ -17,8 +22,7 @@ import { answerJson, setIndex } from '../requests/kv-answers.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { first, readQuery } from '../requests/read-query.ts';
 import { clientOf, holdRequest } from '../requests/request-holder.ts';
-import { eventShape, type FiredEvent, filterOf, type UserEvent } from './event-record.ts';
-import { fireEvent } from './fire-event.ts';
+import { eventKey, eventShape, type FiredEvent, filterOf, parseEvent, type UserEvent } from './event-record.ts';
 import { FollowedEvents, type FollowedEventsOptions } from './followed-events.ts';
 
 const payloadBytesMax = 8 * 1024;
@@ -87,4 +91,32 @@ function eventIn({ params: { name = '' }, query }: RouterContext, payload: Buffe
   const event = { name, payload: payload.toString('base64'), node, service, tag };
   filterOf(event);
   return event;
+}
+
+/** As many as an agent of Consul keeps. */
+export const eventsMax = 256;
+const timeoutMs = 5_000;
+/** Within etcd's limit for the operations of a transaction. */
+const removalsMax = 100;
+
+/**
+ * Writes an event, and deletes the oldest ones beyond the limit. Each writer deletes only what is too old in its own
+ * view, so writers need not wait for each other, and the next one finishes what another has left. `bits` are random.
+ * Rejects with the error of the cluster; the event may then have been written.
+ */
+export async function fireEvent(service: Service, event: UserEvent, bits: bigint): Promise<FiredEvent> {
+  const [key, value] = [eventKey(bits), JSON.stringify(event)];
+  const all = get({ ...prefixRange(eventsPrefix), keysOnly: true });
+  const request = TxnRequest.create({ success: [put(key, value), all] });
+  const { header, responses } = await service.txn(request, outgoingCall({ timeoutMs }));
+  const newestFirst = responses[1]!.responseRange!.kvs.toSorted((a, b) => b.modRevision - a.modRevision);
+  const success = newestFirst
+    .slice(eventsMax)
+    .slice(-removalsMax)
+    .map((kv) => remove(kv.key));
+  if (success.length > 0) {
+    // The event is written, and the next one deletes what stays.
+    await Promise.resolve(service.txn(TxnRequest.create({ success }), outgoingCall({ timeoutMs }))).catch(() => {});
+  }
+  return parseEvent(key, value, header!.revision)!;
 }

@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import type { Context } from 'koa';
 import type { HostAcls } from '../../access/acl/host-acls.ts';
 import { reads, writes } from '../../access/acl/route-needs.ts';
+import { isLoopback } from '../../common/config/host-port.ts';
 import type { HttpResponse } from '../../common/http/send-request.ts';
 import type { Logger } from '../../common/log.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
@@ -29,7 +30,6 @@ import {
   wasForwarded,
   withoutParameters,
 } from './forwarded-message.ts';
-import { outlivesHost } from './session-owner.ts';
 
 const roots = ['/v1/kv', '/v1/txn', '/v1/session', '/v1/event'] as const;
 /** Consul adds up to a sixteenth to a wait. */
@@ -140,4 +140,22 @@ async function blockingAnswer(
   atConsul.abort();
   const current = formatTarget(withoutParameters(target, ['index', 'wait']));
   return upstream.send({ ...request, kind: 'current', target: current });
+}
+
+/**
+ * A session without `Node` belongs to the Consul agent that is asked. If that agent is on another machine, only a TTL
+ * ends the session when this host dies. The request is passed on as it is, because Consul may no longer know a node
+ * with the name of this host. Whether the body of `session/create`, sent to `consul`, makes a session that may outlive
+ * this host.
+ */
+export function outlivesHost(body: Buffer, consul: URL): boolean {
+  const host = consul.hostname.replace(/^\[|\]$/g, '');
+  if (host === 'localhost' || isLoopback(host)) return false;
+  try {
+    const fields = Object.entries(body.length === 0 ? {} : (JSON.parse(body.toString()) ?? {}));
+    return !fields.some(([name, value]) => /^(?:node|ttl)$/i.test(name) && value && value !== '0s');
+  } catch {
+    // Consul refuses it.
+    return false;
+  }
 }

@@ -28,7 +28,6 @@ import type { KvEntry, LockHolder } from '../../registry/model/kv-entry.ts';
 import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
 import { restoreDroppedLocks } from './dropped-locks.ts';
 import type { EndedLocks } from './ended-locks.ts';
-import { KeyTurns } from './key-turns.ts';
 import type { RecentDeletions } from './recent-deletions.ts';
 import { holderOf, readSession, type Session } from './session.ts';
 
@@ -324,4 +323,23 @@ function withRevision(outcome: KvOutcome, revision: number): KvOutcome {
     entry: { ...entry, createIndex: settle(entry.createIndex), modifyIndex: settle(entry.modifyIndex) },
   }));
   return { ...outcome, results, revision };
+}
+
+/**
+ * Runs changes of the same key one at a time, so that each of them succeeds in the end. Changes of other keys do not
+ * wait for them.
+ */
+class KeyTurns {
+  /** The end of the last change that has asked for each key. These promises never reject. */
+  readonly #last = new Map<string, Promise<unknown>>();
+
+  async run<T>(keys: readonly string[], change: () => Promise<T>): Promise<T> {
+    const outcome = Promise.all(keys.map((key) => this.#last.get(key))).then(change);
+    // The caller gets the error; the next change begins anyway.
+    const ended = outcome.catch(() => {});
+    for (const key of keys) this.#last.set(key, ended);
+    await ended;
+    for (const key of keys) if (this.#last.get(key) === ended) this.#last.delete(key);
+    return outcome;
+  }
 }

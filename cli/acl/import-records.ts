@@ -1,9 +1,12 @@
 // Decides which of Consul's records the cluster gets, and in which form. A rule can also take a right away,
 // so a role or token is taken over with all of its links, or not at all. Pure.
 
+import { hash } from 'node:crypto';
 import {
   type AclList,
   type AclRecords,
+  type AuthMethod,
+  type BindingRule,
   builtInPolicies,
   type Links,
   type Policy,
@@ -13,10 +16,19 @@ import {
 } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
 import { parseRules } from '../../access/acl/rule-text.ts';
+import { mayBind } from '../../access/login/binding.ts';
+import { bindingFields, methodFields } from '../../access/login/method-records.ts';
+import { FieldProblem, JsonFields } from '../../common/consul/json-fields.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
 import { digestOf, queryMark } from '../../registry/model/token-digest.ts';
-import type { ConsulAcls, ConsulLinks, ConsulPolicy, ConsulRole, ConsulToken } from './consul-acls.ts';
-import { importedMethod } from './import-methods.ts';
+import type {
+  ConsulAcls,
+  ConsulAuthMethod,
+  ConsulLinks,
+  ConsulPolicy,
+  ConsulRole,
+  ConsulToken,
+} from './consul-acls.ts';
 import { hasLinks, linkedIds, tokenText } from './token-links.ts';
 
 /** Of a record, and of a batch. A cluster takes 1.5 MiB in one request by default. */
@@ -195,4 +207,59 @@ function unlessOwn(table: AclTable, token: Outcome<Token>): Outcome<Token> {
   const linksText = (it: Token): string =>
     JSON.stringify([it.policies, it.roles, it.serviceIdentities, it.nodeIdentities]);
   return hasLinks(stored) && linksText(stored) !== linksText(token) ? 'the cluster has given it other links' : token;
+}
+
+interface ImportedMethod {
+  readonly method: AuthMethod;
+  readonly rules: readonly BindingRule[];
+}
+
+interface MethodSurroundings {
+  readonly source: ConsulAcls;
+  readonly table: AclTable;
+  /** The roles and policies of Consul that were not taken over. */
+  readonly missing: readonly { readonly bindType: string; readonly name: string }[];
+}
+
+/**
+ * Decides which of Consul's auth methods the cluster gets. A rule can bind a role that takes a right away, so a method
+ * is taken over with all of its rules and their roles, or not at all. Text says why it is not taken over.
+ */
+function importedMethod(
+  given: ConsulAuthMethod,
+  { missing, source, table }: MethodSurroundings,
+): ImportedMethod | string {
+  const { Name: name, ...rest } = given;
+  const namesake = table.named('methods', name);
+  if (namesake !== undefined && !namesake.isImported) return 'the cluster has another with this name';
+  try {
+    const id = idOf(given);
+    // The plan raises it after the tokens.
+    const importedIndex = table.get('methods', id)?.importedIndex;
+    const method: AuthMethod = {
+      id,
+      name,
+      isImported: true,
+      importedIndex,
+      ...JsonFields.read(rest, (it) => methodFields(it, true)),
+    };
+    const rules = source.bindingRules
+      .filter(({ AuthMethod }) => AuthMethod.toLowerCase() === name.toLowerCase())
+      .map(({ AuthMethod: _, ID, ...fields }): BindingRule => {
+        const read = (it: JsonFields): Omit<BindingRule, 'id'> => bindingFields(it, method);
+        return { id: ID, isImported: true, ...JsonFields.read(fields, read, `binding rule ${ID}: `) };
+      });
+    const lost = missing.find((it) => rules.some((rule) => rule.bindType === it.bindType && mayBind(rule, it.name)));
+    if (lost === undefined) return { method, rules };
+    return `its ${lost.bindType} "${lost.name}" was not taken over, and may deny something`;
+  } catch (error) {
+    if (error instanceof FieldProblem) return error.message;
+    throw error;
+  }
+}
+
+/** Consul's methods have no id. This one is the same in every import, until the method is created again. */
+function idOf({ CreateIndex, Name }: ConsulAuthMethod): string {
+  const hex = hash('sha256', `${Name.toLowerCase()} ${CreateIndex}`);
+  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*$/, '$1-$2-$3-$4-$5');
 }

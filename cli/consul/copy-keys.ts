@@ -1,13 +1,20 @@
 // `sync consul --copy-keys`: makes Rollcall's keys equal to Consul's, for the final switch. This file has
 // the order of the checks and the messages; key-plan.ts decides what may be written.
 
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { ConsulAnswer } from '../../common/consul/consul-api.ts';
+import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { isOlder, put } from '../../common/wire/api/txn.ts';
 import { treeOctetsMax } from '../../registry/kv/kv-reads.ts';
+import { quoted } from '../../registry/model/dns-label.ts';
 import { dataKey } from '../../registry/model/kv-layout.ts';
+import { copiedQueries } from '../../registry/queries/consul-queries.ts';
+import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
+import { readRouting } from '../sites/routing-read.ts';
 import { flag } from '../verb.ts';
 import { type ConsulKeys, readConsulKeys, sessionNodes } from './consul-keys.ts';
-import { copyQueries } from './copy-queries.ts';
 import { changedBetween, isUntouched, type KeyChange, keyChanges, riskyChanges, type StoredKeys } from './key-plan.ts';
 import { type Bridge, defineMode, fromConsul } from './mode.ts';
 import { counted, keyText, listLines } from './name-list.ts';
@@ -122,4 +129,38 @@ async function compare(
   if (differing.length > 0) throw refusal(session, "a client has changed Rollcall's keys during the copy", differing);
   await orExit(markCopied(bridge, stored, { index, queriesIndex }));
   session.out.write(`Consul and Rollcall have the same ${counted(keys.length, 'key')}\n`);
+}
+
+/** etcd's default --max-txn-ops is 128. */
+const queriesPerCall = 100;
+
+/**
+ * The part of `sync consul --copy-keys` that makes Consul's prepared queries our own, so that they outlast the bridge.
+ * Those that are bound to a session stay behind, as sessions do.
+ */
+async function copyQueries({ session }: Bridge, answer: ConsulAnswer, overwrites: boolean): Promise<void> {
+  const { problems: unfit, queries } = copiedQueries(answer.value);
+  const problems = [...(answer.isFiltered ? ['the token may not read all of them'] : []), ...unfit];
+  const table = (await readRouting(session)).table.queries;
+  const puts = [...queries].flatMap(([id, { query, value }]) => {
+    if (query.Session !== '') return [];
+    const [same, namesake] = [table.withId(id), table.named(query.Name)].map((it) => (it?.copiedBy ? undefined : it));
+    const subject = `prepared query ${quoted(query.Name)}`;
+    if (same?.value === value) return [];
+    if (namesake !== undefined && namesake !== same) problems.push(`${subject}: Rollcall has another with this name`);
+    else if (same !== undefined && !overwrites) problems.push(`${subject} differs; --overwrite replaces ours`);
+    else return put(table.prefix + id, Buffer.from(value));
+    return [];
+  });
+  let revision = table.newestRevision;
+  for (let start = 0; start < puts.length; start += queriesPerCall) {
+    const compare = [isOlder(prefixRange(table.prefix), revision + 1)];
+    const request = TxnRequest.create({ compare, success: puts.slice(start, start + queriesPerCall) });
+    const { header, succeeded } = await askCluster(session, 'txn', request);
+    if (!succeeded) throw refusal(session, 'a prepared query has changed during the copy; run this again');
+    revision = header!.revision;
+  }
+  if (puts.length > 0) session.out.write(`prepared queries that are now Rollcall's own: ${puts.length}\n`);
+  if (problems.length > 0)
+    throw refusal(session, "the keys are copied, but not all of Consul's prepared queries", problems);
 }

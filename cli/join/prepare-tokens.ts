@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { clusterOf, digestOf, newGeneration } from '../../access/trust/authority.ts';
 import { formatToken, type JoinToken } from '../../access/trust/join-token.ts';
 import { formatHostPort, parseHostPort } from '../../common/config/host-port.ts';
-import { ApiClient } from '../../common/kubernetes/api-client.ts';
+import { ApiClient, type KubernetesApi, KubernetesError } from '../../common/kubernetes/api-client.ts';
 import { findAccess, kubernetesOptions } from '../../common/kubernetes/find-access.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { newSecret, randomMark } from '../../common/runtime/random.ts';
@@ -14,7 +14,6 @@ import { textOfFile, writeSecretFile } from '../secret-files.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 import { syncNameOf } from './join-token.ts';
-import { type FirstSecrets, storeSecrets } from './kubernetes-secrets.ts';
 
 export const joinTokenPrepare = defineVerb({
   name: 'join-token prepare',
@@ -80,4 +79,44 @@ function endpointOf(text: string): string {
   if (!/^[\w.:-]+$/.test(place.host))
     throw badArgs(`"${text}": expected an address or host name, and optionally a port`);
   return formatHostPort(place);
+}
+
+/** Texts by the name of their file. */
+type FirstSecrets = Readonly<Record<string, string>>;
+
+/** Texts in base64, by name. */
+type SecretData = Readonly<Record<string, string>>;
+
+/**
+ * Stores the first secrets of a cluster in Kubernetes. NAME-core has them all, for the founder. Hosts and the sync get
+ * Secrets with only their own token, so that their nodes never see the key of the CA. A second run changes nothing,
+ * and completes one that was interrupted. Resolves with a line about each Secret.
+ */
+async function storeSecrets(
+  api: KubernetesApi,
+  { name, namespace }: { readonly namespace: string; readonly name: string },
+  secrets: FirstSecrets,
+): Promise<readonly string[]> {
+  const path = `/api/v1/namespaces/${namespace}/secrets`;
+  const lines: string[] = [];
+  /** Resolves with what the Secret has afterwards. */
+  const ensure = async (part: string, data: SecretData): Promise<SecretData> => {
+    const metadata = { name: `${name}-${part}`, labels: { 'app.kubernetes.io/part-of': 'rollcall' } };
+    try {
+      await api.create(path, { apiVersion: 'v1', kind: 'Secret', metadata, data });
+      lines.push(`${metadata.name}: created`);
+      return data;
+    } catch (error) {
+      if (!(error instanceof KubernetesError) || error.status !== 409) throw error;
+      lines.push(`${metadata.name}: exists, and stays as it is`);
+      return ((await api.get(`${path}/${metadata.name}`)) as { readonly data?: SecretData }).data ?? {};
+    }
+  };
+  const encoded = Object.entries(secrets).map(([file, text]) => [file, Buffer.from(text).toString('base64')]);
+  const all = await ensure('core', Object.fromEntries(encoded));
+  for (const part of ['host', 'sync']) {
+    const token = all[`${part}.token`];
+    if (token !== undefined) await ensure(part, { token });
+  }
+  return lines;
 }

@@ -3,29 +3,34 @@
 // that are left.
 
 import { silentLogger } from '../../common/log.ts';
+import { printableLine } from '../../common/printable-text.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
 import type { RandomAccess } from '../../common/snapshot/bbolt/random-access.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import { withFormatGuard } from '../../registry/model/format-guard.ts';
 import type { Intention } from '../../registry/model/intention.ts';
 import { weakeningText } from '../../registry/model/intention-change.ts';
-import { hostsPrefix, intentionsPrefix } from '../../registry/model/key-kinds.ts';
+import { hostsPrefix, intentionsPrefix, rulesPrefix } from '../../registry/model/key-kinds.ts';
+import { parseRules } from '../../registry/model/service-rules.ts';
+import { splitText } from '../../registry/model/split.ts';
+import { emptiedServices } from '../../registry/resolve/split-parts.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import { goQuote } from '../format/go-quote.ts';
 import { ifReadable } from '../intentions/intention-record.ts';
 import { createLineReader } from '../line-reader.ts';
+import type { Output } from '../output.ts';
 import { unsupported } from '../printers/printer.ts';
+import { readDivided } from '../rules/split-guard.ts';
 import { isTerminal } from '../secret-prompt.ts';
 import type { Session } from '../session.ts';
 import { type ModePlan, planMode, withMode } from './acl-mode.ts';
 import { BackupKeys } from './backup-keys.ts';
 import { ClusterKeys } from './cluster-keys.ts';
-import { dropHidingSplits } from './hiding-splits.ts';
 import { KeyBudget } from './key-budget.ts';
 import { hasOnlyCoordination, registrationPrefixes } from './key-rules.ts';
 import { PlanWriter } from './plan-writer.ts';
-import { ProgressReport } from './progress-report.ts';
 import { planRestore, type RestorePlan } from './restore-plan.ts';
 import {
   aclWarning,
@@ -153,4 +158,60 @@ async function write(session: Session, { backup, cluster, plan }: Comparison): P
 
 function print({ out }: Session, lines: Iterable<string>): void {
   for (const line of lines) out.write(`${line}\n`);
+}
+
+/**
+ * Takes the traffic rules out of a plan whose split would leave a service without instances. A backup may be from the
+ * middle of a deploy, and name tags that are gone or hide those that serve now.
+ */
+async function dropHidingSplits(session: Session, { puts }: RestorePlan, backup: BackupKeys): Promise<void> {
+  const keys = new Set([...puts.keys()].filter((key) => key.startsWith(rulesPrefix())));
+  if (keys.size === 0) return;
+  for await (const [key, value] of backup.values(keys)) {
+    const [service, parsed] = [key.slice(rulesPrefix().length), parseRules(value)];
+    const split = ('value' in parsed && parsed.value.split) || [];
+    if (split.every(({ percent }) => percent > 0)) continue;
+    if (emptiedServices(split, await readDivided(session, service)).length === 0) continue;
+    puts.delete(key);
+    const cause = `their split (${splitText(split)}) hides every available instance`;
+    session.out.complain(printableLine(`Warning: the rules of ${service} are left out, because ${cause}`));
+  }
+}
+
+const redrawMs = 200;
+const lineMs = 5_000;
+
+/**
+ * Shows how far a long command has come: in place at a terminal, and otherwise as an occasional line on stderr, for
+ * logs.
+ */
+export class ProgressReport {
+  readonly #clock: Clock;
+  readonly #out: Output;
+
+  constructor({ clock, out }: { readonly clock: Clock; readonly out: Output }) {
+    this.#clock = clock;
+    this.#out = out;
+  }
+
+  /** Shows `textOf` the number that the work last reported, until the work has ended. */
+  async during<T>(
+    textOf: (count: number) => string,
+    work: (report: (count: number) => void) => Promise<T>,
+  ): Promise<T> {
+    const out = this.#out;
+    let count = 0;
+    const timer: Timer =
+      out.showsProgress === true
+        ? this.#clock.every(redrawMs, () => out.progress(textOf(count)))
+        : this.#clock.every(lineMs, () => out.complain(textOf(count)));
+    try {
+      return await work((reached) => {
+        count = reached;
+      });
+    } finally {
+      timer.cancel();
+      out.progress('');
+    }
+  }
 }

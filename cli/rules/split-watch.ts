@@ -1,22 +1,27 @@
 // `service split --watch`: sets a split, follows what the proxies report, and ends with the result.
 // split-trial.ts judges, and split-rollback.ts takes the split back.
 
+import { isDenied } from '../../common/client/is-denied.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import { sleep } from '../../common/runtime/wait.ts';
+import { polled, sleep, waitUntil } from '../../common/runtime/wait.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import { callersPrefix, looksPrefix, trafficPrefix } from '../../registry/model/key-kinds.ts';
 import { reportedKey } from '../../registry/model/proxy-reports.ts';
 import { everyService, policyName } from '../../registry/model/routing-keys.ts';
 import { noRules } from '../../registry/model/service-rules.ts';
 import { noSplit, type Split } from '../../registry/model/split.ts';
 import { emptiedServices, partName, tagOf, wantedShares } from '../../registry/resolve/split-parts.ts';
-import type { TrafficLook } from '../../registry/usage/traffic-look.ts';
+import { proxyingHosts } from '../../registry/usage/cluster-usage.ts';
+import { TrafficLook } from '../../registry/usage/traffic-look.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
+import { pagesOf } from '../reads/registry-read.ts';
 import { readAnySpelling } from '../service/all-layouts.ts';
-import { readTroubles } from '../service/usage-read.ts';
+import { readTroubles, readUsage } from '../service/usage-read.ts';
 import type { Session } from '../session.ts';
 import { type Judgement, watchedTags } from './canary-judge.ts';
-import { withConfirmedLook } from './confirmed-look.ts';
 import { speaksHttp } from './rule-notes.ts';
 import { printChange } from './rules-output.ts';
 import { changeRules, readOwnRules } from './rules-record.ts';
@@ -156,4 +161,40 @@ async function finish(session: Session, watch: Watch, { instances, judgements }:
     out.write(`${JSON.stringify({ service: change.name, judgements, isRolledBack: ending.isRolledBack })}\n`);
   } else if (failure === undefined) out.write([...judgements, ending].map(({ text }) => `${text}\n`).join(''));
   if (failure !== undefined) throw new ExitError(exitCodes.error, `${failure.text}; ${ending.text}`);
+}
+
+/** For the look to reach the proxies. */
+const arrivalMs = 300;
+const pollMs = 20;
+
+/**
+ * A look at the traffic of a service that is known to work before a command changes anything. The proxies must already
+ * count by then, because they soon avoid an instance that fails.
+ */
+async function withConfirmedLook(
+  session: Session,
+  label: string,
+  use: (look: TrafficLook) => Promise<void>,
+): Promise<void> {
+  const { client, clock, global, random } = session;
+  const reports = RangeRequest.create({ ...prefixRange(trafficPrefix()), countOnly: true });
+  const [usage] = await Promise.all([readUsage(session), pagesOf(session)(reports)]).catch((error: Error) => {
+    const rights = `read ${callersPrefix()}* and ${trafficPrefix()}*, and to write ${looksPrefix()}*`;
+    throw isDenied(error.cause) ? cannotWatch(`${error.message}; this user needs to ${rights}`) : error;
+  });
+  const hosts = proxyingHosts(usage).get(label)?.size ?? 0;
+  const look = new TrafficLook({ service: client, clock, random, label, hosts });
+  try {
+    const isMet = (): boolean => look.hasAsked || look.problem?.isDenied === true;
+    await waitUntil(clock, { isMet, changes: polled(clock, pollMs), timeoutMs: global.commandTimeout });
+    if (!look.hasAsked) throw cannotWatch(look.problem?.text ?? 'the cluster does not answer');
+    await sleep(clock, arrivalMs);
+    await use(look);
+  } finally {
+    await look.close();
+  }
+}
+
+function cannotWatch(cause: string): ExitError {
+  return new ExitError(exitCodes.error, `--watch cannot see the traffic, so nothing has changed: ${cause}`);
 }

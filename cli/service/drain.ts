@@ -3,32 +3,30 @@
 
 import { isDenied } from '../../common/client/is-denied.ts';
 import { printableLine } from '../../common/printable-text.ts';
+import { shellWord } from '../../common/shell-word.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
+import { serversService } from '../../registry/model/consul-bridge.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
-import type { DrainMark } from '../../registry/model/drained-instances.ts';
-import { marksToUndo, processOf, withoutTwins } from '../../registry/model/drained-instances.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { isServing } from '../../registry/model/instance.ts';
+import { type DrainMark, marksToUndo, processOf, withoutTwins } from '../../registry/model/drained-instances.ts';
+import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { drainedNodesPrefix } from '../../registry/model/key-kinds.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';
 import { isHiddenBy } from '../../registry/model/split.ts';
 import { isStoppedInConsul, whyStaysOut } from '../../registry/model/verdict.ts';
+import type { BridgeProgress } from '../../registry/presence/bridge-progress.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readShutOutHosts, shutOutText } from '../reads/admission-read.ts';
 import { readNodes } from '../reads/node-read.ts';
-import type { ListedInstance } from '../reads/registry-read.ts';
-import { readRegistry, readRows } from '../reads/registry-read.ts';
+import { type ListedInstance, readRegistry, readRows } from '../reads/registry-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb, durationFlag, flag } from '../verb.ts';
 import { type MarkChange, type Marked, markDrained, markNode, readMarks } from './drain-marks.ts';
-import type { OpenKind } from './drain-wait.ts';
-import { awaitDrain, openText } from './drain-wait.ts';
+import { awaitDrain, type OpenKind, openText } from './drain-wait.ts';
 import { findInstance } from './find-instance.ts';
 import { readJournalIfPossible } from './journal-read.ts';
-import { kubernetesLine, listingLines } from './other-registries.ts';
 
 const options = {
   undo: flag('return the instance again'),
@@ -269,4 +267,29 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
   });
   const connections = openText(progress, 'waiting', 'connections');
   if (connections !== '') session.out.write(`still open: ${connections}\n`);
+}
+
+const linesMax = 20;
+
+/** What a drain says about the other registries that still return an instance, and what to do. */
+function listingLines(listings: BridgeProgress['listings']): readonly string[] {
+  const lines = listings.map(({ by, id, node, service }) => {
+    const advice = {
+      agent: `run on that host: consul maint -enable${id === serversService ? '' : ` -service ${shellWord(id)}`}`,
+      catalog: "make one of its checks critical in Consul's catalog, or deregister it there",
+      bridge: 'a bridge has exported it; run that bridge with --export, or remove its exports',
+    }[by];
+    return printableLine(`Consul returns ${service}/${id} on its node ${node}; ${advice}`);
+  });
+  return lines.length > linesMax ? [...lines.slice(0, linesMax), `and ${lines.length - linesMax} more`] : lines;
+}
+
+/** A pod leaves its Service before it is stopped, so its drain need not wait for that. */
+function kubernetesLine(instances: readonly Instance[]): string | undefined {
+  const origins = [
+    ...new Set(instances.flatMap(({ origin = '' }) => (origin.startsWith('Kubernetes ') ? origin : []))),
+  ];
+  if (origins.length === 0) return undefined;
+  const what = origins.length === 1 ? `the ${origins[0]}` : `${origins.length} Kubernetes Services`;
+  return printableLine(`Warning: clients of ${what} are not drained; Kubernetes does that when you delete a pod`);
 }

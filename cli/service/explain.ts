@@ -9,15 +9,18 @@ import { appliedRulesText } from '../../registry/model/applied-rule.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import { failedTtlSeconds } from '../../registry/model/failed-records.ts';
 import type { Instance } from '../../registry/model/instance.ts';
-import type { JournalEntry } from '../../registry/model/journal-entry.ts';
-import { deniedServices, type Node, rejectedDefinitions } from '../../registry/model/node.ts';
+import { hasEnded, type JournalEntry } from '../../registry/model/journal-entry.ts';
+import { defaultServiceName } from '../../registry/model/kubernetes-name.ts';
+import { deniedServices, type Node, nodeNameOf, rejectedDefinitions } from '../../registry/model/node.ts';
+import { scriptWords, type Wording } from '../../registry/model/wording.ts';
 import { obstacleText } from '../../registry/resolve/resolution.ts';
 import { exitCodes } from '../exit-error.ts';
 import { columns } from '../format/columns.ts';
 import { firstLines } from '../format/first-lines.ts';
+import { timeText } from '../format/wall-time.ts';
 import { recordedLeases, recordedNodes } from '../reads/node-read.ts';
 import { readServiceNames } from '../reads/registry-read.ts';
-import { readSyncs } from '../reads/sync-read.ts';
+import { type ListedSync, readSyncs } from '../reads/sync-read.ts';
 import { serviceNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { type PlacedInstances, placeInstances } from '../sites/placed-instances.ts';
@@ -26,14 +29,12 @@ import { othersHidden, readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { addressesOf, addressesText } from '../virtual/list.ts';
 import { readAllLayouts } from './all-layouts.ts';
-import { foundElsewhere } from './elsewhere.ts';
 import { explanationText } from './explanation-text.ts';
 import { readFailed, readHealth } from './health-read.ts';
 import { readJournalIfPossible } from './journal-read.ts';
 import { suggestion } from './known-names.ts';
 import { admissionText, readOwnAdmission } from './own-admission.ts';
 import { probePorts } from './port-probes.ts';
-import { syncNotes } from './sync-notes.ts';
 import { readTroubles } from './usage-read.ts';
 import { readVacancies } from './vacancy-read.ts';
 
@@ -208,4 +209,75 @@ async function nothingFound(session: Session, { service, similar }: Explanation,
     id === undefined ? `service "${service}" does not exist` : `service "${service}" has no instance "${id}"`;
   const elsewhere = foundElsewhere({ service, id, instances, entries }, session.errorWords);
   return elsewhere === undefined ? `${missing}${suggestion(similar)}` : `${missing}; ${elsewhere}`;
+}
+
+interface Lookup {
+  readonly service: string;
+  readonly id: string | undefined;
+  /** Those of all services. */
+  readonly instances: readonly Instance[];
+  /** The whole journal. */
+  readonly entries: readonly JournalEntry[];
+}
+
+/**
+ * Where something is that `explain` did not find as a service: the instance belongs to another one, the word is the
+ * name of an instance or a node, or the service disappeared long ago. One sentence without a full stop; undefined if
+ * there is no trace of it.
+ */
+export function foundElsewhere(
+  { service, id, instances, entries }: Lookup,
+  words: Wording = scriptWords,
+): string | undefined {
+  const wanted = id ?? service;
+  const other = instances.find((instance) => instance.id === wanted || instance.slot === wanted);
+  if (other !== undefined) {
+    return `"${wanted}" is an instance of "${other.service}": rollcall explain ${other.service} ${wanted}`;
+  }
+  const last = entries.findLast(
+    (entry) =>
+      entry.service.toLowerCase() === service.toLowerCase() &&
+      (id === undefined || entry.name === id || entry.slot === id),
+  );
+  if (last !== undefined) {
+    const subject = id === undefined ? `service "${service}"` : `instance "${id}"`;
+    // The journal may be up to a minute late.
+    const word = hasEnded(last) ? words('has been gone since') : 'disappeared after';
+    return `${subject} ${word} ${timeText(last.atMs)}: rollcall service history ${service} --since 7d`;
+  }
+  const isNode = instances.some((instance) => nodeNameOf(instance) === wanted);
+  return isNode || entries.some(({ kind, name }) => kind === 'node' && name === wanted)
+    ? `"${wanted}" is a node: rollcall service history --node ${wanted}`
+    : undefined;
+}
+
+interface ExplainedService {
+  readonly service: string;
+  readonly instances: readonly Pick<Instance, 'node' | 'origin'>[];
+}
+
+/**
+ * What `explain` adds about syncs: that instances are not being updated, and the problems that may be why some are
+ * missing.
+ */
+export function syncNotes(syncs: readonly ListedSync[], { instances, service }: ExplainedService): readonly string[] {
+  const origins = new Set(instances.map(({ origin }) => origin));
+  /** By the origin of its instances, by its default name, or by its name in the text. */
+  const concerns = (text: string): boolean => {
+    const [, origin, namespace = '', name = ''] = /^([^:]* ([\w-]+)\/([\w-]+)): /.exec(text) ?? [];
+    return origin === undefined
+      ? text.endsWith(` ${service}`)
+      : origins.has(origin) || defaultServiceName({ name, namespace }) === labelOfService(service);
+  };
+  return syncs.flatMap(({ leader, node, status }) => {
+    if (instances.length > 0 && !instances.some((instance) => instance.node === node)) return [];
+    const stall = leader === undefined ? 'no copy of it is working' : status?.trouble;
+    const own = (status?.problems ?? []).filter(concerns).map((text) => `${node} reports: ${text}`);
+    const hasOthers = instances.length === 0 && own.length === 0 && (status?.problemCount ?? 0) > 0;
+    return [
+      ...(stall === undefined ? [] : [`the instances of ${node} may be out of date: ${stall}`]),
+      ...own,
+      ...(hasOthers ? [`${node} reports problems, which may keep it out; "rollcall doctor" lists them`] : []),
+    ];
+  });
 }

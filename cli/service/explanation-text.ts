@@ -5,13 +5,13 @@ import { printableLine } from '../../common/printable-text.ts';
 import type { ExplainedInstance, Explanation } from '../../registry/journal/explanation.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { isLost, type JournalEntry } from '../../registry/model/journal-entry.ts';
+import { isSyncNode } from '../../registry/model/sync-records.ts';
 import { type ChainLink, linkNames, linkText } from '../../registry/model/verdict.ts';
 import { causeIn, manualWords, type Wording } from '../../registry/model/wording.ts';
 import type { Trouble } from '../../registry/usage/troubles.ts';
 import { columns } from '../format/columns.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
 import { entryHeader, entryRow } from './entry-text.ts';
-import { goneAdvice } from './gone-advice.ts';
 import { placeOf } from './place.ts';
 import { type ProbedInstance, refusalAdvice, refusalText } from './port-probes.ts';
 import { troubleAdvice, troubledName, troubleText } from './trouble-text.ts';
@@ -117,4 +117,23 @@ function linkLines({ link, state, evidence, advice }: ChainLink, words: Wording)
   const line = `  ${linkText(link, words).padEnd(linkWidth)}  ${stateWords[state].padEnd(stateWidth)}  ${printableLine(shown)}`;
   if (state === 'ok' || advice === '') return [line];
   return [line, `  ${' '.repeat(linkWidth)}  ${' '.repeat(stateWidth)}  what to do: ${printableLine(advice)}`];
+}
+
+/**
+ * What to do about an instance that disappeared, as a sentence without a full stop. Empty if somebody wanted that, and
+ * left a name.
+ */
+function goneAdvice(end: JournalEntry): string {
+  const { actor, event, node } = end;
+  const place = node === '' ? 'its host' : node;
+  if (isLost(end) && isSyncNode(node)) return `start the sync ${node} again; nothing if its source is gone for good`;
+  if (isLost(end)) {
+    const also = event === 'expired' ? '' : 'the service, and ';
+    return `on ${place}, start ${also}what registered it (the agent, or "rollcall run"); nothing if it is gone for good`;
+  }
+  if (actor !== '') return '';
+  return (
+    'if that was a mistake, register it again; who did it left no name, so look at the audit log of the core ' +
+    'nodes (docs/reference/audit.md)'
+  );
 }

@@ -7,20 +7,20 @@ import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { reportedKey } from '../../registry/model/proxy-reports.ts';
 import { type Split, splitText } from '../../registry/model/split.ts';
+import { partName, partsOf, tagOf } from '../../registry/resolve/split-parts.ts';
 import { proxyingHosts } from '../../registry/usage/cluster-usage.ts';
 import { TrafficLook } from '../../registry/usage/traffic-look.ts';
 import type { Traffic, TrafficRow } from '../../registry/usage/traffic-sum.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
 import { serviceNameOf } from '../service-arguments.ts';
-import { printService } from '../service-output.ts';
+import { printService, type ServiceOutput } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { placeInstances } from '../sites/placed-instances.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb, durationFlag } from '../verb.ts';
 import { readAnySpelling } from './all-layouts.ts';
 import { similarServices } from './known-names.ts';
-import { sharesTable, trafficShares } from './traffic-shares.ts';
 import { readUsage } from './usage-read.ts';
 
 /** For the look to reach the proxies, and their reports to come back. */
@@ -160,4 +160,45 @@ function rowsOf(instances: readonly Instance[], traffic: Traffic, { farTags }: D
 function latencyText(ms: number | undefined): string {
   if (ms === undefined) return '-';
   return ms < 1000 ? `${Number(ms.toPrecision(2))}ms` : `${Number((ms / 1000).toPrecision(2))}s`;
+}
+
+interface TrafficShare {
+  /** Empty for the remainder. */
+  readonly tag: string;
+  readonly wantedPercent: number;
+  /** Absent while the service has no traffic. */
+  readonly realPercent: number | undefined;
+  readonly requests: number;
+  readonly failed: number;
+}
+
+/**
+ * The wanted and the real share of each part of a split, for `service traffic`. Leaves out a remainder that has
+ * neither a share nor traffic.
+ */
+function trafficShares(split: Split, rows: readonly Row[]): TrafficShare[] {
+  const sum = (some: readonly Row[], field: 'failed' | 'requests'): number =>
+    some.reduce((total, row) => total + row[field], 0);
+  const all = sum(rows, 'requests');
+  return partsOf(split)
+    .map(({ percent, tag }) => {
+      const own = rows.filter((row) => tagOf(row, split) === tag);
+      const requests = sum(own, 'requests');
+      const realPercent = all === 0 ? undefined : Math.round((10_000 * requests) / all) / 100;
+      return { tag, wantedPercent: percent, realPercent, requests, failed: sum(own, 'failed') };
+    })
+    .filter(({ requests, tag, wantedPercent }) => tag !== '' || wantedPercent > 0 || requests > 0);
+}
+
+function sharesTable(shares: readonly TrafficShare[]): ServiceOutput {
+  return {
+    header: ['TAG', 'WANTED', 'REAL', 'ERRORS'],
+    rows: shares.map(({ failed, realPercent, requests, tag, wantedPercent }) => [
+      partName(tag),
+      `${wantedPercent} %`,
+      realPercent === undefined ? '-' : `${realPercent.toFixed(1)} %`,
+      requests === 0 ? '-' : `${((100 * failed) / requests).toFixed(1)} %`,
+    ]),
+    json: shares,
+  };
 }

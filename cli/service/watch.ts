@@ -3,17 +3,17 @@
 // lags but never fills the memory.
 
 import { printableLine } from '../../common/printable-text.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import { entryWords, matchesWords, unknownWord } from '../../registry/journal/entry-words.ts';
 import { selectEntries } from '../../registry/journal/journal-queries.ts';
-import { PendingEntries } from '../../registry/journal/pending-entries.ts';
-import { changeWords, isReported, type JournalEntry } from '../../registry/model/journal-entry.ts';
+import { decisionMs, isUndecided, PendingEntries } from '../../registry/journal/pending-entries.ts';
+import { changeWords, isReported, type JournalEntry, subjectOf } from '../../registry/model/journal-entry.ts';
 import { type CommandEnvironment, startCommand } from '../child-command.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, durationFlag, textFlag } from '../verb.ts';
 import { followChanges, followErrors } from './change-stream.ts';
-import { DecidedEntries } from './decided-entries.ts';
 import { entryRow } from './entry-text.ts';
 
 /** Between SIGTERM and SIGKILL for a command that takes too long. */
@@ -111,4 +111,39 @@ function variablesOf(entry: JournalEntry): CommandEnvironment {
   // A variable cannot have a zero byte, and a check may print one.
   const variables = Object.entries(values).map(([name, text]) => [`ROLLCALL_EVENT_${name}`, text.replaceAll('\0', '')]);
   return { ROLLCALL_EVENT: entry.event, ...Object.fromEntries(variables) };
+}
+
+/**
+ * Holds back the beginning of an event until the rest is known, as the journal does: an instance whose lease has
+ * expired may stay in the answers, and a new one has no result of its checks yet. So nobody is alarmed for nothing,
+ * and everything else is passed on at once.
+ */
+export class DecidedEntries {
+  readonly #clock: Pick<Clock, 'after'>;
+  readonly #pass: (entries: readonly JournalEntry[]) => void;
+  readonly #waiting = new PendingEntries();
+  /** Later entries about these wait as well, so that they stay in order. */
+  readonly #subjects = new Set<string>();
+
+  constructor(clock: Pick<Clock, 'after'>, pass: (entries: readonly JournalEntry[]) => void) {
+    this.#clock = clock;
+    this.#pass = pass;
+  }
+
+  add(entries: readonly JournalEntry[]): void {
+    const decided = entries.filter((entry) => {
+      const subject = subjectOf(entry);
+      if (!isUndecided(entry) && !this.#subjects.has(subject)) return true;
+      if (this.#subjects.size === 0) this.#clock.after(decisionMs, () => this.#end());
+      this.#subjects.add(subject);
+      this.#waiting.add(entry);
+      return false;
+    });
+    if (decided.length > 0) this.#pass(decided);
+  }
+
+  #end(): void {
+    this.#subjects.clear();
+    this.#pass(this.#waiting.take());
+  }
 }

@@ -1,11 +1,10 @@
 // `auth setup`: users and roles for hosts, agents, DNS responders, proxies and readers, each
 // limited to its part of the registry (access/etcd-roles/wanted-access.ts).
 
+import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import type { ExistingAccess } from '../../access/etcd-roles/access-plan.ts';
-import { type AccessStep, planAccess } from '../../access/etcd-roles/access-plan.ts';
+import { type AccessStep, type ExistingAccess, planAccess } from '../../access/etcd-roles/access-plan.ts';
 import { takeStep } from '../../access/etcd-roles/change-access.ts';
-import type { WantedAccess } from '../../access/etcd-roles/wanted-access.ts';
 import {
   type AgentServices,
   agentAccess,
@@ -16,6 +15,7 @@ import {
   keeperRole,
   rootName,
   sharedAccess,
+  type WantedAccess,
 } from '../../access/etcd-roles/wanted-access.ts';
 import { noteGrant } from '../../access/join/note-grant.ts';
 import type { SharedRights } from '../../access/trust/join-records.ts';
@@ -33,9 +33,9 @@ import { isSyncNode } from '../../registry/model/sync-records.ts';
 import { askCluster } from '../cluster-call.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
-import { exposedUsers, reusablePassword, warnIfPublished } from '../password-files.ts';
+import type { Output } from '../output.ts';
 import { pagesOf } from '../reads/registry-read.ts';
-import { writeSecretFile } from '../secret-files.ts';
+import { othersCanRead, textOfFile, writeSecretFile } from '../secret-files.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, textFlag } from '../verb.ts';
 
@@ -235,4 +235,51 @@ function note(key: string, agents: Map<string, Set<string>>): void {
       `the registry has more than ${servicesMax} services of ${node}: remove the false ones first`,
     );
   }
+}
+
+/** The SHA-256 digest of each published password, by the name of its file. */
+const published: Readonly<Record<string, string>> = {
+  'rollcall-dns': '815788e8a031bc68f731082a19b9e2faef23be1ff3488025b0b471cd57a8f15d',
+  'rollcall-proxy': '97b025f837147e195ad78ed1a78533add507c44066cb59cef53a92e627dad348',
+  'rollcall-reader': '29523dd5ac7572ee8f9e9aae77f0ef0b073ebc7159319ab00ad646cc59f91da5',
+};
+
+/** The users that `auth setup` of 0.4.0 may have given a published password. */
+export const exposedUsers: readonly string[] = Object.keys(published);
+
+/**
+ * Decides whether `auth setup` may take the password that a file already has, and tells the operator. The source of
+ * 0.4.0 contained three such files, so everybody knows their passwords. The password in the file of a new user.
+ * Undefined if there is none, or if it must be replaced.
+ */
+async function reusablePassword(path: string, out: Output): Promise<string | undefined> {
+  const password = await firstLine(path);
+  if (password.trim() === '') return undefined;
+  if (isPublished(password)) {
+    out.complain(`Warning: ${path} has a published password, which is never used. The user gets a new one.`);
+    return undefined;
+  }
+  out.complain(`Reusing the existing password in ${path}.`);
+  if (await othersCanRead(path)) {
+    out.complain(`Warning: other users can read ${path}. It should belong to you, and have mode 0600.`);
+  }
+  return password;
+}
+
+/** Warns about the file of an existing user. Its password stays, because running programs depend on it. */
+async function warnIfPublished(path: string, out: Output): Promise<void> {
+  // The command does not need this file, so it goes on if the file cannot be read.
+  if (!isPublished(await firstLine(path).catch(() => ''))) return;
+  out.complain(
+    `Warning: ${path} has a published password, and its user exists. ` +
+      'Change that password: see "From 0.4.0" in docs/reference/upgrading.md.',
+  );
+}
+
+async function firstLine(path: string): Promise<string> {
+  return ((await textOfFile(path)) ?? '').split(/\r?\n/, 1)[0]!;
+}
+
+function isPublished(password: string): boolean {
+  return Object.values(published).includes(createHash('sha256').update(password.trim()).digest('hex'));
 }

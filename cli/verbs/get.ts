@@ -1,8 +1,11 @@
 // `get`: reads one key, or a range of keys.
 
+import { consumeStream, type StreamHandle } from '../../common/client/service-stream.ts';
 import type { OptionValues } from '../../common/config/option.ts';
 import {
   RangeRequest,
+  RangeResponse,
+  type RangeStreamResponse,
   RangeRequestSortOrder as SortOrder,
   RangeRequestSortTarget as SortTarget,
 } from '../../common/wire/api/generated/messages.ts';
@@ -10,7 +13,6 @@ import { dataPrefix } from '../../registry/model/key-kinds.ts';
 import { askCluster } from '../cluster-call.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { keyRange } from '../key-range.ts';
-import { rangeByStream } from '../range-stream.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, integerFlag, textFlag } from '../verb.ts';
 
@@ -116,4 +118,33 @@ async function hintAtKv(session: Session, key: Buffer): Promise<void> {
   const request = { key: Buffer.concat([Buffer.from(dataPrefix), key]), countOnly: true, serializable: true };
   const found = await askCluster(session, 'range', request).catch(() => undefined);
   if (found?.count) session.out.complain(`Note: Consul's KV has a key of this name; "rollcall kv get" reads it`);
+}
+
+/**
+ * Reads a range with RangeStream (etcd 3.7) and merges its parts as protobuf merges messages: lists are appended; for
+ * other fields, the last value that is not zero counts.
+ */
+function rangeByStream({ client, global }: Session, request: RangeRequest): Promise<RangeResponse> {
+  return new Promise((resolve, reject) => {
+    const whole = RangeResponse.create();
+    const handle: StreamHandle<RangeRequest> = consumeStream(
+      (call, out) => client.rangeStream(call, out),
+      { timeoutMs: global.commandTimeout, peer: 'cli' },
+      {
+        message({ rangeResponse: part }: RangeStreamResponse) {
+          if (part === undefined) return;
+          whole.header = part.header ?? whole.header;
+          for (const kv of part.kvs) whole.kvs.push(kv);
+          whole.more ||= part.more;
+          whole.count = part.count === 0 ? whole.count : part.count;
+        },
+        end(error) {
+          if (error === undefined) resolve(whole);
+          else reject(error);
+        },
+      },
+    );
+    handle.send(RangeRequest.create(request));
+    handle.endSending();
+  });
 }

@@ -6,13 +6,12 @@ import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { consumeStream } from '../../common/client/service-stream.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { hasHash, hashBytes } from '../../common/snapshot/integrity-hash.ts';
-import { SnapshotRequest, type SnapshotResponse } from '../../common/wire/api/generated/messages.ts';
+import { SnapshotRequest, type SnapshotResponse, StatusRequest } from '../../common/wire/api/generated/messages.ts';
 import { newBackupPath, pruneBackups } from '../backup-directory.ts';
 import { beginDownload, type Download, isDirectory } from '../download.ts';
 import { badArgs, exitCodes, orExit } from '../exit-error.ts';
 import { sizeText } from '../format/go-number.ts';
 import type { Session } from '../session.ts';
-import { snapshotSources } from '../snapshot-sources.ts';
 import { defineVerb, integerFlag } from '../verb.ts';
 
 /** Bytes that were received but not written yet; above this, the server is asked to pause. */
@@ -170,4 +169,39 @@ class Fetching {
       throw new Error(`sha256 checksum does not match what was received [bytes: ${this.#received}]`);
     }
   }
+}
+
+interface SnapshotSource {
+  readonly endpoint: string;
+  readonly client: ClusterClient;
+  /** Known only if there was a choice. */
+  readonly lacksLeader?: boolean;
+}
+
+/**
+ * Decides from which members a snapshot is taken. A member that is cut off still gives one, of an old state, so those
+ * that have a leader come first, and of them the one with the longest log. The best one first. Rejects if none
+ * answers, or if they are of different clusters.
+ */
+async function snapshotSources(session: Session): Promise<readonly SnapshotSource[]> {
+  const { endpoints, out } = session;
+  if (endpoints.length === 1) return [{ endpoint: endpoints[0]!, client: session.client }];
+  const asked = await Promise.all(
+    endpoints.map(async (endpoint) => {
+      const client = session.connect([endpoint]);
+      try {
+        const { header, leader, raftIndex } = await client.status(StatusRequest.create(), session.call());
+        return [{ endpoint, client, lacksLeader: leader === 0n, cluster: header?.clusterId, index: Number(raftIndex) }];
+      } catch (error) {
+        out.complain(`Warning: ${endpoint} does not answer: ${messageOf(error)}`);
+        return [];
+      }
+    }),
+  );
+  const sources = asked.flat();
+  if (sources.length === 0) throw new Error(`none of the endpoints answers [${endpoints.join(' ')}]`);
+  if (new Set(sources.map(({ cluster }) => cluster)).size > 1) {
+    throw new Error(`the endpoints belong to different clusters [${endpoints.join(' ')}]`);
+  }
+  return sources.sort((a, b) => Number(a.lacksLeader) - Number(b.lacksLeader) || b.index - a.index);
 }

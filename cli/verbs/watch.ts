@@ -7,13 +7,14 @@ import type { OptionValues } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import type { WatchResponse } from '../../common/wire/api/generated/messages.ts';
 import { argify } from '../argify.ts';
-import { runForEvents } from '../event-command.ts';
+import { type CommandEnvironment, runCommand } from '../child-command.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
+import { goQuote } from '../format/go-quote.ts';
 import { keyRange } from '../key-range.ts';
 import { createLineReader } from '../line-reader.ts';
+import { eventName } from '../printers/names.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, integerFlag } from '../verb.ts';
-import { type WatchArguments, watchArguments, watchEnvironment } from '../watch-arguments.ts';
 import { createWatchStream, type WatchStream } from '../watch-stream.ts';
 
 /**
@@ -145,4 +146,74 @@ function parseLine(argv: readonly string[]) {
     if (error instanceof UsageError) throw badArgs(error.message);
     throw error;
   }
+}
+
+/**
+ * The command after `watch … --`: runs once for each event, one after the other, with the event in ETCD_WATCH_*
+ * variables, whose values are quoted as in Go, like etcdctl's. Resolves once the command has run for every event;
+ * rejects with etcdctl's message if one run fails.
+ */
+async function runForEvents(
+  command: readonly string[],
+  { header, events }: WatchResponse,
+  env: CommandEnvironment,
+): Promise<void> {
+  for (const { type, kv } of events) {
+    const { failure } = await runCommand(command, {
+      ...env,
+      ETCD_WATCH_REVISION: String(header?.revision ?? 0),
+      ETCD_WATCH_EVENT_TYPE: goQuote(eventName(type)),
+      ETCD_WATCH_KEY: goQuote(kv?.key ?? ''),
+      ETCD_WATCH_VALUE: goQuote(kv?.value ?? ''),
+    });
+    if (failure !== undefined) {
+      throw new Error(`command [${command.map((word) => goQuote(word)).join(' ')}] error (${failure})`);
+    }
+  }
+}
+
+interface WatchArguments {
+  /** KEY and optionally RANGE_END. */
+  readonly range: readonly string[];
+  /** Empty if there is no command. */
+  readonly command: readonly string[];
+}
+
+interface WatchEnvironment {
+  readonly key: string;
+  readonly rangeEnd: string;
+}
+
+function watchEnvironment(env: Readonly<Record<string, string | undefined>>): WatchEnvironment {
+  const variables = (name: string): string => env[`ROLLCALL_${name}`] ?? env[`ETCDCTL_${name}`] ?? '';
+  const key = variables('WATCH_KEY');
+  const rangeEnd = variables('WATCH_RANGE_END');
+  if (key === '' && rangeEnd !== '') {
+    throw badArgs(`ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END=${JSON.stringify(rangeEnd)}`);
+  }
+  return { key, rangeEnd };
+}
+
+/**
+ * What `watch` watches: KEY [RANGE_END] from the arguments or from ETCDCTL_WATCH_KEY and ETCDCTL_WATCH_RANGE_END, and
+ * the command after `--` that runs for each event. The same rules apply to the command line and to the lines of an
+ * interactive session.
+ */
+function watchArguments(
+  args: readonly string[],
+  afterDashes: readonly string[] | undefined,
+  environment: WatchEnvironment,
+): WatchArguments {
+  const command = afterDashes ?? [];
+  if (afterDashes !== undefined && command.length === 0) {
+    throw badArgs('bad number of arguments (found separator --, but no commands)');
+  }
+  const given = args.slice(0, args.length - command.length);
+  if (given.length > 0 && environment.key !== '') {
+    throw badArgs('bad number of arguments (found conflicting environment key)');
+  }
+  const fromEnvironment = [environment.key, environment.rangeEnd].filter((word) => word !== '');
+  const range = given.length > 0 ? given : fromEnvironment;
+  if (range.length === 0 || range.length > 2) throw badArgs('bad number of arguments');
+  return { range, command };
 }

@@ -3,10 +3,10 @@
 // cluster after every member named in its settings was replaced.
 
 import { silentLogger } from '../log.ts';
+import type { Clock } from '../runtime/clock.ts';
 import { messageOf } from '../runtime/error-text.ts';
-import { shuffle } from '../runtime/random.ts';
-import type { TaskEnvironment } from '../runtime/task.ts';
-import { Task } from '../runtime/task.ts';
+import { type Random, shuffle } from '../runtime/random.ts';
+import { Task, type TaskEnvironment } from '../runtime/task.ts';
 import { inBackground } from '../wire/api/background-call.ts';
 import type { Member, MemberListResponse } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
@@ -17,7 +17,6 @@ import type { EndpointPool } from './endpoint-pool.ts';
 import { memberEndpoints } from './member-endpoints.ts';
 import { MemberFollower } from './member-follower.ts';
 import { type MemberNews, memberListText } from './member-news.ts';
-import { memberPace, pausesAfterFailure, soonMs } from './member-pace.ts';
 
 /** Pauses between lookups while no endpoint answers. */
 const lookupMinMs = 1_000;
@@ -258,4 +257,46 @@ function textOf(endpoints: readonly EndpointAddress[]): string {
     .map(({ url }) => url)
     .sort()
     .join(',');
+}
+
+/** Pauses are between half and all of this, so that the clients of a fleet spread out. */
+const periodMs = 5_000;
+/** A new member has no client URLs before it starts, and it may replace the only one. */
+const changingPeriodMs = 1_000;
+/** A member that never starts must not keep all clients busy. */
+const changingMaxMs = 60_000;
+/** While changes are announced, pauses are between this and half as much again. */
+const announcedPeriodDefaultMs = 60_000;
+/** A list of up to this many members may be replaced as a whole within a moment. */
+const fewMembers = 2;
+/** After an announcement, reads spread over this time. With few members, it is a sixth of it. */
+const newsMs = 3_000;
+const pausesAfterFailure = { minMs: periodMs, maxMs: 60_000 } as const;
+/** After a member has returned, all its clients read the list; they spread over this period. */
+const soonMs = 1_000;
+
+/**
+ * How often a client reads the member list. It must see a new member before the last old one is gone, and a large
+ * fleet must not cause more load than its lease keepalives. The pauses, in ms.
+ */
+function memberPace(clock: Clock, random: Random, announcedPeriodMs = announcedPeriodDefaultMs) {
+  let known = { text: '', count: 0, sinceMs: 0 };
+  return {
+    /** Undefined if the last list was the announced one. */
+    afterNews(announced: string | undefined): number | undefined {
+      if (announced === known.text) return undefined;
+      return random.next() * (known.count <= fewMembers ? newsMs / 6 : newsMs);
+    },
+    /** `announced`: see `MemberNews`. */
+    after({ members }: MemberListResponse, announced?: string): number {
+      const nowMs = clock.monotonicMs();
+      const text = memberListText(members);
+      if (text !== known.text) known = { text, count: members.length, sinceMs: nowMs };
+      const isIncomplete = members.some(({ isLearner, clientUrls }) => isLearner || clientUrls.length === 0);
+      const isChanging = isIncomplete && nowMs - known.sinceMs < changingMaxMs;
+      const isUrgent = isChanging && members.length <= fewMembers;
+      if (announced === text && !isUrgent) return announcedPeriodMs * (1 + random.next() / 2);
+      return (isChanging ? changingPeriodMs : periodMs) * (0.5 + random.next() / 2);
+    },
+  };
 }

@@ -14,7 +14,6 @@ import { isProxyLoop, proxyPathName } from '../wire/api/proxy-path.ts';
 import { ApiError, Status } from '../wire/api/status.ts';
 import type { CallOptions } from '../wire/grpc/client.ts';
 import { TransportError } from '../wire/grpc/transport-error.ts';
-import { CancelSignal } from './cancel-signal.ts';
 import type { ClusterGuard } from './cluster-guard.ts';
 import { type Endpoint, EndpointRefusal } from './endpoint.ts';
 import type { Connection, EndpointPool } from './endpoint-pool.ts';
@@ -174,5 +173,36 @@ export class UnaryAttempts {
   #leftMs(): number {
     if (this.#deadlineMs === undefined) return Number.POSITIVE_INFINITY;
     return this.#deadlineMs - this.#context.clock.monotonicMs();
+  }
+}
+
+type Listener = () => void;
+
+/**
+ * The part of AbortSignal that the gRPC client uses, for one call at a time. Node's own class costs a forwarded call a
+ * fifth of its CPU time (45 instead of 37 microseconds with h2load through the proxy), because it creates an
+ * EventTarget and a finalizer for each signal.
+ */
+class CancelSignal {
+  aborted = false;
+  #listener: Listener | undefined;
+
+  abort(): void {
+    if (this.aborted) return;
+    this.aborted = true;
+    this.#listener?.();
+  }
+
+  addEventListener(_type: 'abort', listener: Listener): void {
+    this.#listener = listener;
+  }
+
+  removeEventListener(_type: 'abort', listener: Listener): void {
+    if (this.#listener === listener) this.#listener = undefined;
+  }
+
+  /** For interfaces that require the whole type but use only this part of it. */
+  asAbortSignal(): AbortSignal {
+    return this as unknown as AbortSignal;
   }
 }

@@ -12,7 +12,6 @@ import type { Logger } from '../log.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import { StartError } from '../runtime/role.ts';
 import type { RevokedSerials } from '../x509/revocation-list.ts';
-import { expiryProblem } from './expiry.ts';
 import {
   certificatesOf,
   type FileSetting,
@@ -243,4 +242,23 @@ function check({ cert, key, ca, crl }: CredentialFiles, contents: Contents): Che
 
 function nameOf({ flag, path }: FileSetting): string {
   return `${flag} ${path}`;
+}
+
+interface ExpiryProblem {
+  /** It has expired, instead of being about to. */
+  readonly isOver: boolean;
+  /** Follows "the certificate". */
+  readonly text: string;
+}
+
+/** A certificate expires soon when a tenth of its life is left, but at most this. */
+const noticeMsMax = 14 * dayMs;
+
+/** Tells when a certificate has expired or soon will. `pem`: the certificate comes first, its chain may follow. */
+function expiryProblem(pem: string, nowMs: number): ExpiryProblem | undefined {
+  const { validFrom, validTo } = new X509Certificate(pem);
+  const endMs = Date.parse(validTo);
+  if (endMs < nowMs) return { isOver: true, text: `has expired (${validTo})` };
+  const noticeMs = Math.min(noticeMsMax, (endMs - Date.parse(validFrom)) / 10);
+  return endMs - nowMs < noticeMs ? { isOver: false, text: `expires soon (${validTo}): renew it` } : undefined;
 }

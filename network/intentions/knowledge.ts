@@ -4,6 +4,7 @@
 import { canonicalAddress } from '../../common/host/network.ts';
 import type { CallerObstacle } from '../../registry/model/guard-records.ts';
 import type { StoredIntention } from '../../registry/model/intention.ts';
+import { entriesOf, weakeningText } from '../../registry/model/intention-change.ts';
 import type { IntentionTable } from '../../registry/model/intention-table.ts';
 import {
   type DepartedCaller,
@@ -24,7 +25,6 @@ import { type Claim, hasExpired, nextClaims, type Offer } from './port-claims.ts
 import { PortOwners } from './port-owners.ts';
 import { noSurvey, Survey, type SurveyFacts, type SurveyOptions } from './survey.ts';
 import { ownAddressTest } from './verdict.ts';
-import { nextWeakened, type Weakened } from './weakened.ts';
 
 /** Later releases read this form, so fields may only be added. */
 export interface SavedKnowledge {
@@ -276,4 +276,34 @@ export class Knowledge {
       nowMs: this.#options.clock.wallMs(),
     });
   }
+}
+
+const reportedMs = 7 * 86_400_000;
+
+/** `revision` is that of the restored intention, and `untilMs` is on the wall clock. */
+type Weakened = Readonly<{ service: string; text: string; revision: number; untilMs: number }>;
+
+interface IntentionsRead {
+  /** Those of the services with an instance on this machine. */
+  readonly before: readonly (readonly [service: string, StoredIntention])[];
+  readonly after: ReadonlyMap<string, StoredIntention>;
+  /** `after` is from a cluster with another id. */
+  readonly isOtherCluster: boolean;
+}
+
+/**
+ * The intentions that a restore of the cluster has weakened. Only hosts still know the former ones, so those with an
+ * instance report them until an operator has enforced the intention again, or for a week.
+ */
+export function nextWeakened(last: readonly Weakened[], read: IntentionsRead, nowMs: number): Weakened[] {
+  const found = read.before.flatMap(([service, before]) => {
+    const after = read.after.get(service);
+    const isRestored = after === undefined ? read.isOtherCluster : after.revision < before.revision;
+    const [change, former] = [weakeningText({ before, after }), entriesOf(before).join(', ') || 'nobody'];
+    const text = `a restore has weakened the intention of ${service}: ${change}; it had allowed ${former}`;
+    return isRestored && change ? { service, text, revision: after?.revision ?? 0, untilMs: nowMs + reportedMs } : [];
+  });
+  const isOver = ({ revision, service, untilMs }: Weakened): boolean =>
+    nowMs >= untilMs || (read.after.get(service)?.mode === 'enforce' && read.after.get(service)!.revision !== revision);
+  return [...last.filter((it) => !isOver(it)), ...found];
 }

@@ -12,10 +12,9 @@ import { guardCallersPrefix, guardPlacesPrefix } from '../../registry/model/key-
 import { allowedIn } from './callers.ts';
 import type { View } from './footing.ts';
 import { heldTest } from './gaps.ts';
-import { lostPlaces, withdrawnPlaces } from './lost-places.ts';
 import type { KnownCaller, KnownPlace, KnownService, MachineFacts } from './make-plan.ts';
-import { doorId } from './plan.ts';
-import { offerText } from './port-claims.ts';
+import { doorId, placeText } from './plan.ts';
+import { hasExpired, offerText } from './port-claims.ts';
 
 export interface KnownServicesOptions extends TaskEnvironment {
   readonly service: Service;
@@ -135,4 +134,32 @@ function placeOf({ createRevision, key, value }: KeyValue): KnownPlace | undefin
   // No receiver waits for the filter of a place that was left, and any other place replaces it.
   const revision = place?.node === noNode ? 0 : createRevision;
   return place && { ...place, revision, ...(String(value) === standbyValue && { isStandby: true }) };
+}
+
+/**
+ * The places that a calling machine filters although the cluster no longer has them. A restored cluster lacks the
+ * places that are newer than its backup. Their guards still admit this machine because it filters them, so it goes on
+ * until their hosts have had time to notice. `nowMs` is of the wall clock.
+ */
+export function lostPlaces(
+  before: KnownService | undefined,
+  read: Pick<KnownService, 'clusterId' | 'places'>,
+  nowMs: number,
+): KnownPlace[] {
+  if (before?.calledBy !== 'programs') return [];
+  const isRestored = (before.clusterId ?? read.clusterId) !== read.clusterId;
+  const present = new Set(read.places.map(placeText));
+  return before.places
+    .filter((it) => (isRestored || it.goneMs !== undefined) && !present.has(placeText(it)) && !hasExpired(it, nowMs))
+    .map((it) => ({ ...it, node: noNode, revision: 0, goneMs: Math.min(it.goneMs ?? nowMs, nowMs) }));
+}
+
+/**
+ * Places vanish with their intention, and return with the next. A host that has heard of neither would admit
+ * everybody in between, and then cut those connections for an intention that no longer exists.
+ */
+function withdrawnPlaces(before: KnownService | undefined, places: readonly KnownPlace[]): KnownPlace[] {
+  if (before?.calledBy === undefined) return [];
+  const present = new Set(places.map(placeText));
+  return before.places.filter((it) => !present.has(placeText(it))).map((it) => ({ ...it, node: noNode, revision: 0 }));
 }

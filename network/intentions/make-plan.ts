@@ -12,7 +12,7 @@ import { latestOf } from './review.ts';
 import { ownAddressTest } from './verdict.ts';
 
 export type KnownCaller = CallerRecord & { readonly node: string; readonly revision: number };
-/** With `goneMs`, a restore has lost it (lost-places.ts). */
+/** With `goneMs`, a restore has lost it (known-services.ts). */
 export interface KnownPlace extends Place, Pick<Claim, 'goneMs'> {
   readonly node: string;
   readonly revision: number;

@@ -7,17 +7,15 @@ import { atMost } from '../../common/runtime/at-most.ts';
 import type { Disk } from '../../common/runtime/disk.ts';
 import { DurableMap } from '../../common/runtime/durable-map.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
+import { objectIn } from '../../common/runtime/json-in.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { StartError } from '../../common/runtime/role.ts';
+import { type RoleEnvironment, StartError } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/task.ts';
 import { TaskStatus } from '../../common/runtime/task-status.ts';
 import { AddressTable } from './address-table.ts';
-import type { IpRoute, Link, Setup } from './machine-setup.ts';
-import { admission, overlapsOf, overlapText, setupIn } from './machine-setup.ts';
+import { admission, type IpRoute, type Link, overlapsOf, overlapText, type Setup, setupIn } from './machine-setup.ts';
 import type { Standing } from './name-standing.ts';
 import type { VirtualRange } from './range.ts';
-import { type Claimant, formatClaim, otherOwner } from './setup-claim.ts';
 import type { VirtualName } from './virtual-name.ts';
 
 /** How the machine is read. `network-tools.ts` is the real one. */
@@ -267,4 +265,30 @@ export class VirtualAddresses {
     await atMost(this.#options.clock, waitMsMax, done);
     return true;
   }
+}
+
+interface Claimant {
+  /** Random, and kept in the table. It lets a host move its data directory. */
+  readonly table?: string | undefined;
+  /** Absolute. It lets a host lose its table. */
+  readonly dataDir?: string | undefined;
+  /** Where its DNS responder listens, which is all that tells hosts without a data directory apart. */
+  readonly dns?: string | undefined;
+}
+
+function formatClaim({ dataDir, dns, table }: Claimant): string {
+  return `${JSON.stringify(dataDir === undefined ? { dns } : { table, dataDir })}\n`;
+}
+
+/**
+ * Which table of addresses a set-up belongs to. The first host that uses the set-up claims it, and every other one
+ * serves no virtual addresses, because an address may mean another service in its table. Undefined if the claim is
+ * this host's. Otherwise it says whose it is: `the host with --data-dir /srv/a`.
+ */
+function otherOwner(claim: string, host: Claimant): string | undefined {
+  const owner: Claimant = objectIn(claim) ?? {};
+  const fields = ['table', 'dataDir', 'dns'] as const;
+  if (fields.some((field) => owner[field] !== undefined && owner[field] === host[field])) return undefined;
+  if (owner.dataDir !== undefined) return `the host with --data-dir ${JSON.stringify(owner.dataDir)}`;
+  return owner.dns === undefined ? 'another host' : `the host with --dns-listen ${JSON.stringify(owner.dns)}`;
 }

@@ -6,8 +6,6 @@ import type { Random } from '../../common/runtime/random.ts';
 import type { Selection } from '../../registry/catalog/selection.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { InstanceLoad } from './instance-load.ts';
-import { RecentFailures } from './recent-failures.ts';
-import { RetryBudget } from './retry-budget.ts';
 import { Rotation } from './rotation.ts';
 
 interface Selected {
@@ -103,4 +101,67 @@ export class ServiceLoad {
 /** An instance that comes back at another address has no failures there. Each port has its own. */
 function keyOf({ slot, address, port }: Instance): string {
   return `${slot} ${address} ${port}`;
+}
+
+interface Failure {
+  /** Wall-clock time. */
+  readonly atMs: number;
+  /** The id of the instance. */
+  readonly instance: string;
+  /** `host:port`, as it was tried. */
+  readonly address: string;
+  readonly cause: string;
+}
+
+const failuresMax = 20;
+/** Causes are messages of the system or of an instance, so their length is not ours to decide. */
+const causeCharsMax = 200;
+
+/**
+ * The latest failures to reach instances of a service, with their causes, for /proxy/status. The oldest ones are
+ * dropped.
+ */
+class RecentFailures {
+  readonly #failures: Failure[] = [];
+
+  add(failure: Failure): void {
+    if (this.#failures.length === failuresMax) this.#failures.shift();
+    this.#failures.push({ ...failure, cause: failure.cause.slice(0, causeCharsMax) });
+  }
+
+  /** The newest first. */
+  list(): Failure[] {
+    return [...this.#failures].reverse();
+  }
+}
+
+/** Each request allows this much of a repetition, and so does each second. */
+const perRequest = 0.1;
+const perSecond = 1;
+const savedAtStart = 20;
+/** Besides one for each open request, because these fail together when an instance dies. */
+const savedMax = 100;
+
+/**
+ * Limits how often a service gets a request a second time, as a retry or as a hedge. If the whole service is in
+ * trouble, more requests would make that worse.
+ */
+class RetryBudget {
+  #saved = savedAtStart;
+  #earnedAtMs: number | undefined;
+
+  /** Counts a new request. `open`: how many the service has at this moment. */
+  earn(nowMs: number, open: number): void {
+    const seconds = (nowMs - (this.#earnedAtMs ?? nowMs)) / 1000;
+    this.#earnedAtMs = nowMs;
+    this.#saved = Math.min(savedMax + open, this.#saved + perRequest + perSecond * seconds);
+  }
+
+  get isEmpty(): boolean {
+    return this.#saved < 1;
+  }
+
+  spend(): void {
+    this.#saved--;
+  }
 }

@@ -3,13 +3,12 @@
 // when the proxy has one. ../DESIGN.md has the rules.
 
 import type { Logger } from '../../common/log.ts';
-import type { Passage } from '../../common/port/listener/kept-sockets.ts';
-import { keepsSockets, openPassage } from '../../common/port/listener/kept-sockets.ts';
+import { keepsSockets, openPassage, type Passage } from '../../common/port/listener/kept-sockets.ts';
 import { loadKernelTcp, resetDescriptor } from '../../common/port/listener/kernel-tcp.ts';
 import type { Parcel } from '../../common/port/listener/parcel-queue.ts';
 import { assert } from '../../common/runtime/assert.ts';
 import { loadCLibrary } from '../../common/runtime/c-library.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { TransientSet } from '../../common/runtime/transient-map.ts';
@@ -23,12 +22,16 @@ import { Dialogue } from '../sockets/dialogue.ts';
 import { resetSocket } from '../sockets/endings.ts';
 import { InstanceSocket } from '../sockets/open-instance.ts';
 import type { SocketWriter } from '../sockets/socket-writer.ts';
-import type { JoinedTable } from '../tunnel/joined-sockets.ts';
-import { JoinedSockets } from '../tunnel/joined-sockets.ts';
+import { JoinedSockets, type JoinedTable } from '../tunnel/joined-sockets.ts';
 import { Tunnel, type TunnelContext } from '../tunnel/tunnel.ts';
-import type { ConnectionParcel } from './connection-parcel.ts';
-import { pack, parcelFormat, tunnelFormat, unpackClient, unpackJoined } from './connection-parcel.ts';
-import { StartShare } from './start-share.ts';
+import {
+  type ConnectionParcel,
+  pack,
+  parcelFormat,
+  tunnelFormat,
+  unpackClient,
+  unpackJoined,
+} from './connection-parcel.ts';
 
 /** The label of the parcel without sockets. */
 interface ProcessLabel {
@@ -214,4 +217,58 @@ function limitsOf({ limits, target }: SavedWork): Limits {
     ...(unmatchedMs > 0 && { unmatchedTimeoutMs: unmatchedMs }),
   };
   return { ...limits, fixed };
+}
+
+/** The first flow is long enough for every connection to end its pause. */
+const firstFlowMs = 300;
+const flowMs = 50;
+const holdMs = 250;
+/** With fewer chunks, the start has time enough. */
+const busyChunksPerMs = 10;
+
+/**
+ * Lets a process start while the connections that it has taken over are busy. A start takes a few hundred turns of the
+ * event loop, and a thousand busy connections make each last tens of milliseconds, so DNS would be away for seconds.
+ * They therefore take turns with the start. It stands in for the legs of the connections, to see how busy they are.
+ */
+class StartShare {
+  readonly #clock: Clock;
+  readonly #joined: JoinedTable;
+  #chunks = 0;
+  #timer: Timer | undefined;
+
+  constructor(clock: Clock, joined: JoinedTable) {
+    this.#clock = clock;
+    this.#joined = joined;
+    this.#flow(firstFlowMs);
+  }
+
+  sent(): void {
+    this.#chunks++;
+  }
+
+  received(): void {
+    this.#chunks++;
+  }
+
+  joined(): void {}
+
+  /** The start is over. */
+  end(): void {
+    this.#timer?.cancel();
+    for (const joined of this.#joined) joined.resume();
+  }
+
+  #flow(forMs = flowMs): void {
+    this.end();
+    this.#chunks = 0;
+    this.#timer = this.#clock.after(forMs, () =>
+      this.#chunks < busyChunksPerMs * forMs ? this.#flow() : this.#hold(),
+    );
+  }
+
+  #hold(): void {
+    for (const joined of this.#joined) joined.pause();
+    this.#timer = this.#clock.after(holdMs, () => this.#flow());
+  }
 }

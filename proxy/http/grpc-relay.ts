@@ -2,7 +2,7 @@
 // other. Messages, trailers and resets pass unchanged. No header says that a call may be repeated,
 // so only one that an instance has certainly not processed goes to the next. There is no time limit
 // for an instance that runs, because clients have deadlines and streams may be silent. Other requests to a gRPC
-// service come here too (http2-side.ts), with the limits and repeats of HTTP.
+// service come here too (http-sides.ts), with the limits and repeats of HTTP.
 
 import { Status } from '../../common/wire/api/status.ts';
 import { isGrpc } from '../../common/wire/grpc/server-connection.ts';

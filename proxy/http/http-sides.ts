@@ -5,13 +5,19 @@ import type { Socket } from 'node:net';
 import { lostTest } from '../../common/client/open-sockets.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
-import type { Http2Acceptor, Sides } from '../../common/port/serve/client-port.ts';
+import { lossMsMax } from '../../common/port/listener/kernel-tcp.ts';
+import type { Http2Acceptor, HttpAcceptor, Sides } from '../../common/port/serve/client-port.ts';
+import { RequestQueue, startsPerTurnMin } from '../../common/port/serve/request-queue.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { SharedTurns } from '../../common/runtime/shared-turns.ts';
+import { createGrpcServer } from '../../common/wire/grpc/server.ts';
+import { isGrpc } from '../../common/wire/grpc/server-connection.ts';
+import type { RequestHead } from '../../common/wire/http2/header-rules.ts';
 import type { SavedWork } from '../attempts/journey.ts';
 import { limitsFor } from '../attempts/limits.ts';
 import type { ProxyValues } from '../options.ts';
-import type { SocketWriter } from '../sockets/socket-writer.ts';
+import { SocketWriter } from '../sockets/socket-writer.ts';
 import { hasUnjoined } from '../tunnel/joined-sockets.ts';
 import { AccessRules } from './access-rules.ts';
 import type { Departure, Peer, SavedExchange } from './client-request.ts';
@@ -19,9 +25,9 @@ import { Exchange } from './exchange.ts';
 import type { HttpContext } from './http-context.ts';
 import { createHttpMetrics } from './http-metrics.ts';
 import { HttpProxy } from './http-proxy.ts';
-import { Http1Side } from './http1-side.ts';
+import { type ConnectionContext, Http1Connection, sweepMs } from './http1-connection.ts';
 import { Http2Pool } from './http2-pool.ts';
-import { createHttp2Side } from './http2-side.ts';
+import { type Http2Peer, Http2Request } from './http2-request.ts';
 import { loadLlhttp } from './llhttp.ts';
 import { parseAuthority } from './request-target.ts';
 import { TurnWrites } from './turn-writes.ts';
@@ -144,4 +150,99 @@ export class HttpSides implements Sides {
     this.#context.pool.close();
     this.#context.http2Pool.close();
   }
+}
+
+/** The HTTP/1 half of the HTTP port: its connections, and how they end when the proxy stops. */
+class Http1Side implements HttpAcceptor {
+  readonly #context: ConnectionContext;
+  readonly #connections = new Set<Http1Connection>();
+  readonly #sweeper: Timer;
+  #isDismissed = false;
+  #whenEmpty: (() => void) | undefined;
+
+  constructor(context: ConnectionContext) {
+    this.#context = context;
+    this.#sweeper = context.clock.every(sweepMs, () => {
+      for (const connection of this.#connections) connection.sweep();
+    });
+  }
+
+  get connections(): ReadonlySet<Http1Connection> {
+    return this.#connections;
+  }
+
+  accept(socket: Socket, writer = new SocketWriter(socket)): Http1Connection {
+    const connection = new Http1Connection(this.#context, writer);
+    connection.isDismissed = this.#isDismissed;
+    this.#connections.add(connection);
+    socket.once('close', () => {
+      this.#connections.delete(connection);
+      if (this.#connections.size === 0) this.#whenEmpty?.();
+    });
+    return connection;
+  }
+
+  /** From now on, each connection closes after its response. */
+  dismiss(): void {
+    this.#isDismissed = true;
+    for (const connection of this.#connections) connection.isDismissed = true;
+  }
+
+  /** Gives responses in progress `graceMs` to end. */
+  async close(graceMs: number): Promise<void> {
+    this.#sweeper.cancel();
+    if (this.#connections.size === 0) return;
+    for (const connection of this.#connections) connection.stop();
+    const timer = this.#context.clock.after(graceMs, () => {
+      for (const connection of this.#connections) connection.close();
+    });
+    await new Promise<void>((resolve) => {
+      this.#whenEmpty = resolve;
+    });
+    timer.cancel();
+  }
+}
+
+/** Finding the protocol takes a look at every instance, so a connection relies on the result for this long. */
+const protocolMs = 1_000;
+
+/**
+ * The HTTP/2 half of the HTTP port. gRPC calls go to instances over HTTP/2, and so does everything at the virtual
+ * address of a gRPC service, which may lack HTTP/1.1. All other requests take the same way as those of HTTP/1.1.
+ */
+function createHttp2Side({ balancer, clock, limits, peerOf }: HttpContext, proxy: HttpProxy): Http2Acceptor {
+  const turns = new SharedTurns(clock, startsPerTurnMin);
+  return createGrpcServer({
+    methods: [],
+    implement: () => undefined,
+    clock,
+    // The proxy cannot know which keepalive an instance would accept.
+    http2: { pingIntervalMinMs: 0 },
+    times: { unreadMs: limits.request.idleMs || Number.POSITIVE_INFINITY, keepAliveTimeoutMs: lossMsMax },
+    fallback: (duplex) => {
+      // The port passes sockets of TCP or TLS.
+      const peer: Http2Peer = { ...peerOf(duplex as Socket), heldBytes: 0 };
+      const queue = new RequestQueue({ clock, turns });
+      let [needsHttp2, knownUntilMs] = [false, Number.NEGATIVE_INFINITY];
+      const isRelayed = (head: RequestHead): boolean => {
+        if (isGrpc(head)) return true;
+        if (peer.target !== undefined && clock.monotonicMs() >= knownUntilMs) {
+          const found = balancer.isGrpc(peer.target());
+          if (found !== undefined) [needsHttp2, knownUntilMs] = [found, clock.monotonicMs() + protocolMs];
+        }
+        return needsHttp2 && head.method !== 'CONNECT';
+      };
+      return (stream, head, endStream) => {
+        if (isRelayed(head)) return proxy.relay({ client: stream, head, peer }, endStream);
+        const request = new Http2Request({ stream, head, hasBody: !endStream, peer, clock });
+        queue.add({
+          get isGone() {
+            return stream.closed;
+          },
+          start: () => proxy.handle(request),
+        });
+        return request;
+      };
+    },
+  });
 }

@@ -3,24 +3,27 @@
 // return the instance for as long as it passes and nobody takes its place (succession.ts), for one
 // more lease time if it cannot be probed, and for ten minutes at most.
 
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import { dropsExpired } from '../model/hold-terms.ts';
 import type { Instance } from '../model/instance.ts';
+import { servicesPrefix } from '../model/key-kinds.ts';
 import { parseInstance } from '../model/key-layout.ts';
 import { expiries, type RegistryChange } from '../model/registry-change.ts';
-import { claimedAmong } from './claimed-addresses.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
+import { Evidence } from './evidence.ts';
 import { readFormerKeys } from './former-keys.ts';
 import { longestTtl, lossesToHold } from './hold-decision.ts';
 import { Holds } from './holds.ts';
-import type { TermContext } from './keeper-calls.ts';
+import { keeperCall, type TermContext } from './keeper-calls.ts';
+import { LeaseWatch } from './lease-watch.ts';
 import { isProbeable, type Loss, RecentLosses, serviceOf } from './losses.ts';
 import { revisionOf } from './newest-events.ts';
 import type { Probes } from './probe-queue.ts';
-import { RecentRevisions } from './recent-revisions.ts';
 import { ReturnedAgents, silentAgent } from './returned-agents.ts';
 import { ServingRules } from './serving-rules.ts';
-import { Succession } from './succession.ts';
+import { placeOf, Succession } from './succession.ts';
 
 /** An agent is silent for one lease time before that expires, or two if the leader changes. */
 const silentLeaseTimes = 2;
@@ -186,5 +189,76 @@ export class HoldInstances implements Duty {
     const candidates = losses.filter((loss) => isProbeable(loss.instance) && !this.#holds.covers(loss));
     const areFit = await Promise.all(candidates.map(({ instance }) => this.#holds.isFit(instance)));
     return candidates.filter((_, index) => areFit[index]);
+  }
+}
+
+/** Only the latest registrations are looked at, and briefly, because readers are waiting. */
+const registrationsMax = 2_000;
+const evidenceMs = 2_000;
+
+/**
+ * Finds the instances that must not be held, because somebody else registered their address while their leases were
+ * running out. succession.ts notices what is registered after that. Without an answer of the cluster, no address
+ * counts as claimed. Never rejects.
+ */
+async function claimedAmong(
+  losses: readonly Loss[],
+  succession: Succession,
+  context: TermContext,
+): Promise<ReadonlySet<Loss>> {
+  const { prefix, service } = context;
+  const evidence = new Evidence(context, evidenceMs);
+  const leases = new LeaseWatch(service, evidence, longestTtl(losses));
+  const request = m.RangeRequest.create({
+    ...prefixRange(servicesPrefix(prefix)),
+    minCreateRevision: losses.reduce((least, { heardRevision }) => Math.min(least, heardRevision), Infinity) + 1,
+    sortTarget: m.RangeRequestSortTarget.CREATE,
+    sortOrder: m.RangeRequestSortOrder.DESCEND,
+    limit: registrationsMax,
+  });
+  // `Evidence` logs the cause.
+  const latest = await evidence.ask(() => service.range(request, keeperCall())).catch(() => undefined);
+  const occupants = new Map<string | undefined, m.KeyValue[]>();
+  for (const kv of latest?.kvs ?? []) {
+    const parsed = parseInstance(kv.key, kv.value, prefix);
+    const place = 'instance' in parsed ? placeOf(parsed.instance) : undefined;
+    if (place !== undefined) occupants.set(place, [...(occupants.get(place) ?? []), kv]);
+  }
+  const claimed = new Set<Loss>();
+  await Promise.all(
+    losses.map(async (loss) => {
+      const newer = (occupants.get(placeOf(loss.instance)) ?? []).filter(
+        ({ key, createRevision }) =>
+          createRevision > loss.heardRevision && succession.isNewBeside(key.toString(), loss),
+      );
+      // Those whose leases are running out as well have shared the address, and share the outage.
+      if (newer.length > (await leases.fadingAmong(newer.map(({ lease }) => lease)))) claimed.add(loss);
+    }),
+  );
+  evidence.close('cannot find out whether others have taken the addresses of expired instances');
+  return claimed;
+}
+
+const samplesMax = 600;
+
+/**
+ * Remembers which revision the keeper had seen at which time, to the second. So it can tell what was registered long
+ * before an agent went silent, without trusting the clock of any other host.
+ */
+class RecentRevisions {
+  /** The last revision of each second in which there was one, oldest first. */
+  readonly #samples: { readonly second: number; readonly revision: number }[] = [];
+
+  /** Times are those of a monotonic clock. */
+  add(atMs: number, revision: number): void {
+    const second = Math.ceil(atMs / 1000);
+    if (this.#samples.at(-1)?.second === second) this.#samples.pop();
+    this.#samples.push({ second, revision });
+    if (this.#samples.length > samplesMax) this.#samples.shift();
+  }
+
+  /** The latest revision that is known to be no younger than `atMs`; 0 if none is. */
+  at(atMs: number): number {
+    return this.#samples.findLast(({ second }) => second * 1000 <= atMs)?.revision ?? 0;
   }
 }

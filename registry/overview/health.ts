@@ -8,11 +8,10 @@ import type { Instance } from '../model/instance.ts';
 import type { JournalEntry } from '../model/journal-entry.ts';
 import type { Node } from '../model/node.ts';
 import { asAnswered } from '../resolve/selector.ts';
-import { coarseStrip } from './coarse-strip.ts';
-import { flappingOf } from './flapping.ts';
+import { type Condition, conditionRank } from './condition.ts';
 import type { History } from './history.ts';
 import { isUnchecked } from './instance-state.ts';
-import type { ServiceRow } from './rows.ts';
+import type { ConditionChange, ServiceRow } from './rows.ts';
 import { serviceRow } from './service-row.ts';
 import type { Troubles } from './trouble-follower.ts';
 import type { Vacancies } from './vacancy-follower.ts';
@@ -105,4 +104,80 @@ export function failedHosts(facts: HostFacts): ReadonlyMap<string, JournalEntry 
 
 export function hostFactsOf({ catalog, history, nowMs }: HealthFacts): HostFacts {
   return { history, nowMs, listed: catalog.failed.nodes(), isRegistered: (name) => catalog.node(name) !== undefined };
+}
+
+/** One pixel of the strip. */
+export const partMs = 30_000;
+
+/**
+ * The last hour of a service as the page draws it: parts of half a minute, each with the worst that happened in it. A
+ * service that fails and recovers all the time needs few of them. `changes`: oldest first; the first one says how it
+ * was before. The result has the same form.
+ */
+export function coarseStrip(changes: readonly ConditionChange[]): readonly ConditionChange[] {
+  const [first, ...others] = changes;
+  if (first === undefined) return [];
+  const strip: ConditionChange[] = [first];
+  let current = first[1];
+  let worst = current;
+  let startMs = 0;
+  const endPart = (): void => {
+    if (startMs === 0) return;
+    add(strip, [startMs, worst]);
+    // Until something else happens.
+    add(strip, [startMs + partMs, current]);
+  };
+  for (const [atMs, condition] of others) {
+    const partStartMs = atMs - (atMs % partMs);
+    if (partStartMs !== startMs) {
+      endPart();
+      startMs = partStartMs;
+      worst = current;
+    }
+    current = condition;
+    worst = worseOf(worst, condition);
+  }
+  endPart();
+  return strip.length === 1 ? [] : strip;
+}
+
+function add(strip: ConditionChange[], [atMs, condition]: ConditionChange): void {
+  // The part before this one only had a guess about this time.
+  if (strip.at(-1)![0] >= atMs) strip.pop();
+  if (strip.at(-1)?.[1] !== condition) strip.push([atMs, condition]);
+}
+
+function worseOf(a: Condition, b: Condition): Condition {
+  return conditionRank(b) < conditionRank(a) ? b : a;
+}
+
+/** This many failures in this time are flapping; a rolling restart of a few instances is not. */
+const flapsMin = 4;
+const flapsWithinMs = 600_000;
+/** A bit longer than the pauses of a service that only just flaps. */
+const calmAfterMs = 180_000;
+
+interface Flapping {
+  /** The first failure, without earlier ones before a pause of ten minutes. */
+  readonly sinceMs: number;
+  /** When it will have calmed down, if nothing happens until then. */
+  readonly calmMs: number;
+}
+
+/**
+ * Whether a service flaps: it fails and recovers again and again, so its present state says little. It has calmed down
+ * when its condition stays the same for a while. Undefined if the service does not flap. `changes`: oldest first.
+ */
+export function flappingOf(
+  changes: readonly (readonly [atMs: number, condition: Condition])[],
+  nowMs: number,
+): Flapping | undefined {
+  const calmMs = (changes.at(-1)?.[0] ?? 0) + calmAfterMs;
+  if (nowMs >= calmMs) return undefined;
+  const failures = changes
+    .filter(([atMs, condition]) => atMs > 0 && (condition === 'failing' || condition === 'down'))
+    .map(([atMs]) => atMs);
+  if (failures.filter((atMs) => atMs > nowMs - flapsWithinMs).length < flapsMin) return undefined;
+  const first = failures.findLastIndex((atMs, index) => atMs - (failures[index - 1] ?? 0) > flapsWithinMs);
+  return { sinceMs: failures[first]!, calmMs };
 }

@@ -9,11 +9,12 @@ import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import { type ChangeNote, noteOperation } from '../model/change-note.ts';
 import { holderText } from '../model/holder-text.ts';
+import { parseKey } from '../model/key-layout.ts';
+import { parseNodeValue } from '../model/node.ts';
 import { isReaderRecord } from '../model/reader-record.ts';
 import { auditKeys, seemsIntact } from './audit.ts';
 import { withAdvice } from './denied-key.ts';
 import type { DesiredRecord } from './desired-record.ts';
-import { adviceFor, isSameNode } from './key-conflict.ts';
 import type { NameClaim } from './name-claim.ts';
 import type { LeaseHolder } from './own-lease-record.ts';
 import type { Publication, Publications } from './reconcile.ts';
@@ -280,4 +281,24 @@ export class PublishedKeys {
     });
     for (const key of strays) await this.delete(key, leaseId);
   }
+}
+
+/**
+ * Log texts for when two processes want the same key. Instances always have keys of their own, but the key of a node
+ * record has only the node's name: if two hosts have the same name, `<name>.node` leads to the one that started first.
+ * Whether both values are records of a node at the same address, as after a new installation.
+ */
+function isSameNode(key: string, values: readonly [string, string]): boolean {
+  const parsed = parseKey(key);
+  if (parsed.kind !== 'node') return false;
+  const [one, other] = values.map((value) => parseNodeValue(value, parsed.name));
+  return 'node' in one! && 'node' in other! && one.node.address === other.node.address;
+}
+
+/** The end of a log line; empty if the operator need not do anything. */
+function adviceFor(key: string): string {
+  const parsed = parseKey(key);
+  if (parsed.kind !== 'node') return '';
+  const name = JSON.stringify(parsed.name);
+  return `: another agent has the same node name ${name}. Services are not affected, but set a different --node on each host; "rollcall doctor" says how`;
 }

@@ -2,12 +2,15 @@
 
 import type { Catalog } from '../catalog/catalog.ts';
 import type { StoredQuery } from '../catalog/query-table.ts';
+import { type InstanceEntry, partOf, type Selection } from '../catalog/selection.ts';
+import type { ServiceEntry } from '../catalog/service-entry.ts';
 import { labelOfService } from '../model/dns-label.ts';
+import { checkStatuses, type Instance, type InstanceStatus, isServing } from '../model/instance.ts';
+import { shownNodeOf } from '../model/node.ts';
 import { orProblem, type ServiceQuestion } from '../model/prepared-query.ts';
 import type { Query } from '../resolve/resolution.ts';
 import type { Resolver } from '../resolve/resolver.ts';
-import type { Selector } from '../resolve/selector.ts';
-import { catalogName, selectorOf } from './query-selector.ts';
+import { everySplit, type Selector } from '../resolve/selector.ts';
 import { filledIn } from './template.ts';
 
 /** A template has any number of names. The cache starts again when it is full. */
@@ -61,4 +64,56 @@ function targetsOf({ Failover }: ServiceQuestion, known: ReadonlySet<string>): E
   const listed = Targets.map(({ Datacenter, Peer }) => (Peer === '' ? Datacenter : undefined));
   const all = [...[...known].slice(0, NearestN), ...Datacenters, ...listed].map((name) => name?.toLowerCase());
   return all.filter((name, at) => name === undefined || (known.has(name) && all.indexOf(name) === at));
+}
+
+/** The catalog has `a/b` under this name. */
+const catalogName = ({ Service }: ServiceQuestion): string => Service.replaceAll('/', '-');
+
+/** Which instances a prepared query selects. They are all answered: it has its own rules for health. */
+function selectorOf(question: ServiceQuestion): Selector {
+  const needsNodes = Object.keys(question.NodeMeta).length > 0;
+  // The proxy asks at each request.
+  const made = new WeakMap<ServiceEntry, { readonly versions: string; readonly selection: Selection }>();
+  return {
+    key: `query ${JSON.stringify(question)}`,
+    needsNodes,
+    follows: question.Tags.every((tag) => tag.startsWith('!')) ? everySplit : undefined,
+    select(entry, catalog) {
+      const versions = `${entry.version} ${needsNodes && catalog.changes.ofPart('nodes')}`;
+      const known = made.get(entry);
+      if (known?.versions === versions) return known.selection;
+      const wanted = [...entry.whole().members()].filter(({ instance }) => isWanted(question, instance, catalog));
+      const selection = partOf(entry, wanted.map(admitted));
+      made.set(entry, { versions, selection });
+      return selection;
+    },
+  };
+}
+
+function isWanted(question: ServiceQuestion, instance: Instance, catalog: Catalog): boolean {
+  const { Connect, IgnoreCheckIDs, NodeMeta, OnlyPassing, Peer, ServiceMeta, Tags } = question;
+  if (Connect || Peer !== '' || instance.service.toLowerCase() !== catalogName(question).toLowerCase()) return false;
+  const status = statusWithout(IgnoreCheckIDs, instance);
+  if (status !== 'passing' && (OnlyPassing || status !== 'warning')) return false;
+  const hasTag = (wanted: string): boolean => instance.tags.some((tag) => tag.toLowerCase() === wanted.toLowerCase());
+  if (!Tags.every((tag) => (tag.startsWith('!') ? !hasTag(tag.slice(1)) : hasTag(tag)))) return false;
+  const node = () => catalog.node(shownNodeOf(instance)) ?? catalog.failed.node(instance.node);
+  // Consul's agents have this pair, and queries compare it with the variable `agent.segment`.
+  const nodeMeta = () => ({ 'consul-network-segment': '', ...node()?.meta });
+  return hasPairs(ServiceMeta, () => instance.meta) && hasPairs(NodeMeta, nodeMeta);
+}
+
+/** A drain cannot be ignored, because `service drain` promises that no client is sent there. */
+function statusWithout(ignored: readonly string[], { checks, status }: Instance): InstanceStatus {
+  if (!checks.some((check) => check.status === status && ignored.includes(check.id))) return status;
+  const counted = checks.filter(({ id }) => !ignored.includes(id));
+  return checkStatuses.findLast((each) => counted.some((check) => check.status === each)) ?? 'passing';
+}
+
+function hasPairs(wanted: Instance['meta'], meta: () => Instance['meta']): boolean {
+  return Object.entries(wanted).every(([key, value]) => Object.hasOwn(meta(), key) && meta()[key] === value);
+}
+
+function admitted(member: InstanceEntry): InstanceEntry {
+  return isServing(member.instance) ? member : { ...member, instance: { ...member.instance, isAdmitted: true } };
 }

@@ -1,23 +1,34 @@
 // The one task that ends keys by their age or their owner, as key-kinds.ts declares. It keeps the calendar,
-// reads each kind, and deletes what due-keys.ts finds. DESIGN.md has the rules, and says who runs it.
+// reads each kind, and deletes the keys that are due. DESIGN.md has the rules, and says who runs it.
 
 import { eachKey } from '../../common/client/pages.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
+import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { unless } from '../../common/wire/api/errors.ts';
-import { LeaseRevokeRequest, RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import {
+  type KeyValue,
+  LeaseRevokeRequest,
+  RangeRequest,
+  TxnRequest,
+} from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, hasLease, isAbsent, isUnchanged, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import { sendAll } from '../kv/kept-store.ts';
 import { callsOf } from '../model/call-limits.ts';
-import { dayMs, hourMs } from '../model/key-ends.ts';
+import { dayMs, hourMs, type SweepRule } from '../model/key-ends.ts';
 import { formatRefusal } from '../model/key-format.ts';
-import type { KeyKind } from '../model/key-kinds.ts';
-import { calendarKey, defaultPrefix, formatKey, keyKinds, kvPrefix, sweptKey } from '../model/key-kinds.ts';
-import { advanced, type Calendar, formatCalendar, parseCalendar } from './calendar.ts';
-import { dueKeys, keyReader, type SweptKey } from './due-keys.ts';
-import { termsReaderOf } from './key-terms.ts';
+import {
+  calendarKey,
+  defaultPrefix,
+  formatKey,
+  type KeyKind,
+  keyKinds,
+  kvPrefix,
+  sweptKey,
+} from '../model/key-kinds.ts';
+import { advanced, ageOf, type Calendar, formatCalendar, parseCalendar } from './calendar.ts';
+import { type Terms, termsReaderOf } from './key-terms.ts';
 
 /** A process that has just started, or has just been elected, has more urgent work. */
 const firstMs = 60_000;
@@ -193,4 +204,49 @@ export class Sweep {
       await unless(['leaseNotFound'], () => service.leaseRevoke(LeaseRevokeRequest.create({ id }), call()));
     }
   }
+}
+
+interface SweptKey extends Terms, Pick<KeyValue, 'key' | 'lease' | 'modRevision'> {
+  /** The key stays while one of these ranges has a key. */
+  readonly owners: readonly KeyRange[];
+}
+
+/**
+ * Decides which keys of a kind are old enough to end, and which other keys would keep them. Its result is undefined
+ * for a key that the sweep must leave alone. `root` is the prefix of the registry.
+ */
+export function keyReader(kind: KeyKind, below: string, root: string): (kv: KeyValue) => SweptKey | undefined {
+  const form = new RegExp(`^${kind.rest.replace(/[A-Z]+/g, '(?<$&>[^/~]*)')}$`);
+  const { read } = termsReaderOf(kind);
+  return (kv) => {
+    const words = form.exec(kv.key.toString().slice(below.length))?.groups;
+    // A lease that its kind does not have is somebody else's decision.
+    const terms = words !== undefined && (kv.lease !== 0n) === (kind.end.by === 'lease') ? read(kv) : undefined;
+    if (terms === undefined) return undefined;
+    const owners = (kind.end.sweep?.owners ?? []).map((pattern) => {
+      const key = root + pattern.replace(/[A-Z]+/g, (word) => words![word]!);
+      return pattern.endsWith('~') ? prefixRange(key) : { key: Buffer.from(key), rangeEnd: Buffer.alloc(0) };
+    });
+    return { ...terms, key: Buffer.from(kv.key), lease: kv.lease, modRevision: kv.modRevision, owners };
+  };
+}
+
+/** `keys` are all of one kind, in their order. The owners of the result have yet to be looked for. */
+export function dueKeys(keys: readonly SweptKey[], rule: SweepRule, calendar: Calendar, wallMs: number): SweptKey[] {
+  const { ageMs = 0, countMax = keys.length, keepsLast } = rule;
+  const spare = new Set(keys.length > countMax ? outdatedKeys(keys).slice(0, keys.length - countMax) : []);
+  const isOld = ({ extraMs = 0, modRevision, sinceRevision = modRevision, writtenMs }: SweptKey): boolean =>
+    ageOf(calendar, sinceRevision, writtenMs && wallMs - writtenMs) >= ageMs + extraMs;
+  return (keepsLast ? keys.slice(0, -1) : keys).filter((key) => isOld(key) || spare.has(key));
+}
+
+/** Those that are not the latest evidence of anything, the oldest first. */
+function outdatedKeys(keys: readonly SweptKey[]): SweptKey[] {
+  const latest = new Map<string, { readonly key: SweptKey; readonly atMs: number }>();
+  for (const key of keys) {
+    for (const [subject, atMs] of key.evidence ?? [])
+      if (atMs >= (latest.get(subject)?.atMs ?? 0)) latest.set(subject, { key, atMs });
+  }
+  const needed = new Set(Array.from(latest.values(), ({ key }) => key));
+  return keys.filter((key) => !needed.has(key)).sort((a, b) => a.modRevision - b.modRevision);
 }

@@ -59,7 +59,7 @@ export class ReconfigurationGuard {
     if (active < quorumSize(rest.length)) throw apiError('unhealthy');
   }
 
-  /** The leader checks whether the learner has caught up (replica/learner-readiness.ts). */
+  /** The leader checks whether the learner has caught up (server/replica/membership-changes.ts). */
   checkPromote(): void {
     const { membership, strict } = this.#options;
     if (strict && this.#started(membership.voters) + 1 < quorumSize(membership.voters.length + 1)) {

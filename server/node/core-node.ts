@@ -21,7 +21,6 @@ import type { Identity } from '../storage/log-identity.ts';
 import { WatchHub } from '../watch/watch-hub.ts';
 import { type CoreNodeOptions, defaultBudgets } from './core-node-options.ts';
 import { openDurableState } from './durable-state.ts';
-import { FirstFailure } from './first-failure.ts';
 import { statusAnswer } from './member-status.ts';
 import { type NodeService, nodeService } from './node-service.ts';
 import { type OpenReplicaOptions, openReplica } from './open-replica.ts';
@@ -247,4 +246,30 @@ function recordAuthentication(auth: AuthStore, options: CoreNodeOptions, onFailu
   };
   auth.onChange(record);
   record();
+}
+
+/**
+ * The reason why a node cannot continue: the first of possibly many errors. Those that stopping itself causes do not
+ * count.
+ */
+class FirstFailure {
+  readonly first: Promise<Error>;
+  #resolve!: (error: Error) => void;
+  #isIgnoring = false;
+
+  constructor() {
+    this.first = new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
+  }
+
+  /** A function, so that it can be passed on. */
+  readonly report = (error: Error): void => {
+    if (!this.#isIgnoring) this.#resolve(error);
+  };
+
+  /** The node is stopping. */
+  ignoreFurther(): void {
+    this.#isIgnoring = true;
+  }
 }

@@ -2,11 +2,21 @@
 // answers are large.
 
 import { apiError, type ErrorKey, errorKeyOf, errorTable } from '../../common/wire/api/errors.ts';
-import { decode } from '../../common/wire/protobuf/codec.ts';
+import {
+  AlarmResponse,
+  AuthUserAddResponse,
+  CompactionResponse,
+  DeleteRangeResponse,
+  LeaseGrantResponse,
+  LeaseRevokeResponse,
+  MemberListResponse,
+  PutResponse,
+  TxnResponse,
+} from '../../common/wire/api/generated/messages.ts';
+import { type Codec, decode, encode } from '../../common/wire/protobuf/codec.ts';
 import type { CommandResult } from '../apply/applier.ts';
 import { type Command, type ForwardedResult, ForwardedResults } from '../commands/generated/commands.ts';
 import { defaultPeerLimits } from '../peer/limits.ts';
-import { decodeResult, encodeResult, resultBytes } from './command-results.ts';
 
 /** The result of a command; if it was carried out, with its log index. */
 export type Outcome = { readonly response: object; readonly index: number } | { readonly error: Error };
@@ -84,4 +94,35 @@ export class ForwardedAnswers {
  */
 export function knownError(key: string): Error {
   return apiError(key in errorTable ? (key as ErrorKey) : 'timeout');
+}
+
+function resultBytes(command: Command, response: object): number {
+  return codecOf(command).size(response);
+}
+
+function encodeResult(command: Command, response: object): Buffer {
+  return encode(codecOf(command), response);
+}
+
+/**
+ * Encodes the answers to forwarded commands: which message type answers which command. Throws WireError on malformed
+ * bytes.
+ */
+function decodeResult(command: Command, bytes: Buffer): object {
+  return decode(codecOf(command), bytes) as object;
+}
+
+function codecOf(command: Command): Codec<unknown> {
+  if (command.put !== undefined) return PutResponse;
+  if (command.deleteRange !== undefined) return DeleteRangeResponse;
+  if (command.txn !== undefined) return TxnResponse;
+  if (command.compact !== undefined) return CompactionResponse;
+  if (command.leaseGrant !== undefined) return LeaseGrantResponse;
+  if (command.leaseRevoke !== undefined) return LeaseRevokeResponse;
+  if (command.leaseCheckpoint !== undefined) return LeaseGrantResponse;
+  if (command.alarm !== undefined) return AlarmResponse;
+  // All changes of users and roles have the same answer.
+  if (command.auth !== undefined) return AuthUserAddResponse;
+  // Membership changes and member attributes are answered with the member list.
+  return MemberListResponse;
 }

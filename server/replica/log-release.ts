@@ -1,8 +1,7 @@
 // Decides how much of the log is kept. On disk, it periodically flushes the state store, and then
-// deletes the segments that this covers. In memory, it keeps what retained-entries.ts allows.
+// deletes the segments that this covers. In memory, it keeps a limited number of entries.
 
 import type { ReplicaOptions } from './replica-options.ts';
-import { retainedCount } from './retained-entries.ts';
 
 export class LogRelease {
   readonly #options: ReplicaOptions;
@@ -64,4 +63,34 @@ export class LogRelease {
       reported(error as Error);
     }
   }
+}
+
+/** Every member keeps this much, because it may become the leader of one that lags. */
+const spareBytesMax = 16 * 1024 * 1024;
+/** For entries that a follower is known to lack. */
+const lackedBytesMax = 64 * 1024 * 1024;
+
+interface AppliedEntries {
+  /** How many may be kept at most. */
+  readonly countMax: number;
+  /** How many the slowest follower lacks; 0 on a member that does not lead. */
+  readonly lacked: number;
+  /** The size of the newest `count`. */
+  readonly bytesOf: (count: number) => number;
+}
+
+/**
+ * How many applied entries a member keeps in memory. A follower that needs older ones from its leader is sent a
+ * snapshot.
+ *
+ * Example, entries of 1 MiB and all 1,024 of them present: a follower keeps 16, and so does a leader whose followers
+ * are up to date. If one of them lacks 40, the leader keeps 40; if it lacks all, 64.
+ */
+export function retainedCount({ countMax, lacked, bytesOf }: AppliedEntries): number {
+  const within = (wanted: number, bytesMax: number): number => {
+    let count = wanted;
+    while (count > 0 && bytesOf(count) > bytesMax) count >>= 1;
+    return count;
+  };
+  return Math.max(within(countMax, spareBytesMax), within(Math.min(countMax, lacked), lackedBytesMax));
 }

@@ -3,6 +3,7 @@
 // hashes and applying stays fast.
 
 import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
+import { addressOf, proxiedPeers } from '../../common/wire/api/caller-path.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import {
   AuthDisableRequest,
@@ -30,15 +31,15 @@ import {
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type Codec, encode } from '../../common/wire/protobuf/codec.ts';
 import type { AuthStore } from '../auth/auth-store.ts';
+import type { Waiter } from '../auth/password-queue.ts';
 import type { Attempt, Passwords } from '../auth/passwords.ts';
 import type { Tokens } from '../auth/tokens.ts';
 import { rootName } from '../auth/user-ranges.ts';
 import { emptyCommand } from '../commands/empty-command.ts';
 import { AuthCommandKind, AuthenticateCommand, type Command } from '../commands/generated/commands.ts';
 import type { Callers, Check } from './callers.ts';
-import type { Clients } from './client-limits.ts';
+import type { ClientName, Clients } from './client-limits.ts';
 import type { Headers } from './headers.ts';
-import { passwordTurn } from './password-turn.ts';
 import type { ReadTurns } from './read-turns.ts';
 
 export type AuthCalls = Extract<keyof Service, `auth${string}` | `user${string}` | `role${string}`>;
@@ -196,4 +197,18 @@ function passwordOf(user: User | undefined): string | undefined {
   return user === undefined || user.options?.noPassword || user.password.length === 0
     ? undefined
     : user.password.toString('latin1');
+}
+
+/**
+ * Finds out with whom a call takes turns for the thread that hashes passwords. Behind a proxy are many clients, so its
+ * turn is divided among the addresses that it names. `client` makes the call; `user` is the name for which it has a
+ * password, if any.
+ */
+function passwordTurn(call: Call, client: ClientName, user: string): Waiter {
+  return {
+    path: [client, ...proxiedPeers(call).map(addressOf), `password of ${user}`],
+    get cancelled() {
+      return call.cancelled;
+    },
+  };
 }

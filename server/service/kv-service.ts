@@ -11,8 +11,10 @@ import {
   type PutRequest,
   type PutResponse,
   type RangeRequest,
-  type RangeResponse,
+  RangeResponse,
   type RangeStreamResponse,
+  ResponseHeader,
+  ResponseOp,
   type TxnRequest,
   type TxnResponse,
 } from '../../common/wire/api/generated/messages.ts';
@@ -41,7 +43,6 @@ import { RangeStream } from './range-stream.ts';
 import type { ReadTurns, SlicedWork } from './read-turns.ts';
 import { checkDeleteRange, checkPut, checkRange, checkTxn, isReadOnly, isSerializable } from './request-checks.ts';
 import { isSliceable, readSliced } from './sliced-range.ts';
-import { readRanges } from './sliced-txn.ts';
 import { checkTxnWork } from './txn-work.ts';
 
 /**
@@ -230,4 +231,34 @@ function* rangesOfTxn({ success, failure }: TxnRequest): Generator<RangeRequest>
     if (requestRange !== undefined) yield requestRange;
     if (requestTxn !== undefined) yield* rangesOfTxn(requestTxn);
   }
+}
+
+/** How many ranges are read in one turn. Each may count all keys. */
+const rangesPerTurn = 4;
+
+/**
+ * Reads the ranges of a read-only transaction one after the other, large ones in slices, all at the revision of the
+ * turn in which the transaction was decided. So it delays others no more than the same number of separate ranges.
+ * Throws `compacted` if a compaction interrupts it.
+ */
+async function readRanges(
+  store: MvccStore,
+  work: SlicedWork,
+  requests: readonly RangeRequest[],
+): Promise<ResponseOp[]> {
+  const revisionNow = store.readRevision;
+  const header = ResponseHeader.create({ revision: revisionNow });
+  const responses: ResponseOp[] = [];
+  let readInTurn = 0;
+  for (const each of requests) {
+    if (each.rangeEnd.length > 0 && readInTurn++ === rangesPerTurn) {
+      await work.next(0);
+      readInTurn = 1;
+    }
+    const request = each.revision > 0 ? each : { ...each, revision: revisionNow };
+    const reading = isSliceable(request) ? readSliced(store, work, request) : readRange(store, request);
+    const { kvs, more, count } = reading instanceof Promise ? await reading : reading;
+    responses.push(ResponseOp.create({ responseRange: RangeResponse.create({ header, kvs, more, count }) }));
+  }
+  return responses;
 }

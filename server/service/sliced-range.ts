@@ -16,7 +16,6 @@ import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { PageCounts } from '../mvcc/page-counts.ts';
 import { RangeChunks } from '../mvcc/range-chunks.ts';
 import type { SlicedWork } from './read-turns.ts';
-import { sortedAtOnceMax, sortInSlices } from './sliced-sort.ts';
 
 /** Whether the range may be large. */
 export function isSliceable({ rangeEnd, countOnly }: RangeRequest): boolean {
@@ -156,4 +155,34 @@ async function gather(first: MaybePromise<KeyValue[]>, work: SlicedWork, slices:
 
 function heldBytes(kvs: readonly KeyValue[]): number {
   return kvs.reduce((sum, { key, value }) => sum + key.length + value.length + keyOverheadBytes, 0);
+}
+
+/** So many items are sorted without a pause, and ten times as many are merged. */
+const sortedAtOnceMax = 1_000;
+const mergedAtOnceMax = 10 * sortedAtOnceMax;
+
+interface SortOptions<T> {
+  readonly compare: (a: T, b: T) => number;
+  /** Only so many of the first are wanted; 0 and less mean all. */
+  readonly limit: number;
+  readonly pause: () => Promise<void>;
+}
+
+/** A stable merge sort that pauses after each millisecond or two of work. */
+async function sortInSlices<T>(items: readonly T[], options: SortOptions<T>): Promise<T[]> {
+  const { compare, limit, pause } = options;
+  const wanted = Math.min(items.length, limit > 0 ? limit : items.length);
+  if (items.length <= sortedAtOnceMax) {
+    await pause();
+    return items.toSorted(compare).slice(0, wanted);
+  }
+  const middle = items.length >> 1;
+  const left = await sortInSlices(items.slice(0, middle), options);
+  const right = await sortInSlices(items.slice(middle), options);
+  const merged: T[] = [];
+  for (let [l, r] = [0, 0]; merged.length < wanted; ) {
+    const takesLeft = r === right.length || (l < left.length && compare(left[l]!, right[r]!) <= 0);
+    if (merged.push(takesLeft ? left[l++]! : right[r++]!) % mergedAtOnceMax === 0) await pause();
+  }
+  return merged;
 }

@@ -3,13 +3,18 @@
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { rowsIn } from '../../common/config/option-rows.ts';
+import { type ConsulApi, verifyConsul } from '../../common/consul/consul-api.ts';
 import { ConsulClient } from '../../common/consul/consul-client.ts';
 import { consulAccess, consulOptions, consulUrl } from '../../common/consul/consul-options.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
 import { type RoleEnvironment, type RunningRole, UsageError } from '../../common/runtime/role.ts';
-import { defaultBridgeName } from '../../registry/model/consul-bridge.ts';
+import { bridgeSource, defaultBridgeName } from '../../registry/model/consul-bridge.ts';
+import type { Feed, FeedContext, FeedListener, Source } from '../source.ts';
 import { checkSyncValues, startSync } from '../start-sync.ts';
 import { syncOptions } from '../sync-options.ts';
-import { ConsulSource } from './consul-source.ts';
+import { lacksRights } from './consul-catalog.ts';
+import { ConsulFeed } from './consul-feed.ts';
+import { type ConsulEntry, rowsOf } from './consul-rows.ts';
 
 const { flag, text } = rowsIn('Consul');
 
@@ -50,4 +55,40 @@ export async function start(values: Values, environment: RoleEnvironment): Promi
     environment,
   );
   return { ...role, stop: (...args) => role.stop(...args).finally(() => api.close()) };
+}
+
+interface ConsulSourceOptions extends RoleEnvironment {
+  readonly api: ConsulApi;
+  readonly exports: boolean;
+  /** The ids of exports that an operator has declared this cluster's. */
+  readonly adopts?: readonly string[];
+}
+
+/** Consul as a source: which datacenter it is, and whether it can be read. consul-feed.ts follows it. */
+export class ConsulSource implements Source {
+  readonly exports: boolean;
+  readonly reportsDrains = true;
+  readonly #options: ConsulSourceOptions;
+  readonly #memory = { ids: [] };
+
+  constructor(options: ConsulSourceOptions) {
+    this.exports = options.exports;
+    this.#options = options;
+  }
+
+  async probe(signal: AbortSignal): Promise<string | undefined> {
+    const { api } = this.#options;
+    try {
+      await verifyConsul(api, signal);
+      const [server] = rowsOf<ConsulEntry>((await api.request({ path: 'health/service/consul', signal })).value);
+      if (server === undefined) throw new Error(lacksRights);
+      return server.Node.Datacenter && bridgeSource(server.Node.Datacenter);
+    } catch (error) {
+      throw new Error(`cannot read Consul: ${messageOf(error)}`, { cause: error });
+    }
+  }
+
+  follow(listener: FeedListener, context: FeedContext): Feed {
+    return new ConsulFeed({ adopts: [], ...this.#options, ...context, listener, memory: this.#memory });
+  }
 }

@@ -2,13 +2,17 @@
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { rowsIn } from '../../common/config/option-rows.ts';
-import { ApiClient } from '../../common/kubernetes/api-client.ts';
+import { ApiClient, type KubernetesApi, KubernetesError } from '../../common/kubernetes/api-client.ts';
 import { findAccess, kubernetesOptions } from '../../common/kubernetes/find-access.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
 import { type RoleEnvironment, type RunningRole, UsageError } from '../../common/runtime/role.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
+import type { Feed, FeedListener, Source } from '../source.ts';
 import { checkSyncValues, startSync } from '../start-sync.ts';
 import { syncOptions } from '../sync-options.ts';
-import { KubernetesSource } from './kubernetes-source.ts';
+import { pathOf } from './collection.ts';
+import { KubernetesFeed, type KubernetesSettings, scopesOf } from './kubernetes-feed.ts';
+import { services, slices } from './objects.ts';
 
 const section = 'Kubernetes';
 const { flag } = rowsIn(section);
@@ -66,4 +70,45 @@ export async function start(values: Values, environment: RoleEnvironment): Promi
   check(values);
   const api = new ApiClient(findAccess(values, process.env), environment.clock);
   return startSync(values, new KubernetesSource({ ...environment, api, settings: values }), environment);
+}
+
+interface KubernetesSourceOptions extends RoleEnvironment {
+  readonly api: KubernetesApi;
+  readonly settings: KubernetesSettings;
+}
+
+/** Kubernetes as a source: which cluster it is, and whether it can be read. kubernetes-feed.ts follows it. */
+export class KubernetesSource implements Source {
+  readonly #options: KubernetesSourceOptions;
+
+  constructor(options: KubernetesSourceOptions) {
+    this.#options = options;
+  }
+
+  async probe(signal: AbortSignal): Promise<string | undefined> {
+    const { api, settings } = this.#options;
+    const [scope] = scopesOf(settings);
+    try {
+      for (const resource of [services, slices]) await api.get(`${pathOf(resource, scope)}&limit=1`, signal);
+      return await this.#identity(signal);
+    } catch (error) {
+      throw new Error(`cannot read Kubernetes: ${messageOf(error)}`, { cause: error });
+    }
+  }
+
+  follow(listener: FeedListener): Feed {
+    const verify = async (signal: AbortSignal): Promise<void> => listener.confirm(await this.#identity(signal));
+    return new KubernetesFeed({ ...this.#options, listener, verify });
+  }
+
+  /** This namespace lives as long as its cluster. A user with only Roles may not read it. */
+  async #identity(signal: AbortSignal): Promise<string | undefined> {
+    try {
+      const namespace = await this.#options.api.get('/api/v1/namespaces/kube-system', signal);
+      return (namespace as { readonly metadata?: { readonly uid?: string } }).metadata?.uid;
+    } catch (error) {
+      if (error instanceof KubernetesError && (error.status === 403 || error.status === 404)) return undefined;
+      throw error;
+    }
+  }
 }

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { DecidedEntries } from '../../cli/service/decided-entries.ts';
+import { DecidedEntries } from '../../cli/service/watch.ts';
 import { type JournalEntry, journalEntry } from '../../registry/model/journal-entry.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 

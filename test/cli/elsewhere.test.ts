@@ -1,5 +1,5 @@
 import test from 'ava';
-import { foundElsewhere } from '../../cli/service/elsewhere.ts';
+import { foundElsewhere } from '../../cli/service/explain.ts';
 import { type JournalEntry, journalEntry } from '../../registry/model/journal-entry.ts';
 
 test('a service or instance that is gone for longer than a day is found in the journal', (t) => {

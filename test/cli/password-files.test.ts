@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { exposedUsers } from '../../cli/password-files.ts';
+import { exposedUsers } from '../../cli/verbs/auth-setup.ts';
 import { read, root } from '../docs/project-files.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { execute, memoryDirectory, rollcallBin, serverArgs, startRollcall } from '../harness/rollcall.ts';

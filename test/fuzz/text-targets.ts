@@ -11,7 +11,7 @@ import { parseUnixUrl } from '../../common/config/unix-url.ts';
 import { parseNetwork } from '../../common/host/network.ts';
 import { readTokenLines } from '../../common/port/serve/access-tokens.ts';
 import { V2Error } from '../../common/port/v2-api/keys/v2-error.ts';
-import { readParameters } from '../../common/port/v2-api/keys/v2-request.ts';
+import { readParameters } from '../../common/port/v2-api/keys/v2-keys-routes.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
 import { StartError, UsageError } from '../../common/runtime/role.ts';
 import { parseDuration, parseSize } from '../../common/runtime/units.ts';

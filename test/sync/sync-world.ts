@@ -8,7 +8,7 @@ import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { parseSyncStatus, syncStatusKey } from '../../registry/model/sync-records.ts';
 import type { KubernetesSettings } from '../../sync/kubernetes/kubernetes-feed.ts';
-import { KubernetesSource } from '../../sync/kubernetes/kubernetes-source.ts';
+import { KubernetesSource } from '../../sync/kubernetes/main.ts';
 import { SyncCopy } from '../../sync/sync-copy.ts';
 import { storedInstance } from '../../sync/synced-records.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';

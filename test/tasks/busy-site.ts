@@ -19,18 +19,23 @@ import type { Timer } from '../../common/runtime/clock.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { TaskList } from '../../common/runtime/task-list.ts';
-import type { PutRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
-import { KeyValue, Member, MemberListResponse, StatusResponse } from '../../common/wire/api/generated/messages.ts';
+import {
+  KeyValue,
+  Member,
+  MemberListResponse,
+  type PutRequest,
+  StatusResponse,
+  type TxnRequest,
+} from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { MemberAnnouncements } from '../../edge/member-announcements.ts';
 import { registryDefaults } from '../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../registry/host-registry.ts';
-import type { KeyKind } from '../../registry/model/key-kinds.ts';
-import { aclModeKey, kindOf, looksPrefix } from '../../registry/model/key-kinds.ts';
+import { aclModeKey, type KeyKind, kindOf, looksPrefix } from '../../registry/model/key-kinds.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
 import { agentHolder } from '../../registry/model/lease-record.ts';
 import { Registrar } from '../../registry/publish/registrar.ts';
-import { KubernetesSource } from '../../sync/kubernetes/kubernetes-source.ts';
+import { KubernetesSource } from '../../sync/kubernetes/main.ts';
 import { SyncCopy } from '../../sync/sync-copy.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { noNetwork } from '../harness/no-network.ts';

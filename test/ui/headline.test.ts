@@ -3,7 +3,7 @@
 import test from 'ava';
 import type { Update } from '../../dashboard/messages.ts';
 import { conditionOf, deliberateNote } from '../../registry/overview/condition.ts';
-import { flappingOf } from '../../registry/overview/flapping.ts';
+import { flappingOf } from '../../registry/overview/health.ts';
 import type { ServiceRow } from '../../registry/overview/rows.ts';
 import { type Connection, headline, headlineAt } from '../../ui/model/headline.ts';
 import { emptyOverview, type Overview, withUpdate } from '../../ui/model/overview.ts';

@@ -1,11 +1,11 @@
 // The sentence at the top: what a user wants to know first. If the page does not know, it says so
 // before anything else, and it never reports success from old data.
 
+import type { ClusterFacts, MemberFacts } from '../../common/client/member-facts.ts';
 import type { NodeRow } from '../../dashboard/messages.ts';
 import { type Condition, conditionRank, countStates } from '../../registry/overview/condition.ts';
 import { letterOf } from '../../registry/overview/instance-state.ts';
 import type { ServiceRow } from '../../registry/overview/rows.ts';
-import { clusterProblems } from './cluster-problems.ts';
 import { errorsSentence } from './errors-text.ts';
 import type { Overview } from './overview.ts';
 import type { Place } from './place.ts';
@@ -273,5 +273,34 @@ function serviceProblem(row: ServiceRow, condition: Condition, nowMs: number): P
     name,
     text: `${amount}${since}${nodes.size === 1 && node !== '' ? ` on ${short(node, 30)}` : ''}`,
     tone: condition === 'down' || condition === 'failing' ? 'bad' : 'warning',
+  };
+}
+
+/**
+ * What is wrong with the cluster itself, for the sentence at the top: members that do not answer, and alarms. Worst
+ * first.
+ */
+function clusterProblems(cluster: ClusterFacts | undefined, nowMs: number): readonly Problem[] {
+  if (cluster === undefined) return [];
+  const { members, alarms, spare } = cluster;
+  const found = { place: { view: 'cluster', item: '' }, tone: 'bad' } as const;
+  const outlook =
+    spare < 0
+      ? 'there is no majority, so nothing can be changed'
+      : `the cluster can lose ${spare === 0 ? 'no other member' : `${spare} more`}`;
+  const silent = members.filter(({ role }) => role === 'silent');
+  return [
+    ...(silent.length === 0 ? [] : [{ ...found, ...silence(silent, nowMs, outlook) }]),
+    ...alarms.map((alarm) => ({ ...found, name: 'Alarm', text: alarm })),
+  ];
+}
+
+/** All silent members are one problem. `since`: when the last of them fell silent. */
+function silence(silent: readonly MemberFacts[], nowMs: number, outlook: string): Pick<Problem, 'name' | 'text'> {
+  const latestMs = Math.max(...silent.map(({ silentSince = 0 }) => silentSince));
+  const since = latestMs === 0 ? '' : ` since ${clockText(latestMs, nowMs)}`;
+  return {
+    name: silent.map(({ name, id }) => name || id).join(', '),
+    text: `core ${silent.length === 1 ? 'member' : 'members'} unreachable${since}; ${outlook}`,
   };
 }

@@ -1,16 +1,16 @@
 // One instance in the details of its service: a line, and below it the steps into the answers.
 
-import { useState } from 'preact/hooks';
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { InstanceDetails } from '../../dashboard/messages.ts';
+import { type DrainedInstance, followDrain } from '../browser/follow-drain.ts';
+import { Loader } from '../browser/loaded.ts';
 import { agentAccess, hello, nowMs } from '../browser/state.ts';
 import { errorsText } from '../model/errors-text.ts';
 import { possibilities } from '../model/instance-actions.ts';
-import { line } from '../model/shown-text.ts';
+import { line, lines } from '../model/shown-text.ts';
 import { clockText, spanText } from '../model/time-text.ts';
 import { Actions, type ActionsProps } from './actions.tsx';
 import { Chain } from './chain.tsx';
-import { Checks } from './checks.tsx';
-import { DrainProgress } from './drain-progress.tsx';
 import { StateWord } from './marks.tsx';
 
 interface InstanceProps extends ActionsProps {
@@ -104,5 +104,69 @@ function Facts({ instance }: { readonly instance: InstanceDetails }) {
         </div>
       ))}
     </dl>
+  );
+}
+
+/** The answer of `/v1/agent/checks`, by the id of the check. */
+type AgentChecks = Readonly<Record<string, { readonly Output: string }>>;
+
+/**
+ * What the steps of an instance leave out of its checks: their notes, and output of several lines. The registry has
+ * only one line from an agent, so the page of that agent asks it for the rest.
+ */
+function Checks({ instance: { id, node, checks, isPermanent, origin } }: { readonly instance: InstanceDetails }) {
+  const loader = useMemo(() => new Loader<AgentChecks>(), []);
+  const isOwn = hello.value?.role === 'agent' && hello.value.name === node;
+  const outputs = checks.map(({ output }) => output).join('');
+  useEffect(() => {
+    const filter = encodeURIComponent(`ServiceID == ${JSON.stringify(id)}`);
+    loader.load(isOwn && outputs !== '' ? `../v1/agent/checks?filter=${filter}` : '');
+  }, [id, isOwn, outputs]);
+  const known = loader.state.value.data ?? {};
+  const shown = checks.flatMap((check) => {
+    // The API puts the id of the service before that of a check from a file.
+    const whole = (known[check.id] ?? known[`service:${id}:${check.id}`])?.Output ?? check.output;
+    const output = check.output !== '' && whole.trim().includes('\n') ? whole.trim() : '';
+    return output === '' && check.notes === '' ? [] : [{ ...check, output }];
+  });
+  const isElsewhere = !isOwn && !isPermanent && origin === undefined && node !== '' && outputs !== '';
+  if (shown.length === 0 && !isElsewhere) return null;
+  return (
+    <dl class="meta checks">
+      {shown.map((check) => (
+        <div key={check.id}>
+          <dt title={line(check.id)}>
+            <bdi>{check.id === `service:${id}` ? 'Check' : line(check.id)}</bdi>
+          </dt>
+          <dd>
+            <bdi>{lines(check.notes)}</bdi>
+            {check.output === '' ? null : <pre>{lines(check.output)}</pre>}
+          </dd>
+        </div>
+      ))}
+      {isElsewhere ? (
+        <div>
+          <dt>Output</dt>
+          <dd>
+            The page of the host <bdi>{line(node)}</bdi> has the whole output.
+          </dd>
+        </div>
+      ) : null}
+    </dl>
+  );
+}
+
+/** When nobody gets a drained instance any more, so that it can be stopped without an error for any client. */
+function DrainProgress({ service, slot }: DrainedInstance) {
+  const [text, setText] = useState('');
+  useEffect(() => {
+    const own = new AbortController();
+    void followDrain({ service, slot }, own.signal, setText);
+    return () => own.abort();
+  }, [service, slot]);
+  return (
+    <p class="drain" role="status">
+      {text}
+    </p>
   );
 }

@@ -1,10 +1,12 @@
 // A draft on its way to the store: typing, the difference, and saving. The draft ends only when the
 // server has it, or the person discards it.
 
+import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { KeyDetails } from '../../dashboard/key-messages.ts';
 import { type Draft, drafts, isWork, setDraft } from '../browser/drafts.ts';
+import type * as KeyEditor from '../browser/key-editor.ts';
 import type { Editor } from '../browser/key-editor.ts';
 import { problemText, sendDraft } from '../browser/key-requests.ts';
 import { Declined, Refused } from '../browser/server.ts';
@@ -14,7 +16,6 @@ import type { Format } from '../model/value-check.ts';
 import { Alert } from './alert.tsx';
 import { KeyConflict } from './key-conflict.tsx';
 import { KeyDiff, valueText } from './key-diff.tsx';
-import { editorScript, KeyText, loadEditor } from './key-text.tsx';
 
 const formats: readonly Format[] = ['text', 'JSON', 'YAML'];
 const words = {
@@ -202,4 +203,44 @@ function Review({ children, details, draft: { after, before, kind }, warning }: 
       <p class="buttons">{children}</p>
     </div>
   );
+}
+
+const editorScript = signal<typeof KeyEditor | 'failed' | undefined>(undefined);
+
+function loadEditor(): void {
+  import('../browser/key-editor.ts').then(
+    (loaded) => (editorScript.value = loaded),
+    () => (editorScript.value = 'failed'),
+  );
+}
+
+interface KeyTextProps extends KeyEditor.EditorOptions {
+  readonly script: typeof KeyEditor;
+  /** Gets the editor once it is open. */
+  readonly editor: { current: KeyEditor.Editor | undefined };
+  readonly format: Format;
+  /** It then keeps its history of changes. */
+  readonly isHidden: boolean;
+}
+
+/**
+ * The field in which a value is typed, and the script that it needs (browser/key-editor.ts). `text` counts only at
+ * first.
+ */
+function KeyText(props: KeyTextProps) {
+  const { editor, format, isHidden, script, text } = props;
+  const host = useRef<HTMLDivElement>(null);
+  const latest = useRef(props);
+  latest.current = props;
+  useEffect(() => {
+    const onChange = (typed: string): void => latest.current.onChange(typed);
+    const opened = script.openEditor(host.current!, { text, onChange, onSubmit: () => latest.current.onSubmit() });
+    editor.current = opened;
+    return () => opened.close();
+  }, []);
+  useEffect(() => editor.current?.setFormat(format), [format]);
+  useEffect(() => {
+    if (!isHidden) editor.current?.focus();
+  }, [isHidden]);
+  return <div ref={host} class="editor" hidden={isHidden} />;
 }

@@ -1,12 +1,18 @@
 // The whole page: the sentence at the top, the choice of views, and the chosen view.
 
+import type { JSX } from 'preact';
+import type { Datacenters } from '../../dashboard/messages.ts';
+import { usePolled, useReloads } from '../browser/polled.ts';
 import { datacenter } from '../browser/server.ts';
 import {
   cluster,
   connection,
+  flags,
   freshness,
   hasOnlyKeys,
   hello,
+  homeLoader,
+  homeName,
   isCurrent,
   isLoaded,
   nodesCount,
@@ -20,10 +26,10 @@ import {
 } from '../browser/state.ts';
 import { isNarrow } from '../browser/width.ts';
 import { hashOf, ownViews, type View, views, viewTitles } from '../model/place.ts';
+import { short } from '../model/shown-text.ts';
 import { Alert } from './alert.tsx';
 import { Cluster } from './cluster.tsx';
-import { DatacenterSwitch } from './datacenter-switch.tsx';
-import { Empty } from './empty.tsx';
+import { Command } from './command.tsx';
 import { Events } from './events.tsx';
 import { KeysEntrance } from './keys-entrance.tsx';
 import { UseMap } from './map.tsx';
@@ -142,4 +148,52 @@ function CurrentView() {
     case 'keys':
       return <KeysEntrance />;
   }
+}
+
+const periodMs = 30_000;
+
+/**
+ * The name of the datacenter, and links to the same view of the others. Each link loads the page again, so nothing of
+ * one is shown for another.
+ */
+function DatacenterSwitch(): JSX.Element {
+  useReloads(homeLoader, periodMs);
+  const { state } = connection.value;
+  const path = state === 'refused' || state === 'connecting' ? '' : 'data/datacenters';
+  const { others = [] } = usePolled<Datacenters>(path, periodMs).data ?? {};
+  const home = homeName.value || location.host;
+  const hint = homeName.value === '' ? 'No running host has reported the name of this datacenter.' : 'Datacenter';
+  if (others.length === 0 && datacenter === '')
+    return (
+      <p class="datacenters">
+        <b title={hint}>{short(home, 70)}</b>
+      </p>
+    );
+  const { view } = place.value;
+  const hash = hashOf({ view: ownViews.has(view) ? 'services' : view, item: '' });
+  return (
+    <nav class="datacenters" aria-label="Datacenters">
+      {[...new Set(['', ...others, datacenter])].map((name) => (
+        <a
+          key={name}
+          href={`./${name === '' ? '' : `?datacenter=${encodeURIComponent(name)}`}${hash}`}
+          aria-current={name === datacenter ? 'true' : undefined}
+        >
+          {short(name || home, 70)}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+/** What a newcomer sees before anything is registered: how to register something. */
+function Empty() {
+  return (
+    <section class="empty" aria-label="How to begin">
+      <p>Register a process for as long as it runs:</p>
+      <Command text={`rollcall run${flags.value} --service web --port 8000 -- python3 -m http.server 8000`} />
+      <p>Or write a key; its value says where the service is:</p>
+      <Command text={`rollcall put /rollcall/services/web/web-1 127.0.0.1:8080${flags.value}`} />
+    </section>
+  );
 }

@@ -3,20 +3,21 @@
 
 import { computed, useSignalEffect } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import type { ServiceDetails as Details, DnsAnswer } from '../../dashboard/messages.ts';
+import type { ServiceDetails as Details, DnsAnswer, IntentionDetails } from '../../dashboard/messages.ts';
+import type { InstanceLoad, ServiceTraffic } from '../../dashboard/usage-messages.ts';
+import type { AppliedRule } from '../../registry/model/applied-rule.ts';
 import { Loader } from '../browser/loaded.ts';
-import { useReloads } from '../browser/polled.ts';
+import { usePolled, useReloads } from '../browser/polled.ts';
 import { datacenter } from '../browser/server.ts';
-import { eventFilter, flags, isLoaded, past, place, services, signIns } from '../browser/state.ts';
+import { eventFilter, flags, hello, isLoaded, past, place, services, signIns } from '../browser/state.ts';
 import { hashOf } from '../model/place.ts';
 import { line, lines } from '../model/shown-text.ts';
+import { failedText, latencyText, trafficNote } from '../model/usage-text.ts';
 import { Callers } from './callers.tsx';
 import { Command } from './command.tsx';
 import { Entry } from './events.tsx';
 import { Instance } from './instance.tsx';
-import { IntentionFacts, Rules } from './rules.tsx';
 import { SplitActions } from './split.tsx';
-import { Traffic } from './traffic.tsx';
 
 /** Rules, a policy, a token or another datacenter may change the details while the row stays the same. */
 const reloadPeriodMs = 5_000;
@@ -131,5 +132,107 @@ function NoResponder() {
       This process does not answer DNS, and the answer depends on the host that does. Open the dashboard of such a host,
       or run the command there with its port (8600 by default) and its domain.
     </p>
+  );
+}
+
+function Rules({ rules }: { readonly rules: readonly AppliedRule[] }) {
+  return (
+    <>
+      <h3>Traffic rules</h3>
+      <dl class="meta rules">
+        {rules.map(({ isInherited, name, value }) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>
+              <bdi>{line(value)}</bdi>
+              {isInherited ? <small> for all services</small> : null}
+            </dd>
+          </div>
+        ))}
+      </dl>
+    </>
+  );
+}
+
+const modeTexts = { log: 'other callers are only reported', enforce: 'other callers are refused' } as const;
+
+/** The traffic rules and the intention that apply to a service, in its details. */
+function IntentionFacts({ intention }: { readonly intention: IntentionDetails | undefined }) {
+  // ACLs may hide it.
+  if (intention === undefined && hello.value?.isPartial) return null;
+  return (
+    <>
+      <h3>Intention</h3>
+      {intention === undefined ? (
+        <p class="note">It has none, so everybody may call it.</p>
+      ) : (
+        <dl class="meta rules intention">
+          <div>
+            <dt>mode</dt>
+            <dd>
+              {intention.mode} <small>{modeTexts[intention.mode]}</small>
+            </dd>
+          </div>
+          <div>
+            <dt>allow</dt>
+            <dd>
+              <bdi>{intention.allow.map(line).join(', ') || 'nobody'}</bdi>
+            </dd>
+          </div>
+        </dl>
+      )}
+    </>
+  );
+}
+
+const periodMs = 2_000;
+
+/** The live traffic of one service, for each instance. Proxies report it for as long as this asks. */
+function Traffic({ label }: { readonly label: string }) {
+  const { data, problem } = usePolled<ServiceTraffic>(`data/traffic/${encodeURIComponent(label)}`, periodMs);
+  const obstacle = problem || data?.problem;
+  const rows = obstacle ? [] : (data?.instances.first ?? []);
+  return (
+    <>
+      <h3>Traffic</h3>
+      {rows.length === 0 ? null : (
+        <table class="traffic" aria-label="Traffic">
+          <thead>
+            <tr>
+              <th scope="col">Instance</th>
+              {['Requests/s', 'Errors', 'p50', 'p99'].map((title) => (
+                <th key={title} scope="col" class="number">
+                  {title}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {rows.map((row) => (
+              <TrafficLine key={`${row.datacenter} ${row.slot}`} row={row} />
+            ))}
+          </tbody>
+        </table>
+      )}
+      <p class="note">{obstacle ? `Traffic cannot be shown: ${line(obstacle)}` : data ? trafficNote(data) : '…'}</p>
+    </>
+  );
+}
+
+function TrafficLine({ row }: { readonly row: InstanceLoad }) {
+  const { datacenter, failed, id, node, p50Ms, p99Ms, perSecond } = row;
+  return (
+    <tr>
+      <th scope="row">
+        <bdi>{line(id)}</bdi>{' '}
+        <small>
+          <bdi>{line(datacenter === undefined ? node : `${node} in ${datacenter}`)}</bdi>
+        </small>
+      </th>
+      <td class="number">{perSecond.toLocaleString('en')}</td>
+      <td class={failed === 0 ? 'number' : 'number wrong'}>{failedText(row)}</td>
+      <td class="number">{latencyText(p50Ms)}</td>
+      <td class="number">{latencyText(p99Ms)}</td>
+    </tr>
   );
 }

@@ -7,9 +7,9 @@ import type { ServiceRow } from '../../registry/overview/rows.ts';
 import { hashOf } from '../model/place.ts';
 import { conditionWords, rowCondition } from '../model/row-condition.ts';
 import { line } from '../model/shown-text.ts';
+import { stripHeight, stripParts, stripText, stripWidth } from '../model/strip.ts';
 import { briefText } from '../model/time-text.ts';
 import { InstanceMarks, StateWord } from './marks.tsx';
-import { Strip } from './strip.tsx';
 
 interface ServiceLineProps {
   readonly index: number;
@@ -79,5 +79,23 @@ function cellsOf(row: ServiceRow, minuteMs: number | undefined) {
         ))}
       </td>
     </>
+  );
+}
+
+function Strip({ row, nowMs }: { readonly row: ServiceRow; readonly nowMs: number }) {
+  const box = `0 0 ${stripWidth} ${stripHeight}`;
+  return (
+    <svg
+      class="strip"
+      role="img"
+      aria-label={stripText(row, nowMs)}
+      width={stripWidth}
+      height={stripHeight}
+      viewBox={box}
+    >
+      {stripParts(row, nowMs).map(({ condition, x, width, height }, index) => (
+        <rect key={index} class={condition} x={x} y={stripHeight - height} width={width} height={height} />
+      ))}
+    </svg>
   );
 }

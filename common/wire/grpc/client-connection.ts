@@ -16,7 +16,6 @@ import { closedByPeer, Http2Transport, type TransportTimes } from '../http2/tran
 import type { CallOptions, ConnectionState, GrpcClientOptions } from './client.ts';
 import { ClientCall, type ClientCallParts, type OpenStream } from './client-call.ts';
 import { acceptedEncodings } from './message-reader.ts';
-import { Occasion } from './occasion.ts';
 
 const waitingCallsMaxDefault = 10_000;
 const responseBytesMaxDefault = 512 * 1024 * 1024;
@@ -192,5 +191,21 @@ export class GrpcClientConnection implements ConnectionEvents {
   #reason({ message }: AbortCause): string {
     const hint = this.state === 'connecting' && message === closedByPeer ? this.#options.closedEarlyHint : undefined;
     return hint === undefined ? message : `${message}: ${hint}`;
+  }
+}
+
+/** An event that happens once. Listeners that are added later are called at once, so no caller has to check first. */
+class Occasion {
+  #listeners: (() => void)[] | undefined = [];
+
+  add(listener: () => void): void {
+    if (this.#listeners === undefined) listener();
+    else this.#listeners.push(listener);
+  }
+
+  happen(): void {
+    const listeners = this.#listeners;
+    this.#listeners = undefined;
+    if (listeners !== undefined) for (const listener of listeners) listener();
   }
 }

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { bodyMessage } from '../../../agent/checks/body-message.ts';
+import { SteadyWording } from '../../../agent/checks/http-probe.ts';
 import { probeResult } from '../../../agent/checks/probe.ts';
-import { SteadyWording } from '../../../agent/checks/steady-wording.ts';
 
 const message = (body: string | object, contentType = ''): string =>
   bodyMessage({

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { eventKey, parseEvent } from '../../../agent/events/event-record.ts';
-import { eventsMax, fireEvent } from '../../../agent/events/fire-event.ts';
+import { eventsMax, fireEvent } from '../../../agent/events/event-routes.ts';
 import { FollowedEvents } from '../../../agent/events/followed-events.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';

@@ -7,7 +7,7 @@ import { buffer, text } from 'node:stream/consumers';
 import test, { type ExecutionContext } from 'ava';
 import { forwardedMax } from '../../../agent/forward/consul-upstream.ts';
 import { forwardUrl } from '../../../agent/forward/forward-options.ts';
-import { outlivesHost } from '../../../agent/forward/session-owner.ts';
+import { outlivesHost } from '../../../agent/forward/forward-routes.ts';
 import { AccessTokens, readTokenLines } from '../../../common/port/serve/access-tokens.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { ConsulFigures } from '../../../agent/monitoring/consul-figures.ts';
-import { coreHealth } from '../../../agent/monitoring/core-health.ts';
+import { coreHealth } from '../../../agent/monitoring/operator-routes.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import { Member, StatusResponse } from '../../../common/wire/api/generated/messages.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';

@@ -5,7 +5,7 @@ import { aclKey, anonymousToken, managementPolicy } from '../../../access/acl/ac
 import { AclTable } from '../../../access/acl/acl-table.ts';
 import { toWrite } from '../../../access/acl/rights.ts';
 import { type ConsulAcls, readConsulAcls } from '../../../cli/acl/consul-acls.ts';
-import { settingsWarnings } from '../../../cli/acl/consul-settings.ts';
+import { settingsWarnings } from '../../../cli/acl/import.ts';
 import { planImport } from '../../../cli/acl/import-plan.ts';
 import { selectRecords } from '../../../cli/acl/import-records.ts';
 import { type ConsulApi, ConsulError } from '../../../common/consul/consul-api.ts';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { syncFindings } from '../../../cli/doctor/sync-findings.ts';
-import { syncNotes } from '../../../cli/service/sync-notes.ts';
+import { syncNotes } from '../../../cli/service/explain.ts';
 import { labelProblem } from '../../../registry/model/dns-label.ts';
 import { settingsOf } from '../../../sync/kubernetes/annotations.ts';
 

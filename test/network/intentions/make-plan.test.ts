@@ -1,6 +1,6 @@
 import test from 'ava';
 import { containerGaps } from '../../../network/intentions/gaps.ts';
-import { lostPlaces } from '../../../network/intentions/lost-places.ts';
+import { lostPlaces } from '../../../network/intentions/known-services.ts';
 import { type KnownService, type MachineFacts, makePlan } from '../../../network/intentions/make-plan.ts';
 import { checkedPlan, type Sender, tokenOf } from '../../../network/intentions/plan.ts';
 import { nextClaims, type Offer } from '../../../network/intentions/port-claims.ts';

@@ -1,10 +1,10 @@
 // The pure rules for addresses, waiting instances and restores. intentions/machines.integration.test.ts has the packets.
 
 import test from 'ava';
-import { nextAddresses } from '../../../network/intentions/addresses.ts';
 import { confirmationsOf } from '../../../network/intentions/host-records.ts';
+import { nextWeakened } from '../../../network/intentions/knowledge.ts';
 import { ReportedGuards } from '../../../network/intentions/reported-guards.ts';
-import { nextWeakened } from '../../../network/intentions/weakened.ts';
+import { nextAddresses } from '../../../network/intentions/survey.ts';
 
 const none = { addresses: [], published: [], sighted: new Map() };
 const reading = (host, ...interfaces) => ({

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { ServiceRevisions } from '../../../registry/catalog/service-revisions.ts';
+import { ServiceRevisions } from '../../../registry/catalog/catalog-changes.ts';
 
 test('a service that is gone keeps its revision, and is never reported as older when memory is short', (t) => {
   const revisions = new ServiceRevisions(2);

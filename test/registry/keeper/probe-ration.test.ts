@@ -3,7 +3,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { silentLogger } from '../../../common/log.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
-import { OwnProbes } from '../../../registry/keeper/own-probes.ts';
+import { OwnProbes } from '../../../registry/keeper/keeper.ts';
 import { ProbeQueue } from '../../../registry/keeper/probe-queue.ts';
 import { ProbeRation, placesMax } from '../../../registry/keeper/probe-ration.ts';
 import type { ProbeResult } from '../../../registry/keeper/tcp-reach.ts';

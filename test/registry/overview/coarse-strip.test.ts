@@ -1,5 +1,5 @@
 import test from 'ava';
-import { coarseStrip, partMs } from '../../../registry/overview/coarse-strip.ts';
+import { coarseStrip, partMs } from '../../../registry/overview/health.ts';
 import type { ConditionChange } from '../../../registry/overview/rows.ts';
 import { stripParts, stripText, stripWidth } from '../../../ui/model/strip.ts';
 

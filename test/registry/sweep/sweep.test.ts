@@ -9,8 +9,7 @@ import { apiError } from '../../../common/wire/api/errors.ts';
 import { dayMs, hourMs, replaced } from '../../../registry/model/key-ends.ts';
 import { calendarKey, keyKinds, sweptKey } from '../../../registry/model/key-kinds.ts';
 import { advanced, ageOf, formatCalendar, parseCalendar } from '../../../registry/sweep/calendar.ts';
-import { dueKeys, keyReader } from '../../../registry/sweep/due-keys.ts';
-import { Sweep, type SweepOptions } from '../../../registry/sweep/sweep.ts';
+import { dueKeys, keyReader, Sweep, type SweepOptions } from '../../../registry/sweep/sweep.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { auditLine, nameBytesMax } from '../../../server/audit/audit-line.ts';
+import { auditLine, nameBytesMax } from '../../../server/audit/audit-log.ts';
 import fc from '../../harness/fast-check.ts';
 
 test('a line is JSON and printable ASCII, whatever bytes a client chose as a key', (t) => {

@@ -16,7 +16,7 @@ import {
 } from '../../../common/wire/api/generated/messages.ts';
 import { type MethodName, methods, type Service } from '../../../common/wire/api/generated/service.ts';
 import type { Method } from '../../../common/wire/api/method.ts';
-import { auditLine } from '../../../server/audit/audit-line.ts';
+import { auditLine } from '../../../server/audit/audit-log.ts';
 import type { Details } from '../../../server/audit/call-details.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 import { TestStream } from '../../harness/test-stream.ts';

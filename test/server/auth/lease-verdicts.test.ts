@@ -1,6 +1,6 @@
 import test from 'ava';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { LeaseVerdicts } from '../../../server/auth/lease-verdicts.ts';
+import { LeaseVerdicts } from '../../../server/auth/permissions.ts';
 import { LeaseKeys } from '../../../server/lease/lease-keys.ts';
 import { CoveredKeys } from '../../../server/mvcc/covered-keys.ts';
 

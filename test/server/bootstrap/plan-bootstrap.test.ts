@@ -3,7 +3,7 @@ import { type BootstrapValues, bootstrapConfig } from '../../../server/bootstrap
 import { type PlanEnvironment, planBootstrap } from '../../../server/bootstrap/plan-bootstrap.ts';
 import type { BootstrapPlan } from '../../../server/bootstrap/planned-members.ts';
 import { membersJson } from '../../../server/peer/peer-port.ts';
-import { findPeers } from '../../../server/proxy-mode/find-peers.ts';
+import { findPeers } from '../../../server/proxy-mode/upstream-search.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { v2OverModel } from './v2-over-model.ts';
 import { noBootstrap, record, refusal, World } from './world.ts';

@@ -3,8 +3,8 @@
 
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { v2Error } from '../../../common/port/v2-api/keys/v2-error.ts';
+import { readParameters } from '../../../common/port/v2-api/keys/v2-keys-routes.ts';
 import { cleanPath } from '../../../common/port/v2-api/keys/v2-path.ts';
-import { readParameters } from '../../../common/port/v2-api/keys/v2-request.ts';
 import { V2Store } from '../../../common/port/v2-api/keys/v2-store.ts';
 import { startWait } from '../../../common/port/v2-api/keys/v2-wait.ts';
 import { unreachable } from '../../../common/runtime/assert.ts';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { retainedCount } from '../../../server/replica/retained-entries.ts';
+import { retainedCount } from '../../../server/replica/log-release.ts';
 
 const mebibytes = (count: number) => count * 1024 * 1024;
 

@@ -19,7 +19,7 @@ import { serviceNames } from '../../../registry/model/service-name.ts';
 import { parseSyncStatus, syncStatusKey } from '../../../registry/model/sync-records.ts';
 import { bridgeProgress, concernedBridges } from '../../../registry/presence/bridge-progress.ts';
 import { healthOf } from '../../../sync/consul/consul-rows.ts';
-import { ConsulSource } from '../../../sync/consul/consul-source.ts';
+import { ConsulSource } from '../../../sync/consul/main.ts';
 import { SyncCopy } from '../../../sync/sync-copy.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';

@@ -1,6 +1,5 @@
 import test from 'ava';
-import { DeferredStore } from '../../../../common/port/listener/deferred-store.ts';
-import { KeptSockets } from '../../../../common/port/listener/kept-sockets.ts';
+import { DeferredStore, KeptSockets } from '../../../../common/port/listener/kept-sockets.ts';
 import { RecordingLogger } from '../../../harness/recording-logger.ts';
 
 test('systemd keeps sockets only from the request of one process to the start of the next', async (t) => {
