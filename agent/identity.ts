@@ -3,8 +3,7 @@
 
 import { UsageError } from '../common/runtime/role.ts';
 import { parseAddress } from '../registry/model/instance-value.ts';
-import { nodeNameProblem } from '../registry/model/node-name.ts';
-import { ownNodeName } from '../registry/model/own-node-name.ts';
+import { nodeNameProblem, ownNodeName } from '../registry/model/node-name.ts';
 
 export interface Identity {
   readonly node: string;

@@ -10,7 +10,7 @@ import { LimitList } from '../common/runtime/limit-list.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 import { TaskList } from '../common/runtime/task-list.ts';
 import { versionText } from '../common/version-text.ts';
-import { defaultDomain } from '../registry/model/default-domain.ts';
+import { defaultDomain } from '../registry/model/dns-label.ts';
 import { commandName } from './command-name.ts';
 import { devGuide } from './dev-guide.ts';
 import { type DevPorts, startOnPorts } from './dev-ports.ts';

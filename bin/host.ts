@@ -7,25 +7,24 @@ import { checkJoinValues } from '../access/trust/join-options.ts';
 import * as agent from '../agent/main.ts';
 import type { Origin } from '../common/config/assignment.ts';
 import type { Closers } from '../common/runtime/closers.ts';
-import type { StopSignal } from '../common/runtime/role.ts';
 import {
   type DnsNeighbor,
   type RoleEnvironment,
   type RunningRole,
   StartError,
+  type StopSignal,
   UsageError,
 } from '../common/runtime/role.ts';
 import * as dns from '../dns/main.ts';
 import type { PreparedRole, SharedParts } from '../edge/shared-parts.ts';
 import { startRoles } from '../edge/start-roles.ts';
 import { parseCallers } from '../network/intentions/callers.ts';
-import type { VirtualRange } from '../network/virtual/range.ts';
-import { parseRange } from '../network/virtual/range.ts';
+import { parseRange, type VirtualRange } from '../network/virtual/range.ts';
 import { Handover } from '../proxy/handover/handover.ts';
 import * as proxy from '../proxy/main.ts';
 import { withSlash } from '../registry/catalog/registry-options.ts';
 import { defaultPrefix } from '../registry/model/key-kinds.ts';
-import { ownNodeName } from '../registry/model/own-node-name.ts';
+import { ownNodeName } from '../registry/model/node-name.ts';
 import { withFounderToken } from './founder-token.ts';
 import { intentionsOpener } from './host-intentions.ts';
 import { type HostValues, type PartName, valuesOf, withHostFlags } from './host-options.ts';

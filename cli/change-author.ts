@@ -6,7 +6,7 @@ import { noteOperation, withOptionalNote } from '../registry/model/change-note.t
 import { keyOfDrained } from '../registry/model/drained-instances.ts';
 import { nodeOfSlot } from '../registry/model/instance-slot.ts';
 import { parseKey } from '../registry/model/key-layout.ts';
-import { ownNodeName } from '../registry/model/own-node-name.ts';
+import { ownNodeName } from '../registry/model/node-name.ts';
 import { orExit } from './exit-error.ts';
 import type { Session } from './session.ts';
 

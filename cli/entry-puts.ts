@@ -14,7 +14,7 @@ import {
 } from '../common/wire/api/generated/messages.ts';
 import { isAbsent, putWith } from '../common/wire/api/txn.ts';
 import { hasSameHead } from '../registry/kv/same-head.ts';
-import { entryName } from '../registry/model/key-scope.ts';
+import { entryName } from '../registry/model/key-owner.ts';
 import { readStoredValue, storedValue } from '../registry/model/kv-entry.ts';
 import { ExitError, exitCodes } from './exit-error.ts';
 import { goQuote } from './format/go-quote.ts';

@@ -9,10 +9,11 @@ import type { KeyValue } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { type GuardRecords, guardRecordsOf } from '../network/intentions/review.ts';
+import type { Catalog } from '../registry/catalog/catalog.ts';
+import type { Freshness } from '../registry/catalog/source.ts';
 import { guardPrefix } from '../registry/model/guard-records.ts';
 import { type ClusterUsage, proxyingHosts } from '../registry/usage/cluster-usage.ts';
 import type { UsageCache } from '../registry/usage/usage-cache.ts';
-import type { RegistryView } from './dashboard.ts';
 import { type ClientRights, TrafficLooks, type TrafficLooksOptions } from './traffic-looks.ts';
 import type { ServiceTraffic } from './usage-messages.ts';
 import { UsageView } from './usage-view.ts';
@@ -20,7 +21,7 @@ import { UsageView } from './usage-view.ts';
 const timeoutMs = 5_000;
 
 export interface DashboardUsageOptions extends TrafficLooksOptions {
-  readonly registry: Pick<RegistryView, 'catalog' | 'freshness'>;
+  readonly registry: { readonly catalog: Catalog; readonly freshness: Freshness };
   readonly service: Pick<Service, 'range'>;
   readonly reports: UsageCache;
 }

@@ -3,10 +3,9 @@
 
 import { type KeyValue, RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { dataPrefix } from '../registry/model/key-kinds.ts';
-import { entryName, scopeOf } from '../registry/model/key-scope.ts';
+import { entryName, scopeOf } from '../registry/model/key-owner.ts';
 import { entriesMax, type FolderKey, type KeyEntry, type KeyLevel, type Part } from './folder-messages.ts';
-import { contentOf, type KeyAccess } from './key-access.ts';
-import type { KeyRights } from './key-door.ts';
+import { contentOf, type KeyAccess, type KeyRights } from './key-access.ts';
 import { nameText } from './key-name.ts';
 import { type Scan, scanKeys } from './key-scan.ts';
 

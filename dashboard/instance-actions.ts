@@ -27,11 +27,9 @@ import {
   parseMark,
 } from '../registry/model/drained-instances.ts';
 import { heldKey, parseHeldRecord } from '../registry/model/held-record.ts';
-import type { Instance } from '../registry/model/instance.ts';
-import { formatInstance } from '../registry/model/instance.ts';
+import { formatInstance, givenNameOf, type Instance } from '../registry/model/instance.ts';
 import { parseInstanceValue } from '../registry/model/instance-value.ts';
 import { instanceKey, parseInstance, servicePrefix } from '../registry/model/key-layout.ts';
-import { givenNameOf } from '../registry/model/service-name.ts';
 import { bridgeProgress, concernedBridges } from '../registry/presence/bridge-progress.ts';
 import { confirmationSpreadMs, drainProgress } from '../registry/presence/drain-progress.ts';
 import type { PageCaller } from './dashboard.ts';

@@ -6,7 +6,7 @@ import type { KeyValue, RequestOp } from '../common/wire/api/generated/messages.
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { isUnchanged, put, putWith, remove } from '../common/wire/api/txn.ts';
 import { commitKeeping, isRefusedWrite } from '../registry/kv/keep-values.ts';
-import { entryName, scopeOf } from '../registry/model/key-scope.ts';
+import { entryName, scopeOf } from '../registry/model/key-owner.ts';
 import { storedValue } from '../registry/model/kv-entry.ts';
 import { keyBytes, lockKey } from '../registry/model/kv-layout.ts';
 import { contentOf, type KeyAccess } from './key-access.ts';

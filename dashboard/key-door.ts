@@ -10,8 +10,9 @@ import type { Clock } from '../common/runtime/clock.ts';
 import { isApiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { dataPrefix, defaultPrefix } from '../registry/model/key-kinds.ts';
-import { entryName, scopeOf } from '../registry/model/key-scope.ts';
+import { entryName, scopeOf } from '../registry/model/key-owner.ts';
 import type { PageCaller } from './dashboard.ts';
+import type { KeyRights } from './key-access.ts';
 import { toChangeKey, toSeeAnyBelow, toSeeKey } from './page-needs.ts';
 
 export interface HostKeys {
@@ -31,15 +32,6 @@ export interface KeyRoutesOptions {
   readonly keys: KeyPort;
   readonly clock: Clock;
   readonly answer: (context: Context, read: (caller: PageCaller) => Promise<unknown>) => Promise<void>;
-}
-
-/** Keys are whole, as they are stored. */
-export interface KeyRights {
-  /** Whether the client may learn the name and the values of the key. */
-  sees(key: Buffer): boolean;
-  /** False only if it sees no key with this prefix, so a scan can skip them all. */
-  maySeeBelow(prefix: Buffer): boolean;
-  mayChange(key: Buffer): boolean;
 }
 
 export interface KeyRequest {

@@ -17,7 +17,7 @@ import {
 import { put, remove } from '../common/wire/api/txn.ts';
 import { actorCharsMax } from '../registry/model/journal-entry.ts';
 import { entryEditsPrefix, plainEditsPrefix } from '../registry/model/key-kinds.ts';
-import { scopeOf } from '../registry/model/key-scope.ts';
+import { scopeOf } from '../registry/model/key-owner.ts';
 import { fieldsOf } from '../registry/model/stored-json.ts';
 import type { KeyAccess } from './key-access.ts';
 import { editVerbs, type KeyEdit } from './key-messages.ts';

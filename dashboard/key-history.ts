@@ -6,7 +6,7 @@ import { type KeyValue, RangeRequest } from '../common/wire/api/generated/messag
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { isKeptRecord, type KeptHistory, type KeptValue, validValues } from '../registry/kv/kept-records.ts';
 import { historiesOf, isCopyOf, readKept } from '../registry/kv/kept-store.ts';
-import { scopeOf } from '../registry/model/key-scope.ts';
+import { scopeOf } from '../registry/model/key-owner.ts';
 import type { KeyAccess } from './key-access.ts';
 import type { KeyDetails, KeyEdit } from './key-messages.ts';
 

@@ -10,7 +10,7 @@ import { get } from '../common/wire/api/txn.ts';
 import { keyOfFolder, validValues } from '../registry/kv/kept-records.ts';
 import { historiesBelow, purgeKeys, sendAll } from '../registry/kv/kept-store.ts';
 import { entryVersionsPrefix, plainVersionsPrefix } from '../registry/model/key-kinds.ts';
-import { entryName, scopeOf } from '../registry/model/key-scope.ts';
+import { entryName, scopeOf } from '../registry/model/key-owner.ts';
 import { contentOf, type KeyAccess } from './key-access.ts';
 import { changeKey, type KeyAction } from './key-changes.ts';
 import { type KeyRoutesOptions, keyDoor } from './key-door.ts';

@@ -6,7 +6,7 @@ import { setJsonBody } from '../common/port/routes/json-answer.ts';
 import type { Handler, Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
-import { defaultDatacenter } from '../registry/model/datacenter-record.ts';
+import { defaultDatacenter } from '../registry/model/dns-label.ts';
 import { nodesPrefix } from '../registry/model/key-kinds.ts';
 import { parseNodeValue } from '../registry/model/node.ts';
 import type { KeyAccess } from './key-access.ts';

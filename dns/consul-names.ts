@@ -2,10 +2,6 @@
 // tag or in the form of RFC 2782, `host-a.node.dc1.D`, and `0a000005.addr.dc1.D`. Newer versions
 // write `dc1.dc.D`. Such a name is about that datacenter alone, whatever the policy of its service.
 
-import type { Name } from './name.ts';
-import { bare, emptyOwner, type Owner, owner, type Sources } from './owner.ts';
-import { octetsRecord } from './service-records.ts';
-
 /** The kinds of names that may be followed by a datacenter, besides `_web._tcp`. */
 const kinds = new Set(['service', 'node', 'instance', 'addr', 'port', 'query', 'virtual']);
 
@@ -36,13 +32,4 @@ export function datacenterIn(labels: readonly string[]): string {
 function datacenterLabels(labels: readonly string[], datacenter: string): number {
   if (labels.at(-1) === datacenter) return 1;
   return labels.at(-1) === 'dc' && labels.at(-2) === datacenter ? 2 : 0;
-}
-
-/** `0a000005.addr` is the name of 10.0.0.5, registered or not. `labels` are those above `addr`. */
-export function addressOwner({ zone, catalog }: Sources, name: Name, labels: readonly string[]): Owner | undefined {
-  if (labels.length === 0) return emptyOwner(catalog);
-  const [digits = ''] = labels;
-  if (labels.length > 1 || !/^([0-9a-f]{8}|[0-9a-f]{32})$/.test(digits)) return undefined;
-  const record = octetsRecord(name, Buffer.from(digits, 'hex'), zone.ttlSeconds);
-  return owner(undefined, (type) => bare([record], type));
 }

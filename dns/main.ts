@@ -19,7 +19,7 @@ import type { Service } from '../common/wire/api/generated/service.ts';
 import type { PreparedRole, SharedParts } from '../edge/shared-parts.ts';
 import { startRoles } from '../edge/start-roles.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
-import { ownNodeName } from '../registry/model/own-node-name.ts';
+import { ownNodeName } from '../registry/model/node-name.ts';
 import { HostAddresses } from '../registry/resolve/host-addresses.ts';
 import { outdatedMsMax } from './answer-cache.ts';
 import { BootstrapNames } from './bootstrap.ts';

@@ -7,7 +7,7 @@
 //   geo-db.query                A AAAA SRV, see query-owners.ts
 //   …virtual                    A, see virtual-owners.ts
 //   host-a.node                 A AAAA TXT; a name with dots has them here, too
-//   0a000005.addr               A AAAA, see consul-names.ts
+//   0a000005.addr               A AAAA
 //   _services._dns-sd._udp      PTR, see service-owners.ts
 //   _etcd-server._tcp, n1.peer  the members of the cluster
 //   _web._tcp                   the same as _web._tcp.service
@@ -19,7 +19,7 @@ import { secondNodeAddress } from '../registry/model/second-address.ts';
 import { octetsOf } from './addresses.ts';
 import type { AnswerRecords } from './answer.ts';
 import { type BootstrapRow, type BootstrapSide, memberServices } from './bootstrap.ts';
-import { addressOwner, isDatacenter, withoutDatacenter } from './consul-names.ts';
+import { isDatacenter, withoutDatacenter } from './consul-names.ts';
 import { type Name, nameFromText, nameOf } from './name.ts';
 import { bare, emptyOwner, type Owner, owner, type Sources, Versions } from './owner.ts';
 import { RecordType } from './protocol.ts';
@@ -204,4 +204,13 @@ function portOwner(all: Sources, name: Name, labels: readonly string[]): Owner |
   if (kind !== 'service' && kind !== 'instance') return undefined;
   if (labels.length === 2) return emptyOwner(undefined);
   return (kind === 'service' ? serviceOwner : instanceOwner)(sources, name, labels.slice(0, -2));
+}
+
+/** `0a000005.addr` is the name of 10.0.0.5, registered or not. `labels` are those above `addr`. */
+function addressOwner({ zone, catalog }: Sources, name: Name, labels: readonly string[]): Owner | undefined {
+  if (labels.length === 0) return emptyOwner(catalog);
+  const [digits = ''] = labels;
+  if (labels.length > 1 || !/^([0-9a-f]{8}|[0-9a-f]{32})$/.test(digits)) return undefined;
+  const record = octetsRecord(name, Buffer.from(digits, 'hex'), zone.ttlSeconds);
+  return owner(undefined, (type) => bare([record], type));
 }

@@ -3,7 +3,7 @@
 // every URL of that name. So only instances that speak TLS have them.
 
 import type { Instance } from '../registry/model/instance.ts';
-import { isAtPort } from '../registry/model/port-views.ts';
+import { isAtPort } from '../registry/model/named-ports.ts';
 import { octetsOf } from './addresses.ts';
 import type { AnswerRecords } from './answer.ts';
 import type { Name } from './name.ts';

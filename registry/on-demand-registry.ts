@@ -8,7 +8,7 @@ import type { Catalog } from './catalog/catalog.ts';
 import type { RestoredRegistry } from './catalog/restored-registry.ts';
 import type { Freshness } from './catalog/source.ts';
 import { Datacenter } from './follow/datacenter.ts';
-import { defaultDatacenter } from './model/datacenter-record.ts';
+import { defaultDatacenter } from './model/dns-label.ts';
 import { type KeyLayout, rollcallLayout } from './model/key-layout.ts';
 
 const lingerMs = 30_000;

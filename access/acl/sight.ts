@@ -3,9 +3,8 @@
 
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
-import type { Instance } from '../../registry/model/instance.ts';
+import { givenNameOf, type Instance, serviceNames } from '../../registry/model/instance.ts';
 import { shownNodeOf } from '../../registry/model/node.ts';
-import { givenNameOf, serviceNames } from '../../registry/model/service-name.ts';
 import { narrowed, type Selector } from '../../registry/resolve/selector.ts';
 import type { Access } from './access.ts';
 import { type Need, Rights, type Rules, toRead, toReadAny } from './rights.ts';

@@ -4,7 +4,7 @@
 import { jsonIn } from '../../common/runtime/json-in.ts';
 import { parseMark } from '../../registry/model/drained-instances.ts';
 import { parseHeldRecord } from '../../registry/model/held-record.ts';
-import type { Instance } from '../../registry/model/instance.ts';
+import { givenNameOf, type Instance } from '../../registry/model/instance.ts';
 import { idOfSlot, nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { parseInstanceValue } from '../../registry/model/instance-value.ts';
 import { unpackEntry } from '../../registry/model/journal-entry.ts';
@@ -15,7 +15,6 @@ import { isSyncNode } from '../../registry/model/node-name.ts';
 import { readerOfKey } from '../../registry/model/reader-record.ts';
 import { everyService } from '../../registry/model/routing-keys.ts';
 import { withoutSecrets } from '../../registry/model/secret-fields.ts';
-import { givenNameOf } from '../../registry/model/service-name.ts';
 import { type Fields, fieldsOf, parseFields, textOf } from '../../registry/model/stored-json.ts';
 import { copiedNodes } from '../../registry/model/sync-records.ts';
 import { type Need, toRead, toReadAll } from './rights.ts';

@@ -6,10 +6,10 @@
 import { treeOf } from '../../registry/kv/kept-records.ts';
 import { drainedPrefix } from '../../registry/model/drained-instances.ts';
 import { guardPrefix } from '../../registry/model/guard-records.ts';
+import { serviceNames } from '../../registry/model/instance.ts';
 import * as kinds from '../../registry/model/key-kinds.ts';
 import { policyName } from '../../registry/model/routing-keys.ts';
 import type { Parsed } from '../../registry/model/routing-value.ts';
-import { serviceNames } from '../../registry/model/service-name.ts';
 import { below, only, readBelow, type WantedAccess, type WantedPermission } from './wanted-access.ts';
 
 const rolePrefix = 'rollcall-';

@@ -9,10 +9,16 @@
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import { PermissionType } from '../../common/wire/api/generated/messages.ts';
 import { instancePrefix } from '../../registry/model/instance-slot.ts';
-import type { KeyKind, Writer } from '../../registry/model/key-kinds.ts';
-import { authorityKey, defaultPrefix, keyKinds, ownKeys } from '../../registry/model/key-kinds.ts';
+import {
+  authorityKey,
+  defaultPrefix,
+  type KeyKind,
+  keyKinds,
+  ownKeys,
+  type Writer,
+} from '../../registry/model/key-kinds.ts';
 import { nodeKey } from '../../registry/model/key-layout.ts';
-import { isSyncNode } from '../../registry/model/sync-records.ts';
+import { isSyncNode } from '../../registry/model/node-name.ts';
 import type { SharedRights } from '../trust/join-records.ts';
 
 export interface WantedPermission extends KeyRange {

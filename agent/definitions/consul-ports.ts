@@ -1,7 +1,7 @@
 // Translates `Port` and `Ports` of a service from Consul's format to ours. read-ports.ts validates
 // the result.
 
-import { isWholeIn } from '../../common/runtime/parsed-values.ts';
+import { isWholeIn } from '../../common/runtime/json-in.ts';
 import { ConsulFields, isUnused, type Translation, withoutUndefined } from './consul-fields.ts';
 import { type FieldPath, type FieldReader, isMapping } from './field-reader.ts';
 

@@ -3,8 +3,15 @@
 // names uses it. consul-ports.ts translates Consul's form.
 
 import { dnsLabel, labelProblem } from '../../registry/model/dns-label.ts';
-import { type NamedPort, namedPorts, namedPortsMax, portNameCharsMax } from '../../registry/model/named-ports.ts';
-import { namedProtocol, type StoredProtocol, storedProtocol } from '../../registry/model/named-protocol.ts';
+import {
+  type NamedPort,
+  namedPorts,
+  namedPortsMax,
+  namedProtocol,
+  portNameCharsMax,
+  type StoredProtocol,
+  storedProtocol,
+} from '../../registry/model/named-ports.ts';
 import { portKeys } from './definition-keys.ts';
 import type { FieldPath, FieldReader } from './field-reader.ts';
 import type { DefinitionFields, ServiceDefinition } from './service-definition.ts';

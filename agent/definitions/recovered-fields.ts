@@ -6,9 +6,8 @@
 // everything back.
 
 import { formatDuration } from '../../common/runtime/units.ts';
-import type { Instance, InstanceCheck } from '../../registry/model/instance.ts';
+import { givenNameOf, type Instance, type InstanceCheck } from '../../registry/model/instance.ts';
 import { givenAddressOf } from '../../registry/model/instance-value.ts';
-import { givenNameOf } from '../../registry/model/service-name.ts';
 import { maintenanceType, worstStatus } from '../checks/check-status.ts';
 import { isMapping } from './field-reader.ts';
 import { portsAsFields } from './read-ports.ts';

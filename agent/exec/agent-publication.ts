@@ -8,7 +8,7 @@ import { randomMark } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/task.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import { namedProtocol } from '../../registry/model/named-protocol.ts';
+import { namedProtocol } from '../../registry/model/named-ports.ts';
 import type { DefinitionFields, ServiceDefinition } from '../definitions/service-definition.ts';
 import { notYetRegistered, type Standing } from '../publish/standing.ts';
 import type { AgentFacts, RunReport } from '../sources/run-messages.ts';

@@ -5,9 +5,8 @@
 import { toWrite } from '../../access/acl/rights.ts';
 import type { TxnParts } from '../../common/wire/api/txn.ts';
 import type { Revisions } from '../../registry/catalog/selection.ts';
-import type { Instance } from '../../registry/model/instance.ts';
+import { givenNameOf, type Instance } from '../../registry/model/instance.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
-import { givenNameOf } from '../../registry/model/service-name.ts';
 import { ConsulFields, isUnused } from '../definitions/consul-fields.ts';
 import { requestSource } from '../definitions/consul-registration.ts';
 import { FieldReader, type Problem } from '../definitions/field-reader.ts';

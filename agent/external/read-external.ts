@@ -8,12 +8,12 @@ import {
   type InstanceCheck,
   nameCharsMax,
   notesCharsMax,
+  serviceNames,
 } from '../../registry/model/instance.ts';
 import { parseAddress } from '../../registry/model/instance-value.ts';
 import { locality } from '../../registry/model/locality.ts';
 import { namedPorts } from '../../registry/model/named-ports.ts';
 import type { Node, ExternalNode as NodeDetails } from '../../registry/model/node.ts';
-import { serviceNames } from '../../registry/model/service-name.ts';
 import { knownStatus } from '../definitions/consul-check.ts';
 import { ConsulFields, isUnused, saysNothing } from '../definitions/consul-fields.ts';
 import { localityIn, translateService } from '../definitions/consul-service.ts';

@@ -8,9 +8,8 @@ import type { CatalogPart } from '../../registry/catalog/catalog-parts.ts';
 import type { InstanceEntry, Selection } from '../../registry/catalog/selection.ts';
 import type { ServiceTopic } from '../../registry/catalog/source.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
-import type { Instance } from '../../registry/model/instance.ts';
+import { givenNameOf, type Instance } from '../../registry/model/instance.ts';
 import { shownNodeOf } from '../../registry/model/node.ts';
-import { givenNameOf } from '../../registry/model/service-name.ts';
 import {
   type CatalogCheck,
   type CatalogNode,

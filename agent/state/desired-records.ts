@@ -3,14 +3,18 @@
 
 import type { AclReport } from '../../registry/model/acl-report.ts';
 import { consulDetails } from '../../registry/model/consul-details.ts';
-import { formatInstance, type Instance, type InstanceCheck, instanceBytesMax } from '../../registry/model/instance.ts';
+import {
+  formatInstance,
+  type Instance,
+  type InstanceCheck,
+  instanceBytesMax,
+  serviceNames,
+} from '../../registry/model/instance.ts';
 import { instanceSlot } from '../../registry/model/instance-slot.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
 import { inheritedLocality, type Locality, locality } from '../../registry/model/locality.ts';
 import { namedPorts } from '../../registry/model/named-ports.ts';
-import type { NodeDetails } from '../../registry/model/node.ts';
-import { formatNode } from '../../registry/model/node.ts';
-import { serviceNames } from '../../registry/model/service-name.ts';
+import { formatNode, type NodeDetails } from '../../registry/model/node.ts';
 import type { DesiredRecord, DesiredRecords } from '../../registry/publish/desired-record.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { holdChecksOf } from '../checks/hold-checks.ts';

@@ -3,8 +3,8 @@
 
 import { unreachable } from '../../common/runtime/assert.ts';
 import type { ChangeNote } from '../../registry/model/change-note.ts';
-import { holderText } from '../../registry/model/holder-text.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
+import { holderText } from '../../registry/model/lease-record.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import type { SourcedCheck, SourcedService } from '../definitions/definition-files.ts';
 import { isGuess } from '../definitions/recovered-fields.ts';

@@ -2,8 +2,8 @@
 
 import { intentionChangeText } from '../../registry/model/intention-change.ts';
 import { everyService } from '../../registry/model/routing-keys.ts';
-import { rulesChangeText } from '../../registry/model/rules-change.ts';
 import { policyDefaults } from '../../registry/model/service-policy.ts';
+import { rulesChangeText } from '../../registry/model/service-rules.ts';
 import { parseFields } from '../../registry/model/stored-json.ts';
 import { settingFields } from '../../registry/model/traffic-settings.ts';
 import {

@@ -2,8 +2,7 @@
 
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
 import { exportedNodeName, exporterOf, unmarked } from '../../registry/model/consul-bridge.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { givenNameOf } from '../../registry/model/service-name.ts';
+import { givenNameOf, type Instance } from '../../registry/model/instance.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import { readRegistry } from '../reads/registry-read.ts';
 import { readIdentity } from '../service/bridge-identity.ts';

@@ -5,8 +5,14 @@
 import { ConsulError } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
-import { copiedServicesPrefix, parseCopiedNode, serversService } from '../../registry/model/consul-bridge.ts';
-import { type KeysRecord, keysCopiedKey, parseKeysRecord } from '../../registry/model/copied-kv.ts';
+import {
+  copiedServicesPrefix,
+  type KeysRecord,
+  keysCopiedKey,
+  parseCopiedNode,
+  parseKeysRecord,
+  serversService,
+} from '../../registry/model/consul-bridge.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { shownNodeOf } from '../../registry/model/node.ts';

@@ -13,7 +13,7 @@ import {
   keysCopiedKey,
   keysWrittenKey,
   parseKeysRecord,
-} from '../../registry/model/copied-kv.ts';
+} from '../../registry/model/consul-bridge.ts';
 import { dataPrefix } from '../../registry/model/key-kinds.ts';
 import { storedValue } from '../../registry/model/kv-entry.ts';
 import { dataKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';

@@ -2,12 +2,11 @@
 // holders. `sync-findings.ts` says whether the bridge works. Pure.
 
 import { formatDuration } from '../../common/runtime/units.ts';
-import { serversService } from '../../registry/model/consul-bridge.ts';
-import type { KeysRecord } from '../../registry/model/copied-kv.ts';
+import { type KeysRecord, serversService } from '../../registry/model/consul-bridge.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { Node } from '../../registry/model/node.ts';
-import { isSyncNode } from '../../registry/model/sync-records.ts';
+import { isSyncNode } from '../../registry/model/node-name.ts';
 import { listed } from '../format/columns.ts';
 import type { ListedBridge } from '../reads/bridge-read.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';

@@ -4,7 +4,7 @@
 import { limitMetric } from '../../common/metrics/limit-metrics.ts';
 import { nearShare } from '../../common/runtime/limit-list.ts';
 import { storeLimitName } from '../../common/wire/api/space-report.ts';
-import { type LimitProblem, limitProblemText, parseLimitProblem } from '../../registry/model/limit-problems.ts';
+import { type LimitProblem, limitProblemText, parseLimitProblem } from '../../registry/model/problem-list.ts';
 import { serviceLimitName } from '../../registry/model/traffic-settings.ts';
 import { type Finding, problem, shortened, warning } from './finding.ts';
 import { samplesOf } from './metric-samples.ts';

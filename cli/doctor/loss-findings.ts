@@ -2,7 +2,7 @@
 
 import type { HostRecord } from '../../access/trust/join-records.ts';
 import { firstNames } from '../../common/printable-text.ts';
-import { isSyncNode } from '../../registry/model/sync-records.ts';
+import { isSyncNode } from '../../registry/model/node-name.ts';
 import { scriptWords, type Wording } from '../../registry/model/wording.ts';
 import type { Condition } from '../../registry/overview/condition.ts';
 import { hostsText } from '../../registry/usage/vacant-services.ts';

@@ -3,9 +3,8 @@
 
 import { guardAdvice } from '../../network/intentions/refusals.ts';
 import type { Instance } from '../../registry/model/instance.ts';
-import { parseLimitProblem } from '../../registry/model/limit-problems.ts';
 import { deniedServices, type Node } from '../../registry/model/node.ts';
-import { parseTaskProblem } from '../../registry/model/task-problems.ts';
+import { parseLimitProblem, parseTaskProblem } from '../../registry/model/problem-list.ts';
 import { scriptWords, type Wording } from '../../registry/model/wording.ts';
 import type { UnreadableInstance } from '../reads/registry-read.ts';
 import { placeOf } from '../service/place.ts';

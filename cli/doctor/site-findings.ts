@@ -3,7 +3,7 @@
 
 import { accessPath } from '../../access/trust/remote-access.ts';
 import type { RoutingTable } from '../../registry/catalog/routing-table.ts';
-import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
+import { defaultDatacenter } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { intentionsPrefix, rulesPrefix } from '../../registry/model/key-kinds.ts';
 import type { Node } from '../../registry/model/node.ts';

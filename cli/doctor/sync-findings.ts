@@ -3,7 +3,7 @@
 
 import { formatDuration } from '../../common/runtime/units.ts';
 import type { Instance } from '../../registry/model/instance.ts';
-import { parseTaskProblem } from '../../registry/model/task-problems.ts';
+import { parseTaskProblem } from '../../registry/model/problem-list.ts';
 import type { ListedSync } from '../reads/sync-read.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
 

@@ -4,10 +4,8 @@
 import { taskMetric } from '../../common/metrics/task-metrics.ts';
 import { adviceFor } from '../../common/runtime/task-list.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import type { TaskProblem } from '../../registry/model/task-problems.ts';
-import { parseTaskProblem } from '../../registry/model/task-problems.ts';
-import type { Finding } from './finding.ts';
-import { shortened, warning } from './finding.ts';
+import { parseTaskProblem, type TaskProblem } from '../../registry/model/problem-list.ts';
+import { type Finding, shortened, warning } from './finding.ts';
 import { samplesOf } from './metric-samples.ts';
 import type { MemberReport } from './upkeep-findings.ts';
 

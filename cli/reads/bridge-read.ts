@@ -1,8 +1,13 @@
 // Reads what the bridges to Consul keep in the cluster besides their instances.
 
-import { handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
+import {
+  handOverPrefix,
+  isBridgeSource,
+  type KeysRecord,
+  keysCopiedKey,
+  parseKeysRecord,
+} from '../../registry/model/consul-bridge.ts';
 import { agentCheck } from '../../registry/model/consul-details.ts';
-import { type KeysRecord, keysCopiedKey, parseKeysRecord } from '../../registry/model/copied-kv.ts';
 import { locksPrefix } from '../../registry/model/key-kinds.ts';
 import { parseNodeValue } from '../../registry/model/node.ts';
 import { copiedNodes, syncListPrefix, syncPrefix } from '../../registry/model/sync-records.ts';

@@ -10,7 +10,7 @@ import { checkHash, hasHash, withoutHash } from '../../common/snapshot/integrity
 import { keyChangesOf } from '../../common/snapshot/key-changes.ts';
 import { storageRefusal } from '../../common/snapshot/storage-version.ts';
 import type { AclMode } from '../../registry/model/acl-report.ts';
-import { formatRefusal } from '../../registry/model/key-format.ts';
+import { formatRefusal } from '../../registry/model/format-guard.ts';
 import { aclModeKey, aclPrefix, formatKey, hostsPrefix, intentionsPrefix } from '../../registry/model/key-kinds.ts';
 import { modeIn } from './acl-mode.ts';
 import type { KeyBudget } from './key-budget.ts';

@@ -1,7 +1,7 @@
 // The effects of new settings that an operator may not expect. Pure.
 
 import type { Instance } from '../../registry/model/instance.ts';
-import { namedProtocol } from '../../registry/model/named-protocol.ts';
+import { namedProtocol } from '../../registry/model/named-ports.ts';
 import { balanceHeader, type TrafficSettings, trafficSettings } from '../../registry/model/traffic-settings.ts';
 
 interface Circumstances {

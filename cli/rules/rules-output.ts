@@ -5,7 +5,7 @@ import type { RulesTable } from '../../registry/catalog/rules-table.ts';
 import { readersPrefix, rulesPrefix } from '../../registry/model/key-kinds.ts';
 import { parseReaderRecord, type ReaderRecord } from '../../registry/model/reader-record.ts';
 import { everyService } from '../../registry/model/routing-keys.ts';
-import { type RulesChange, rulesChangeText } from '../../registry/model/rules-change.ts';
+import { type RulesChange, rulesChangeText } from '../../registry/model/service-rules.ts';
 import { listed } from '../format/columns.ts';
 import { readRowsIfAllowed } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';

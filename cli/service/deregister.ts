@@ -2,8 +2,7 @@
 // then the last part of the key (`host-a~web-1~3s06d1go`) identifies the instance.
 
 import { remove } from '../../common/wire/api/txn.ts';
-import { holderText } from '../../registry/model/holder-text.ts';
-import { type LeaseRecord, leaseRecordKey, parseLeaseRecord } from '../../registry/model/lease-record.ts';
+import { holderText, type LeaseRecord, leaseRecordKey, parseLeaseRecord } from '../../registry/model/lease-record.ts';
 import { syncHolder } from '../../registry/model/sync-records.ts';
 import { changeWithNote } from '../change-author.ts';
 import { askCluster } from '../cluster-call.ts';

@@ -1,13 +1,14 @@
 // An entry of the journal as a row of a table.
 
 import {
+  causeIn,
   changeWords,
   type JournalEntry,
   namesInstance,
   spanText,
   subjectText,
 } from '../../registry/model/journal-entry.ts';
-import { causeIn, type Wording } from '../../registry/model/wording.ts';
+import type { Wording } from '../../registry/model/wording.ts';
 import { timeText } from '../format/wall-time.ts';
 
 export const entryHeader = ['TIME', 'EVENT', 'NAME', 'NODE', 'CHANGE', 'CAUSE', 'BY'] as const;

@@ -4,10 +4,10 @@
 import { printableLine } from '../../common/printable-text.ts';
 import type { ExplainedInstance, Explanation } from '../../registry/journal/explanation.ts';
 import type { Instance } from '../../registry/model/instance.ts';
-import { isLost, type JournalEntry } from '../../registry/model/journal-entry.ts';
-import { isSyncNode } from '../../registry/model/sync-records.ts';
+import { causeIn, isLost, type JournalEntry } from '../../registry/model/journal-entry.ts';
+import { isSyncNode } from '../../registry/model/node-name.ts';
 import { type ChainLink, linkNames, linkText } from '../../registry/model/verdict.ts';
-import { causeIn, manualWords, type Wording } from '../../registry/model/wording.ts';
+import { manualWords, type Wording } from '../../registry/model/wording.ts';
 import type { Trouble } from '../../registry/usage/troubles.ts';
 import { columns } from '../format/columns.ts';
 import { ageText, timeText } from '../format/wall-time.ts';

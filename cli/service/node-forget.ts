@@ -13,7 +13,7 @@ import { forgetNode } from '../../registry/forget-node.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
 import { isServing } from '../../registry/model/instance.ts';
 import { joinPrefix } from '../../registry/model/key-kinds.ts';
-import { isSyncNode } from '../../registry/model/sync-records.ts';
+import { isSyncNode } from '../../registry/model/node-name.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
 import { readNodes, recordedLeases, recordedNodes } from '../reads/node-read.ts';

@@ -12,7 +12,7 @@ import {
 import { admissionTest, noReport, refusedCallers, type Visitor } from '../../network/intentions/review.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { Intention } from '../../registry/model/intention.ts';
-import { ownNodeName } from '../../registry/model/own-node-name.ts';
+import { ownNodeName } from '../../registry/model/node-name.ts';
 import { readGuardRecordsIfAllowed } from '../reads/guard-read.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import type { Session } from '../session.ts';

@@ -23,10 +23,10 @@ import { formatInstance, type Instance } from '../../registry/model/instance.ts'
 import { instanceSlot } from '../../registry/model/instance-slot.ts';
 import { registrationProblem } from '../../registry/model/instance-value.ts';
 import { instanceKey } from '../../registry/model/key-layout.ts';
-import { announceLease, sayGoodbye } from '../../registry/model/lease-announcement.ts';
+import { announceLease, sayGoodbye } from '../../registry/model/lease-record.ts';
 import { locality } from '../../registry/model/locality.ts';
-import { storedProtocol } from '../../registry/model/named-protocol.ts';
-import { ownNodeName } from '../../registry/model/own-node-name.ts';
+import { storedProtocol } from '../../registry/model/named-ports.ts';
+import { ownNodeName } from '../../registry/model/node-name.ts';
 import { checkedZone } from '../../registry/sites/site-options.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { hex16, parseInt64 } from '../format/go-number.ts';

@@ -3,7 +3,7 @@
 
 import { silentLogger } from '../../common/log.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
-import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
+import { defaultDatacenter } from '../../registry/model/dns-label.ts';
 import { remoteReading } from '../../registry/model/remote-reading.ts';
 import { Resolver } from '../../registry/resolve/resolver.ts';
 import { checkedZone } from '../../registry/sites/site-options.ts';

@@ -15,10 +15,10 @@ import {
   type DatacenterRecord,
   datacenterLimits,
   datacenterProblem,
-  defaultDatacenter,
   formatDatacenter,
   parseRemoteUrls,
 } from '../../registry/model/datacenter-record.ts';
+import { defaultDatacenter } from '../../registry/model/dns-label.ts';
 import { authorityKey, datacenterNamesKey, datacentersPrefix } from '../../registry/model/key-kinds.ts';
 import { askCluster } from '../cluster-call.ts';
 import { failure, ifAllowed, orExit } from '../exit-error.ts';

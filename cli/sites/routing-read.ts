@@ -4,7 +4,7 @@ import { isDenied } from '../../common/client/is-denied.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { RoutingTable } from '../../registry/catalog/routing-table.ts';
-import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
+import { defaultDatacenter } from '../../registry/model/dns-label.ts';
 import {
   defaultPrefix,
   intentionsPrefix,

@@ -25,7 +25,7 @@ import { dnsLabel, labelOfService } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { joinPrefix, keeperKey, readersPrefix } from '../../registry/model/key-kinds.ts';
 import type { Node } from '../../registry/model/node.ts';
-import { ownNodeName } from '../../registry/model/own-node-name.ts';
+import { ownNodeName } from '../../registry/model/node-name.ts';
 import { parseReaderRecord } from '../../registry/model/reader-record.ts';
 import { isHiddenBy } from '../../registry/model/split.ts';
 import { aclFindings } from '../doctor/acl-findings.ts';

@@ -8,7 +8,7 @@ import { keptPrefixesBytesMax, parseKeptPrefixes } from '../../registry/kv/kept-
 import { folderOf, keyOfFolder, treeOf } from '../../registry/kv/kept-records.ts';
 import { historiesBelow, purgeKeys, type StoreAccess } from '../../registry/kv/kept-store.ts';
 import { dataPrefix, keptPrefixesKey } from '../../registry/model/key-kinds.ts';
-import { entryName, scopeOf } from '../../registry/model/key-scope.ts';
+import { entryName, scopeOf } from '../../registry/model/key-owner.ts';
 import { keyBytes } from '../../registry/model/kv-layout.ts';
 import { askCluster } from '../cluster-call.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';

@@ -10,11 +10,16 @@ import type { AuthUserAddRequest } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
 import { proxyPathName } from '../wire/api/proxy-path.ts';
 import { AuthenticatedStream } from './authenticated-stream.ts';
+import { withToken } from './call-token.ts';
 import type { LoginPace } from './login-pace.ts';
 import { outgoingCall } from './outgoing-call.ts';
-import { type Credentials, isTokenRefusal, TokenKeeper } from './token-keeper.ts';
-import { TokenRenewals, type TokenRenewalsOptions } from './token-renewals.ts';
-import { withToken } from './with-token.ts';
+import {
+  type Credentials,
+  isTokenRefusal,
+  TokenKeeper,
+  TokenRenewals,
+  type TokenRenewalsOptions,
+} from './token-keeper.ts';
 
 /** A member goes on checking the password of a login that is given up, so a second one would only add to its load. */
 const pacedLogin = { timeoutMs: 120_000, isRepeatable: false } as const;

@@ -7,10 +7,9 @@ import type { Call, Inbound, Outbound } from '../wire/api/call.ts';
 import { apiError } from '../wire/api/errors.ts';
 import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse, WatchResponse } from '../wire/api/generated/messages.ts';
 import { ApiError, Status } from '../wire/api/status.ts';
-import { cancelReasonError } from './stream-errors.ts';
-import { isTokenRefusal } from './token-keeper.ts';
-import { TokenRenewals, type TokenRenewalsOptions } from './token-renewals.ts';
-import { withToken } from './with-token.ts';
+import { withToken } from './call-token.ts';
+import { cancelReasonError, TokenEnded } from './stream-errors.ts';
+import { isTokenRefusal, TokenRenewals, type TokenRenewalsOptions } from './token-keeper.ts';
 
 /** How many requests are kept for a stream that is not open, or that must be opened again. */
 const keptRequestsMax = 10_000;
@@ -21,16 +20,6 @@ export interface AuthenticatedStreamOptions extends TokenRenewalsOptions {
   readonly name: string;
   readonly call: Call;
   readonly out: Outbound<unknown>;
-}
-
-/**
- * The stream has worked, and the cluster does not accept its token any more. The next stream gets a
- * new one, so this is no trouble. UNAVAILABLE makes clients open another stream.
- */
-export class TokenEnded extends ApiError {
-  constructor(refusal: Error) {
-    super(Status.UNAVAILABLE, `authenticating again: ${refusal.message}`, { cause: refusal });
-  }
 }
 
 export class AuthenticatedStream implements Inbound<unknown> {

@@ -1,5 +1,7 @@
 // The token in a call's metadata. etcd's clients send `token`, the JSON gateway `authorization`.
 
+import type { Call } from '../wire/api/call.ts';
+
 const scheme = 'Bearer ';
 
 /**
@@ -12,4 +14,19 @@ export function callToken(metadata: ReadonlyMap<string, string>): string | undef
   const start = value.startsWith(scheme) ? scheme.length : 0;
   const comma = value.indexOf(',', start);
   return comma < 0 ? value.slice(start) : value.slice(start, comma);
+}
+
+/** The same call with a token in its metadata. `passedMs` of its time have been spent on authenticating. */
+export function withToken(call: Call, token: string | undefined, passedMs = 0): Call {
+  const { metadata, timeoutMs } = call;
+  return {
+    metadata: token === undefined ? metadata : new Map([...metadata, ['token', token]]),
+    timeoutMs: timeoutMs === undefined ? undefined : Math.max(0, timeoutMs - passedMs),
+    peer: call.peer,
+    isRepeatable: call.isRepeatable,
+    get cancelled() {
+      return call.cancelled;
+    },
+    onCancel: (listener) => call.onCancel(listener),
+  };
 }

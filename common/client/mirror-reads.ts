@@ -6,9 +6,8 @@ import { RangeRequest, type RangeResponse, TxnRequest } from '../wire/api/genera
 import type { Service } from '../wire/api/generated/service.ts';
 import { get } from '../wire/api/txn.ts';
 import { Gatherer } from './gatherer.ts';
-import { outgoingCall } from './outgoing-call.ts';
+import { outgoingCall, requireLeader } from './outgoing-call.ts';
 import type { KeyRange } from './prefix-range.ts';
-import { requireLeader } from './watch-stream.ts';
 
 export const pageKeysDefault = 1_000;
 export const readTimeoutMs = 10_000;

@@ -66,3 +66,8 @@ class LocalCall implements OutgoingCall {
     for (const listener of listeners) listener();
   }
 }
+
+/**
+ * etcd's WithRequireLeader: the server ends the stream with `no leader` instead of going silent.
+ */
+export const requireLeader: ReadonlyMap<string, string> = new Map([['hasleader', 'true']]);

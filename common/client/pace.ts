@@ -10,8 +10,7 @@ import { sleep } from '../runtime/wait.ts';
 import { RangeRequest } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
 import { isDenied } from './is-denied.ts';
-import { outgoingCall } from './outgoing-call.ts';
-import { requireLeader } from './watch-stream.ts';
+import { outgoingCall, requireLeader } from './outgoing-call.ts';
 
 /** A cluster that answers within this time has room. */
 const promptMs = 250;

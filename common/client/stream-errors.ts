@@ -28,3 +28,13 @@ export function cancelReasonError(reason: string): ApiError {
   }
   return new ApiError(Status.UNKNOWN, reason === '' ? 'watch cancelled by the server without a reason' : reason);
 }
+
+/**
+ * The stream has worked, and the cluster does not accept its token any more. The next stream gets a
+ * new one, so this is no trouble. UNAVAILABLE makes clients open another stream.
+ */
+export class TokenEnded extends ApiError {
+  constructor(refusal: Error) {
+    super(Status.UNAVAILABLE, `authenticating again: ${refusal.message}`, { cause: refusal });
+  }
+}

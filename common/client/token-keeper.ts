@@ -2,7 +2,9 @@
 // refuses the token. Callers share one login at a time, and login-pace.ts decides when it is sent.
 
 import { withDeadline } from '../runtime/at-most.ts';
+import { backoffMs } from '../runtime/backoff.ts';
 import type { Clock } from '../runtime/clock.ts';
+import type { Random } from '../runtime/random.ts';
 import type { MaybePromise } from '../wire/api/call.ts';
 import { isApiError } from '../wire/api/errors.ts';
 import { AuthenticateRequest, type AuthenticateResponse } from '../wire/api/generated/messages.ts';
@@ -106,4 +108,46 @@ export function isTokenRefusal(error: unknown, token: string | undefined): boole
   if (isApiError(error, 'userEmpty') || isApiError(error, 'streamTokenEnded')) return true;
   if (token === undefined) return isApiError(error, 'permissionDenied');
   return isApiError(error, 'invalidAuthToken') || isApiError(error, 'authOldRevision');
+}
+
+/** With the pauses, members have at least two seconds to agree. */
+const renewalsMax = 10;
+const pauses = { minMs: 25, maxMs: 1_000 } as const;
+
+export interface TokenRenewalsOptions {
+  readonly keeper: TokenKeeper;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/**
+ * Decides how often one call is sent again because its token was refused, and after which pause. While authentication
+ * is being enabled or disabled, members do not agree yet: one says that no token is needed, and another refuses the
+ * call for lack of one.
+ */
+export class TokenRenewals {
+  readonly #options: TokenRenewalsOptions;
+  #count = 0;
+
+  constructor(options: TokenRenewalsOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * A server refused this token. Resolves when the call may ask the keeper for another one;
+   * undefined if it was refused too often. The first time, there is no pause.
+   */
+  after(token: string | undefined): Promise<void> | undefined {
+    const { keeper, clock, random } = this.#options;
+    keeper.refused(token);
+    const earlier = this.#count++;
+    if (earlier === 0) return Promise.resolve();
+    if (earlier === renewalsMax) return undefined;
+    return new Promise((resolve) => clock.after(backoffMs(earlier - 1, { ...pauses, random }), resolve));
+  }
+
+  /** A server accepted the token. */
+  reset(): void {
+    this.#count = 0;
+  }
 }

@@ -13,6 +13,7 @@ import {
 } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
 import { advanceMark, type HistoryMark, judgeHeader } from './history-check.ts';
+import { requireLeader } from './outgoing-call.ts';
 import { createReopeningStream, type ReopeningStream } from './reopening-stream.ts';
 import { resumptionParts } from './resumption-parts.ts';
 import { StreamProgress } from './stream-progress.ts';
@@ -33,10 +34,6 @@ export const outageMs = 5_000;
 const leaderlessMs = 5_000;
 const lateAnswerMs = 1_000;
 const noWatchId = -1;
-/**
- * etcd's WithRequireLeader: the server ends the stream with `no leader` instead of going silent.
- */
-export const requireLeader: ReadonlyMap<string, string> = new Map([['hasleader', 'true']]);
 
 export interface WatchStreamOptions {
   readonly clock: Clock;

@@ -13,8 +13,7 @@ import {
 } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
 import { Status } from '../wire/api/status.ts';
-import { TokenEnded } from './authenticated-stream.ts';
-import { cancelReasonError, isLasting } from './stream-errors.ts';
+import { cancelReasonError, isLasting, TokenEnded } from './stream-errors.ts';
 import { type CarriedWatch, WatchStream, type WatchStreamOptions } from './watch-stream.ts';
 
 export { requireLeader } from './watch-stream.ts';

@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { isIPv4 } from 'node:net';
 import { canonicalAddress, parseNetwork } from '../../common/host/network.ts';
-import { isWholeIn } from '../../common/runtime/parsed-values.ts';
+import { isWholeIn } from '../../common/runtime/json-in.ts';
 import type { Place } from '../../registry/model/guard-records.ts';
 import { fieldsOf } from '../../registry/model/stored-json.ts';
 

@@ -7,7 +7,7 @@ import type { LogFields } from '../../common/log.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import type { Instance } from '../../registry/model/instance.ts';
-import { isAtPort } from '../../registry/model/port-views.ts';
+import { isAtPort } from '../../registry/model/named-ports.ts';
 import type { FaultKind } from '../../registry/model/proxy-reports.ts';
 import { isHiddenBy } from '../../registry/model/split.ts';
 import type { Outcome } from '../../registry/usage/traffic-reporter.ts';

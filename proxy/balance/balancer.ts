@@ -5,7 +5,7 @@
 import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
 import { dnsLabel, instanceLabel, labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance, InstanceStatus } from '../../registry/model/instance.ts';
-import { isAtPort } from '../../registry/model/port-views.ts';
+import { isAtPort } from '../../registry/model/named-ports.ts';
 import type { OpenTraffic } from '../../registry/model/reader-record.ts';
 import type { ServiceRules } from '../../registry/model/service-rules.ts';
 import { wrongTag } from '../../registry/model/usage-record.ts';
@@ -23,8 +23,7 @@ import { speaksGrpc, speaksHttp } from './http-services.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import { RoomQueues } from './room-queues.ts';
 import { type Method, priorityValueMax, Rotation, type Wish } from './rotation.ts';
-import type { SavedInstance } from './saved-instance.ts';
-import { restoredInstance } from './saved-instance.ts';
+import { restoredInstance, type SavedInstance } from './saved-instance.ts';
 import { ServiceLoad } from './service-load.ts';
 import { Warmups } from './warmups.ts';
 

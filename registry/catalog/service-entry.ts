@@ -5,7 +5,7 @@
 import { cached } from '../../common/runtime/cached.ts';
 import { dnsLabel, instanceLabel, namesBelow } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
-import { portViews } from '../model/port-views.ts';
+import { portViews } from '../model/named-ports.ts';
 import {
   emptySelection,
   Group,

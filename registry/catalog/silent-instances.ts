@@ -13,7 +13,7 @@ import { Event, EventEventType, type KeyValue } from '../../common/wire/api/gene
 import { labelOfService } from '../model/dns-label.ts';
 import { heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';
 import type { Hold, Instance } from '../model/instance.ts';
-import { isCatchingUp, registryPrefix } from '../model/keeper-keys.ts';
+import { isCatchingUp, leaseCountOf, progressOf, registryPrefix } from '../model/keeper-keys.ts';
 import {
   failedNodesPrefix,
   keeperKey,
@@ -24,7 +24,6 @@ import {
   servicesPrefix,
 } from '../model/key-kinds.ts';
 import { hasPrefix } from '../model/key-layout.ts';
-import { leaseCountOf, progressOf } from '../model/progress.ts';
 import { expiries } from '../model/registry-change.ts';
 import {
   type FullStore,

@@ -1,5 +1,5 @@
 // The services that may be about to be held although the catalog has not seen their leases expire,
-// because that happened before it read them. The directory of names (model/service-names.ts) shows
+// because that happened before it read them. The directory of names (registry/model/service-labels.ts) shows
 // this in two ways, which may-be-held.ts calls an empty name and an unkept name. Pure.
 //
 // Worked example: a snapshot has `names/` and `names/web`, but no keeper -> all services are in

@@ -1,5 +1,5 @@
 // Finds what is registered at an IP address, for a reader that follows only a part of the registry:
-// it reads the keeper's hints (model/address-hints.ts), and then their records. Nothing is followed
+// it reads the keeper's hints (registry/model/service-labels.ts), and then their records. Nothing is followed
 // afterwards, so a program that looks up many addresses costs only reads, and those have a budget.
 
 import { copyOfKeyValue } from '../../common/client/event-copy.ts';
@@ -11,8 +11,8 @@ import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import { Catalog } from '../catalog/catalog.ts';
-import { hintsPrefix } from '../model/address-hints.ts';
 import { rollcallLayout } from '../model/key-layout.ts';
+import { hintsPrefix } from '../model/service-labels.ts';
 
 const lookups = { burst: 200, perSecond: 20 } as const;
 const validMs = 2_000;

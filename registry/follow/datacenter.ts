@@ -60,7 +60,7 @@ export class Datacenter implements Source {
   freshness: Freshness = 'loading';
   /** How many values could not be read so far. */
   unreadableValues = 0;
-  /** Over which time to spread a report (report-jitter.ts). */
+  /** Over which time to spread a report (keeper-keys.ts). */
   jitterMs = 0;
   readonly #options: DatacenterOptions;
   readonly #ages: ReadonlyMap<KeyLayout, LayoutAge>;

@@ -7,8 +7,8 @@ import { requireLeader } from '../../common/client/watcher.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
+import { progressOf } from '../model/keeper-keys.ts';
 import { progressKey } from '../model/key-kinds.ts';
-import { progressOf } from '../model/progress.ts';
 
 /** Five reads for each, within etcd's 128 operations. */
 export const slotsPerCall = 25;

@@ -12,8 +12,8 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import { mayBeHeld, patienceMs } from '../catalog/may-be-held.ts';
 import { heldPrefix } from '../model/held-record.ts';
+import { leaseCountOf, progressOf } from '../model/keeper-keys.ts';
 import { leaseCountKey, leasesPrefix, progressKey } from '../model/key-kinds.ts';
-import { leaseCountOf, progressOf } from '../model/progress.ts';
 import type { FollowedService } from './followed-service.ts';
 
 /** The reader asks the cluster itself, so it counts on a keeper. */

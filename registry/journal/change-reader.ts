@@ -9,7 +9,6 @@ import { type ChangeNote, clusterActor, noteKey, parseNote } from '../model/chan
 import { drainedTtlSeconds, keyOfDrained } from '../model/drained-instances.ts';
 import { failedPrefix } from '../model/failed-records.ts';
 import { type HeldRecord, heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';
-import { holderText } from '../model/holder-text.ts';
 import type { Instance } from '../model/instance.ts';
 import { idOfSlot, nodeOfSlot } from '../model/instance-slot.ts';
 import { parseInstanceValue } from '../model/instance-value.ts';
@@ -33,7 +32,7 @@ import {
   notesPrefix,
 } from '../model/key-kinds.ts';
 import { instanceKey, parseKey } from '../model/key-layout.ts';
-import { type LeaseRecord, parseLeaseRecord } from '../model/lease-record.ts';
+import { holderText, type LeaseRecord, parseLeaseRecord } from '../model/lease-record.ts';
 import { changesOf, type RegistryChange } from '../model/registry-change.ts';
 import { countOf, parseFields } from '../model/stored-json.ts';
 import { hasNoResult, problemOf, verdictOf } from '../model/verdict.ts';

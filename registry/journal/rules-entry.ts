@@ -7,8 +7,7 @@ import { parseIntention } from '../model/intention.ts';
 import { intentionChangeText } from '../model/intention-change.ts';
 import type { JournalEntry } from '../model/journal-entry.ts';
 import { intentionsPrefix, rulesPrefix } from '../model/key-kinds.ts';
-import { rulesChangeText } from '../model/rules-change.ts';
-import { noRules, parseRules } from '../model/service-rules.ts';
+import { noRules, parseRules, rulesChangeText } from '../model/service-rules.ts';
 
 type RulesFacts = Pick<JournalEntry, 'actor' | 'cause' | 'event' | 'kind' | 'name' | 'service'>;
 

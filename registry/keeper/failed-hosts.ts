@@ -13,7 +13,7 @@ import { failedNodesPrefix } from '../model/key-kinds.ts';
 import { nodeKey } from '../model/key-layout.ts';
 import { agentHolder } from '../model/lease-record.ts';
 import type { RegistryChange } from '../model/registry-change.ts';
-import { hasKey } from '../model/service-names.ts';
+import { hasKey } from '../model/service-labels.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { duringTerm, eachBelow, keeperCall, type TermContext } from './keeper-calls.ts';
 

@@ -1,15 +1,15 @@
-// The keeper's duty of writing the hints for reverse DNS (address-hints.ts). It follows the changes,
+// The keeper's duty of writing the hints for reverse DNS (service-labels.ts). It follows the changes,
 // and compares the hints with the whole registry only if some changes were missed: by the first keeper,
 // after a gap, and after a keeper of a version that writes no hints.
 
 import { addressOctets } from '../../common/host/address-octets.ts';
 import type { KeyValue, RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
-import { hintsPrefix } from '../model/address-hints.ts';
 import { callsOf } from '../model/call-limits.ts';
 import { indexedKey, keepsIndexes } from '../model/keeper-keys.ts';
 import { addressesPrefix, keeperKey, nodesPrefix, servicesPrefix } from '../model/key-kinds.ts';
 import { type KeyLayout, rollcallLayout } from '../model/key-layout.ts';
+import { hintsPrefix } from '../model/service-labels.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { duringTerm, eachBelow, type TermContext } from './keeper-calls.ts';
 

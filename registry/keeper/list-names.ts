@@ -10,10 +10,9 @@ import * as m from '../../common/wire/api/generated/messages.ts';
 import { get, isAbsent, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import { heldPrefix } from '../model/held-record.ts';
 import { namesPrefix, servicesPrefix } from '../model/key-kinds.ts';
-import { anyKeyBelow, hasKey } from '../model/service-names.ts';
+import { anyKeyBelow, hasKey } from '../model/service-labels.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
-import type { TermContext } from './keeper-calls.ts';
-import { eachBelow, keeperCall } from './keeper-calls.ts';
+import { eachBelow, keeperCall, type TermContext } from './keeper-calls.ts';
 
 /** Three reads for each, within etcd's 128 operations. */
 const readsPerName = 3;

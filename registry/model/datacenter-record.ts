@@ -6,8 +6,6 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { labelProblem, quoted } from './dns-label.ts';
 import { isTextList, type Parsed, parseFields } from './routing-value.ts';
 
-export const defaultDatacenter = 'dc1';
-
 export const datacenterLimits = { count: 64, urls: 16, nameOctets: 32 } as const;
 /** A link has every CA that the other cluster trusts, and each rotation that cannot finish adds one. */
 const recordBytesMax = 128 * 1024;

@@ -126,3 +126,15 @@ function fnv1a(text: string): string {
   for (const octet of Buffer.from(text)) hash = Math.imul(hash ^ octet, 0x01000193);
   return (hash >>> 0).toString(16).padStart(8, '0');
 }
+
+/** The domain below which DNS answers, unless `rollcall dns --domain` names another. */
+export const defaultDomain = 'rollcall.internal';
+export const defaultDatacenter = 'dc1';
+
+/**
+ * The name of the service that a Kubernetes Service becomes if no annotation gives it one. `NAME-NAMESPACE`. Each may
+ * have 63 characters, so a long one is cut, and ends with a hash of the whole.
+ */
+export function defaultServiceName({ name, namespace }: Readonly<Record<'name' | 'namespace', string>>): string {
+  return labelOfService(`${name}-${namespace}`);
+}

@@ -2,8 +2,7 @@
 // etcd are found without changes: SkyDNS (CoreDNS, registrator, external-dns), etcd's gRPC naming
 // (clientv3/naming), go-zero and Kratos. We only read them and never write to them.
 
-import { jsonIn } from '../../common/runtime/json-in.ts';
-import { isMapping } from '../../common/runtime/parsed-values.ts';
+import { isMapping, jsonIn } from '../../common/runtime/json-in.ts';
 import { quoted } from './dns-label.ts';
 import { instanceBytesMax } from './instance.ts';
 import { type ParsedInstance, parseHostPort, parseInstanceValue } from './instance-value.ts';

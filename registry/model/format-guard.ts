@@ -1,4 +1,4 @@
-// Refuses reads and writes of keys while the cluster has a newer format (key-format.ts). Every part
+// Refuses reads and writes of keys while the cluster has a newer format (format-guard.ts). Every part
 // that uses the registry or Consul's KV gets its client from here. Leases are still renewed, so
 // what was registered stays. Calls that the proxy forwards for etcd clients do not come this way.
 
@@ -9,10 +9,11 @@ import { withCalls } from '../../common/client/with-calls.ts';
 import type { Logger } from '../../common/log.ts';
 import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { productVersion } from '../../common/version.ts';
 import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
-import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { formatRefusal, type NewerKeyFormat } from './key-format.ts';
+import { quoted } from './dns-label.ts';
 import { formatKey } from './key-kinds.ts';
 
 /** A call after this time reads the format again, without waiting for it. */
@@ -95,4 +96,26 @@ class FormatGuard {
       this.#dueMs = clock.monotonicMs() + deniedForMs;
     }
   }
+}
+
+const keyFormat = 1;
+
+class NewerKeyFormat extends Error {
+  override readonly name = 'NewerKeyFormat';
+}
+
+/**
+ * The format of all keys that Rollcall keeps in a cluster, below `/rollcall/` and `/rollcall-kv/`. One key has its
+ * number; without it, the format is 1. New fields and new kinds of keys do not change the format, because readers
+ * ignore them. A release that changes the meaning of a key raises the number first, and older processes then neither
+ * read nor write. Why this build must not use the keys, given the row of `formatKey`; undefined if it may.
+ */
+export function formatRefusal({ key, value }: Pick<KeyValue, 'key' | 'value'>): NewerKeyFormat | undefined {
+  const text = value.toString().trim();
+  const isNumber = /^[1-9]\d{0,8}$/.test(text);
+  if (isNumber && Number(text) <= keyFormat) return undefined;
+  return new NewerKeyFormat(
+    `the keys in the cluster have format ${isNumber ? text : quoted(text)} (${key}), but rollcall ${productVersion} ` +
+      `knows only format ${keyFormat}, and leaves them as they are: upgrade rollcall on this host`,
+  );
 }

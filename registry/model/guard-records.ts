@@ -2,7 +2,7 @@
 // reports. Services and callers are DNS labels here. A value that cannot be read admits nobody. Pure.
 
 import { canonicalAddress } from '../../common/host/network.ts';
-import { isWholeIn } from '../../common/runtime/parsed-values.ts';
+import { isWholeIn } from '../../common/runtime/json-in.ts';
 import { defaultPrefix, guardCallersPrefix, guardPlacesPrefix } from './key-kinds.ts';
 import { countOf, type Fields, fieldsOf, listOf, parseFields, textOf } from './stored-json.ts';
 

@@ -5,7 +5,7 @@
 import { isIP } from 'node:net';
 import { unmappedAddress } from '../../common/host/address-octets.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { isMapping } from '../../common/runtime/parsed-values.ts';
+import { isMapping } from '../../common/runtime/json-in.ts';
 import { parseConsulDetails } from './consul-details.ts';
 import { labelProblem, quoted, serviceOctetsMax } from './dns-label.ts';
 import { parseHoldTerms } from './hold-terms.ts';

@@ -9,6 +9,7 @@
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
 import { type Instance, type InstanceStatus, instanceStatuses, isServing } from './instance.ts';
 import { isInMaintenance } from './verdict.ts';
+import { reasonIn, type Wording } from './wording.ts';
 
 /**
  * `status`: a check or an operator changed the status. `deregistered`: removed on purpose.
@@ -267,4 +268,9 @@ function textOf(value: unknown): string {
 
 function truncated(text: string, charsMax: number): string {
   return text.length <= charsMax ? text : `${text.slice(0, charsMax - 1)}…`;
+}
+
+/** The cause of an entry. That of other events may be the output of a check. */
+export function causeIn(words: Wording, { cause, event }: Pick<JournalEntry, 'cause' | 'event'>): string {
+  return event === 'held' || event === 'expired' ? reasonIn(words, cause) : cause;
 }

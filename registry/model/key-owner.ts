@@ -1,7 +1,15 @@
 // Which keys belong to service discovery, and to whom. When the store is full, only these keys are
 // still written, and their owners share the room (server/cluster/reserve.ts). Pure.
 
-import { defaultPrefix, joinPrefix, kindOf, lastUsesPrefix, notesPrefix } from './key-kinds.ts';
+import {
+  dataPrefix,
+  defaultPrefix,
+  joinPrefix,
+  kindOf,
+  lastUsesPrefix,
+  notesPrefix,
+  ownPrefixes,
+} from './key-kinds.ts';
 
 /** Every key of discovery is below one of these. */
 export const discoveryAreas: readonly string[] = [defaultPrefix, joinPrefix];
@@ -38,4 +46,17 @@ function nodeIn(own: string, pattern: string): string | undefined {
   const start = own.indexOf(separator) + separator.length;
   const end = after === '' ? own.length : own.indexOf(after!, start);
   return end === -1 ? undefined : own.slice(start, end);
+}
+
+/** Decides what a key is to a person: an entry of Consul's KV, one of Rollcall's own, or a plain key of the store. */
+export function scopeOf(key: Buffer): 'entry' | 'own' | 'plain' {
+  if (entryName(key)) return 'entry';
+  const name = key.toString('latin1');
+  return ownPrefixes.some((prefix) => name.startsWith(prefix)) ? 'own' : 'plain';
+}
+
+/** The name of a key or folder in Consul's KV, in latin1. Empty for its root, and undefined outside. */
+export function entryName(key: Buffer): string | undefined {
+  const name = key.toString('latin1');
+  return name.startsWith(dataPrefix) ? name.slice(dataPrefix.length) : undefined;
 }

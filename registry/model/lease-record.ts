@@ -4,8 +4,12 @@
 // lease deletes the record first. So every reader can distinguish silence from a goodbye, on any
 // etcd. Agents of version 0.1 write no record, so their instances count as deregistered.
 
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { DeleteRangeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { defaultPrefix, leasesPrefix } from './key-kinds.ts';
 import { parseFields } from './stored-json.ts';
+import { syncHolder } from './sync-records.ts';
 
 /** The `holder` of an agent's lease. */
 export const agentHolder = 'agent';
@@ -89,4 +93,44 @@ export function parseLeaseRecord(value: Buffer): LeaseRecord | undefined {
     ...placeIn(place),
     ...(isComplete === true ? { isComplete } : {}),
   };
+}
+
+const names: Readonly<Record<string, string>> = {
+  run: 'rollcall run',
+  register: 'rollcall service register',
+};
+
+/** The holder of a lease in words, for the journal: `agent on host-a`. */
+export function holderText({ holder, node }: Pick<LeaseRecord, 'holder' | 'node'>): string {
+  if (holder === syncHolder) return node;
+  return `${names[holder] ?? (holder || 'a process')} on ${node}`;
+}
+
+const timeoutMs = 1_000;
+
+/**
+ * Writes and deletes the record of a lease (lease-record.ts) for processes that hold one. Neither call rejects:
+ * without the record, instances are merely dropped as soon as the lease expires.
+ */
+export async function announceLease(service: Service, leaseId: bigint, record: LeaseRecord): Promise<void> {
+  const key = Buffer.from(leaseRecordKey(record.node, leaseId));
+  const value = Buffer.from(formatLeaseRecord(record));
+  try {
+    await service.put(PutRequest.create({ key, value, lease: leaseId }), outgoingCall({ timeoutMs }));
+  } catch {
+    // The registration that follows reports a cluster that is unavailable.
+  }
+}
+
+/**
+ * Must come before the lease is revoked: without its record, its instances count as deregistered
+ * and not as silent.
+ */
+export async function sayGoodbye(service: Service, node: string, leaseId: bigint): Promise<void> {
+  const key = Buffer.from(leaseRecordKey(node, leaseId));
+  try {
+    await service.deleteRange(DeleteRangeRequest.create({ key }), outgoingCall({ timeoutMs }));
+  } catch {
+    // The revocation that follows reports a cluster that is unavailable.
+  }
 }

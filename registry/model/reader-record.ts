@@ -4,8 +4,7 @@
 import { type AclReport, aclReportField } from './acl-report.ts';
 import { defaultPrefix, readersPrefix } from './key-kinds.ts';
 import type { Complaint } from './proxy-reports.ts';
-import type { Fields } from './stored-json.ts';
-import { fieldsOf, parseFields } from './stored-json.ts';
+import { type Fields, fieldsOf, parseFields } from './stored-json.ts';
 import type { Reporter } from './usage-keys.ts';
 
 /** Instances in one record. Those with requests come first. */
@@ -60,7 +59,7 @@ export interface ReaderState extends ReadPosition {
   readonly acls?: AclReport;
   /** The instances that fail for its proxy. `parseReaderRecord` leaves them out. */
   readonly complaints?: readonly Complaint[];
-  /** Its tasks that keep failing (task-problems.ts), unless the record of its node has them. */
+  /** Its tasks that keep failing (problem-list.ts), unless the record of its node has them. */
   readonly problems?: readonly string[];
   /** How long clients may go on using an answer. */
   readonly ttlSeconds: number;

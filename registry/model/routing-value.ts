@@ -2,7 +2,7 @@
 // unknown fields are ignored, because newer versions may write them. Pure.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { isMapping } from '../../common/runtime/parsed-values.ts';
+import { isMapping } from '../../common/runtime/json-in.ts';
 
 const smallBytesMax = 8 * 1024;
 

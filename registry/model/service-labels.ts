@@ -4,7 +4,11 @@
 //     registry/labels/web        {"names":["Web","web"],"decided":120,"deleted":118}
 //     registry/label-hashes/2b   four characters for each label that falls into this bucket
 
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { RequestOp, ResponseOp } from '../../common/wire/api/generated/messages.ts';
+import { get } from '../../common/wire/api/txn.ts';
 import { slotMark } from './dns-label.ts';
+import { addressesPrefix } from './key-kinds.ts';
 import { parseFields } from './stored-json.ts';
 
 export interface LabelRecord {
@@ -49,4 +53,31 @@ export function formatBucket(labels: Iterable<string>): string {
 export function bucketHas(value: string, hash: string): boolean {
   for (let at = value.indexOf(hash); at !== -1; at = value.indexOf(hash, at + 1)) if (at % hashChars === 0) return true;
   return false;
+}
+
+/**
+ * The directory of service names: one empty key for each service that has instances, written by the keeper. It changes
+ * only when a service appears or disappears. The keeper derives the labels from it (service-labels.ts). Partial
+ * readers of version 0.2 follow it instead of those. Asks whether there is a key with this prefix.
+ */
+export function anyKeyBelow(prefix: string | Buffer): RequestOp {
+  return get({ ...prefixRange(prefix), limit: 1, keysOnly: true });
+}
+
+export function hasKey({ responseRange }: ResponseOp): boolean {
+  return (responseRange?.kvs.length ?? 0) > 0;
+}
+
+/**
+ * Where to look for what is registered at an IP address, for reverse DNS on readers that follow a part of the
+ * registry. The keeper writes an empty key for each node, and for each instance that has an address of its own.
+ * Readers check the record, so a hint that is outdated does no harm.
+ *
+ *     registry/addresses/0a000005/nodes/host-a
+ *     registry/addresses/0a010007/services/web/host-a~web-1~5euixe16
+ *
+ * `address` has 4 or 16 octets. Each key is followed by that of a record, without `prefix`.
+ */
+export function hintsPrefix(address: Buffer, prefix: string): string {
+  return `${addressesPrefix(prefix)}${address.toString('hex')}/`;
 }

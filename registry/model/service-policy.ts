@@ -1,7 +1,7 @@
 // The policy of a service: which of its instances a client gets, if they have warnings or are in
 // several zones or datacenters. This file has its stored form; the resolver applies it. Pure.
 
-import { isWholeIn } from '../../common/runtime/parsed-values.ts';
+import { isWholeIn } from '../../common/runtime/json-in.ts';
 import { isTextList, type Parsed, parseFields } from './routing-value.ts';
 import { scriptWords, type Wording } from './wording.ts';
 

@@ -13,8 +13,6 @@ export const syncServicesMax = 3_000;
 const problemsMax = 10;
 const textCharsMax = 400;
 
-export { isSyncNode, syncNode } from './node-name.ts';
-
 export const syncPrefix = (node: string): string => `${syncsPrefix}${node}/`;
 export const syncLeaderKey = (node: string): string => `${syncPrefix(node)}leader`;
 export const syncStatusKey = (node: string): string => `${syncPrefix(node)}status`;

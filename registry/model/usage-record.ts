@@ -3,8 +3,6 @@
 
 import { countOf, type Fields, fieldsOf, listOf, parseFields, textOf } from './stored-json.ts';
 
-export { usageAgeMaxMs } from './key-kinds.ts';
-
 const hourMs = 3_600_000;
 /** A running process writes its record again within this time, even if nothing has changed. */
 export const usageRenewalMs = 6 * hourMs;

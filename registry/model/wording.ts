@@ -2,8 +2,6 @@
 // on. A terminal and the dashboard have those of the manual. Only our own phrases are replaced, by the code
 // that writes them, so a name or the output of a check never changes.
 
-import type { JournalEntry } from './journal-entry.ts';
-
 /** By the phrase for scripts. */
 const inManual = {
   answered: 'available',
@@ -38,9 +36,4 @@ const silence = 'its agent went silent';
 /** The reason of a hold, as the keeper has stored it. */
 export function reasonIn(words: Wording, reason: string): string {
   return reason.startsWith(`${silence}, `) ? words(silence) + reason.slice(silence.length) : reason;
-}
-
-/** The cause of an entry. That of other events may be the output of a check. */
-export function causeIn(words: Wording, { cause, event }: Pick<JournalEntry, 'cause' | 'event'>): string {
-  return event === 'held' || event === 'expired' ? reasonIn(words, cause) : cause;
 }

@@ -3,7 +3,7 @@
 
 import { type InstanceEntry, partOf, type Selection } from '../catalog/selection.ts';
 import { dnsLabel } from '../model/dns-label.ts';
-import { portViews } from '../model/port-views.ts';
+import { portViews } from '../model/named-ports.ts';
 import type { Selector } from './selector.ts';
 
 const known = new WeakMap<Selection, { readonly version: number; readonly byKey: Map<string, Selection> }>();

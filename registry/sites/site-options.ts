@@ -3,8 +3,7 @@
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import { defaultDatacenter } from '../model/datacenter-record.ts';
-import { labelProblem } from '../model/dns-label.ts';
+import { defaultDatacenter, labelProblem } from '../model/dns-label.ts';
 import { zoneProblem } from '../model/locality.ts';
 import type { Home } from '../model/nearest-tier.ts';
 

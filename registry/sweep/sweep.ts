@@ -16,8 +16,8 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, hasLease, isAbsent, isUnchanged, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import { sendAll } from '../kv/kept-store.ts';
 import { callsOf } from '../model/call-limits.ts';
+import { formatRefusal } from '../model/format-guard.ts';
 import { dayMs, hourMs, type SweepRule } from '../model/key-ends.ts';
-import { formatRefusal } from '../model/key-format.ts';
 import {
   calendarKey,
   defaultPrefix,

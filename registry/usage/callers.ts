@@ -4,15 +4,8 @@
 import { editDistance, nearestNames } from '../../common/config/nearest.ts';
 import { labelOfService, namesBelow } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
-import {
-  coveredUntilMs,
-  type Identity,
-  inUseMs,
-  type Use,
-  usageAgeMaxMs,
-  type Way,
-  wrongTag,
-} from '../model/usage-record.ts';
+import { usageAgeMaxMs } from '../model/key-kinds.ts';
+import { coveredUntilMs, type Identity, inUseMs, type Use, type Way, wrongTag } from '../model/usage-record.ts';
 import type { ClusterUsage, HostReport } from './cluster-usage.ts';
 
 /** When something was last asked for. */

@@ -5,8 +5,8 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { callersPrefix, leasesPrefix, readersPrefix } from '../model/key-kinds.ts';
 import { agentHolder, parseLeaseRecord } from '../model/lease-record.ts';
+import { isSyncNode } from '../model/node-name.ts';
 import { readerOfKey } from '../model/reader-record.ts';
-import { isSyncNode } from '../model/sync-records.ts';
 import { type Reporter, reporterKey, reporterOf } from '../model/usage-keys.ts';
 import { coveredUntilMs, parseUsageRecord, type UsageRecord } from '../model/usage-record.ts';
 

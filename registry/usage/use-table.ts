@@ -1,7 +1,8 @@
 // A bounded table of what clients ask for. A request only sets a flag; a sweep turns flags into times,
 // so no request reads the clock. Pure.
 
-import { type Demand, demandKey, type Use, usageAgeMaxMs } from '../model/usage-record.ts';
+import { usageAgeMaxMs } from '../model/key-kinds.ts';
+import { type Demand, demandKey, type Use } from '../model/usage-record.ts';
 
 /** Longer than a blocking query waits, and than a DNS thread keeps an answer without asking. */
 export const idleMs = 12 * 60_000;

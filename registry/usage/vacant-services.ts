@@ -2,7 +2,8 @@
 // ask here. Pure; DESIGN.md has the rules.
 
 import { firstNames } from '../../common/printable-text.ts';
-import { inUseMs, type UsageRecord, type Use, usageAgeMaxMs, wrongTag } from '../model/usage-record.ts';
+import { usageAgeMaxMs } from '../model/key-kinds.ts';
+import { inUseMs, type UsageRecord, type Use, wrongTag } from '../model/usage-record.ts';
 import type { Vacancy } from '../model/vacancy.ts';
 import type { ClusterUsage } from './cluster-usage.ts';
 

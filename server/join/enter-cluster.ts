@@ -13,7 +13,7 @@ import { findAddress } from '../../common/host/find-address.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { randomMark } from '../../common/runtime/random.ts';
 import { type RoleEnvironment, StartError, UsageError } from '../../common/runtime/role.ts';
-import { ownNodeName } from '../../registry/model/own-node-name.ts';
+import { ownNodeName } from '../../registry/model/node-name.ts';
 import type { FirstMembers } from '../node/durable-state.ts';
 import {
   checkJoining,
@@ -27,12 +27,17 @@ import { dataDirOf, type ServerConfig, serverConfig } from '../options/server-co
 import type { ServerValues } from '../options/server-options.ts';
 import { defaultPeerLimits } from '../peer/limits.ts';
 import { holdsMember } from '../proxy-mode/choose-mode.ts';
-import type { Entry } from './core-entry.ts';
-import { firstMembersOf, foundingEntry, joiningEntry } from './core-entry.ts';
+import { type Entry, firstMembersOf, foundingEntry, joiningEntry } from './core-entry.ts';
 import { awaitGroup, type CoreGroup, isRunning } from './core-group.ts';
 import { CoreIdentity, clientsCaFile } from './core-identity.ts';
-import type { GivenAuthority } from './first-secrets.ts';
-import { givenAuthority, hasBelongedToCluster, readAuthority, readCertificates, readTokens } from './first-secrets.ts';
+import {
+  type GivenAuthority,
+  givenAuthority,
+  hasBelongedToCluster,
+  readAuthority,
+  readCertificates,
+  readTokens,
+} from './first-secrets.ts';
 import { newOwnHost } from './own-host.ts';
 import { listenForCallers, requireAddress } from './own-ports.ts';
 import { discardMember, restoreFounder } from './restore-founder.ts';

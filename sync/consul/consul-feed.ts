@@ -14,8 +14,7 @@ import {
   unmarked,
 } from '../../registry/model/consul-bridge.ts';
 import { processOf } from '../../registry/model/drained-instances.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { givenNameOf, serviceNames } from '../../registry/model/service-name.ts';
+import { givenNameOf, type Instance, serviceNames } from '../../registry/model/instance.ts';
 import { copiedNodes, syncListPrefix } from '../../registry/model/sync-records.ts';
 import {
   type Feed,
@@ -26,15 +25,13 @@ import {
   unknown,
 } from '../source.ts';
 import { ConsulCatalog } from './consul-catalog.ts';
-import type { ConsulEntry } from './consul-rows.ts';
-import { processOfEntry } from './consul-rows.ts';
+import { type ConsulEntry, processOfEntry } from './consul-rows.ts';
 import { drainReporter } from './drain-reports.ts';
 import { Exporter } from './exporter.ts';
 import { type ExportPlan, exportPlan } from './exports.ts';
 import { importedInstance, importedNodes } from './imports.ts';
 import { OurSide } from './our-side.ts';
-import type { OwnIdentityOptions } from './own-identity.ts';
-import { OwnIdentity } from './own-identity.ts';
+import { OwnIdentity, type OwnIdentityOptions } from './own-identity.ts';
 import { QueryImports } from './query-imports.ts';
 import { type Crossing, crossingOf } from './twins.ts';
 import { VanishedImports } from './vanished-imports.ts';

@@ -11,10 +11,9 @@ import {
   placeOf,
 } from '../../registry/model/consul-bridge.ts';
 import { nameMark, quoted } from '../../registry/model/dns-label.ts';
-import type { CheckStatus, Instance } from '../../registry/model/instance.ts';
+import { type CheckStatus, givenNameOf, type Instance } from '../../registry/model/instance.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { type Node, nodeNameOf } from '../../registry/model/node.ts';
-import { givenNameOf } from '../../registry/model/service-name.ts';
 import { type ConsulEntry, type ConsulNode, healthOf } from './consul-rows.ts';
 
 /** Consul's limits. */

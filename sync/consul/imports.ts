@@ -3,11 +3,10 @@
 
 import { grouped } from '../../common/runtime/grouped.ts';
 import { isExported } from '../../registry/model/consul-bridge.ts';
-import { checksMax, type InstanceCheck, nameCharsMax } from '../../registry/model/instance.ts';
+import { checksMax, type InstanceCheck, nameCharsMax, serviceNames } from '../../registry/model/instance.ts';
 import { segmentProblem } from '../../registry/model/key-layout.ts';
 import { parseNamedPorts } from '../../registry/model/named-ports.ts';
 import { formatNode, parseNodeValue } from '../../registry/model/node.ts';
-import { serviceNames } from '../../registry/model/service-name.ts';
 import { isMaintenance } from '../../registry/model/verdict.ts';
 import type { SourceInstance } from '../source.ts';
 import { type ConsulCheck, type ConsulEntry, type ConsulNode, healthOf, statusOf } from './consul-rows.ts';

@@ -1,8 +1,7 @@
 // What the bridge knows of our own registry: the instances as clients get them, with holds and drains,
 // and the hosts that are being handed over.
 
-import type { FollowedKeys } from '../../common/client/follow-keys.ts';
-import { followKeys } from '../../common/client/follow-keys.ts';
+import { type FollowedKeys, followKeys } from '../../common/client/follow-keys.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
@@ -14,10 +13,8 @@ import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
 import { copiedServicesPrefix, handOverPrefix, parseCopiedNode } from '../../registry/model/consul-bridge.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import { type DrainMark, processOf } from '../../registry/model/drained-instances.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import type { Node } from '../../registry/model/node.ts';
-import { nodeNameOf } from '../../registry/model/node.ts';
-import { givenNameOf, serviceNames } from '../../registry/model/service-name.ts';
+import { givenNameOf, type Instance, serviceNames } from '../../registry/model/instance.ts';
+import { type Node, nodeNameOf } from '../../registry/model/node.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
 
 const callTimeoutMs = 5_000;

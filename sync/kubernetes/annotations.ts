@@ -3,7 +3,7 @@
 // wrong name or port keeps the Service from being synced, and other annotations have their defaults.
 
 import { nearestName } from '../../common/config/nearest.ts';
-import { labelProblem, quoted, serviceOctetsMax } from '../../registry/model/dns-label.ts';
+import { defaultServiceName, labelProblem, quoted, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 import {
   type Instance,
   metaKeyCharsMax,
@@ -11,7 +11,6 @@ import {
   tagCharsMax,
   tagsMax,
 } from '../../registry/model/instance.ts';
-import { defaultServiceName } from '../../registry/model/kubernetes-name.ts';
 import type { Annotations, KubeService } from './objects.ts';
 
 /** The first one that a Service has counts. */

@@ -7,7 +7,7 @@ import { apiError } from '../../common/wire/api/errors.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import { keyKinds, kindOf, looksPrefix, membersKey, trafficPrefix } from '../../registry/model/key-kinds.ts';
 import { nodeKey } from '../../registry/model/key-layout.ts';
-import { parseTaskProblem } from '../../registry/model/task-problems.ts';
+import { parseTaskProblem } from '../../registry/model/problem-list.ts';
 import { BusySite } from './busy-site.ts';
 
 const minute = 60_000;

@@ -1,6 +1,7 @@
 // Entries of the journal in words.
 
 import {
+  causeIn,
   isLost,
   isUnreadable,
   type JournalEntry,
@@ -9,7 +10,7 @@ import {
   stateWord,
   subjectText,
 } from '../../registry/model/journal-entry.ts';
-import { causeIn, manualWords } from '../../registry/model/wording.ts';
+import { manualWords } from '../../registry/model/wording.ts';
 import type { Mark } from './mark-shapes.ts';
 import { exactText } from './time-text.ts';
 

@@ -9,8 +9,7 @@ import { restore } from '../../../agent/state/restore.ts';
 import { entryKey } from '../../../agent/store/registration-store.ts';
 import type { Instance } from '../../../registry/model/instance.ts';
 import { parseInstance } from '../../../registry/model/key-layout.ts';
-import { namedProtocol } from '../../../registry/model/named-protocol.ts';
-import { portViews } from '../../../registry/model/port-views.ts';
+import { namedProtocol, portViews } from '../../../registry/model/named-ports.ts';
 
 const defaults = { node: 'a' };
 const http = { Name: 'http', Port: 8080, Default: true };

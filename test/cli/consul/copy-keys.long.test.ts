@@ -2,7 +2,7 @@
 
 import { createServer } from 'node:http';
 import type { ExecutionContext } from 'ava';
-import { keysCopiedKey, parseKeysRecord } from '../../../registry/model/copied-kv.ts';
+import { keysCopiedKey, parseKeysRecord } from '../../../registry/model/consul-bridge.ts';
 import { dataPrefix } from '../../../registry/model/key-kinds.ts';
 import { dataKey, sessionKey } from '../../../registry/model/kv-layout.ts';
 import { freePort } from '../../harness/free-ports.ts';

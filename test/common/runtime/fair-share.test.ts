@@ -4,7 +4,7 @@ import { registerLimitMetric } from '../../../common/metrics/limit-metrics.ts';
 import { MetricsRegistry } from '../../../common/metrics/metrics.ts';
 import { FairShare } from '../../../common/runtime/fair-share.ts';
 import { LimitList } from '../../../common/runtime/limit-list.ts';
-import { limitProblems } from '../../../registry/model/limit-problems.ts';
+import { limitProblems } from '../../../registry/model/problem-list.ts';
 
 function takeAll(share, holderOf) {
   let taken = 0;

@@ -3,11 +3,10 @@ import { memberTaskFindings, taskFindings } from '../../../cli/doctor/task-findi
 import { MetricsRegistry } from '../../../common/metrics/metrics.ts';
 import { registerTaskMetrics } from '../../../common/metrics/task-metrics.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import type { TaskOptions } from '../../../common/runtime/task.ts';
-import { Task, untilDone } from '../../../common/runtime/task.ts';
+import { Task, type TaskOptions, untilDone } from '../../../common/runtime/task.ts';
 import { TaskList } from '../../../common/runtime/task-list.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
-import { parseTaskProblem, taskProblems } from '../../../registry/model/task-problems.ts';
+import { parseTaskProblem, taskProblems } from '../../../registry/model/problem-list.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -5,9 +5,9 @@
 import { copyOfEvent } from '../../../common/client/event-copy.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
+import { progressOf } from '../../../registry/model/keeper-keys.ts';
 import { keeperKey, progressKey } from '../../../registry/model/key-kinds.ts';
 import { registryRange } from '../../../registry/model/key-layout.ts';
-import { progressOf } from '../../../registry/model/progress.ts';
 import { changesOf, type RegistryChange } from '../../../registry/model/registry-change.ts';
 import { callFrom } from '../caller.ts';
 

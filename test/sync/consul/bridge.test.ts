@@ -13,9 +13,9 @@ import {
   parseIdentity,
 } from '../../../registry/model/consul-bridge.ts';
 import { drainedKey } from '../../../registry/model/drained-instances.ts';
+import { serviceNames } from '../../../registry/model/instance.ts';
 import { instanceSlot } from '../../../registry/model/instance-slot.ts';
 import { instanceKey } from '../../../registry/model/key-layout.ts';
-import { serviceNames } from '../../../registry/model/service-name.ts';
 import { parseSyncStatus, syncStatusKey } from '../../../registry/model/sync-records.ts';
 import { bridgeProgress, concernedBridges } from '../../../registry/presence/bridge-progress.ts';
 import { healthOf } from '../../../sync/consul/consul-rows.ts';
