@@ -10,7 +10,7 @@ import type { BodyReader } from '../common/port/gateway/request-body.ts';
 import type { Routes } from '../common/port/routes/routes.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
-import type { TaskEnvironment } from '../common/runtime/task.ts';
+import type { TaskEnvironment } from '../common/runtime/tasks/task.ts';
 import { productVersion } from '../common/version.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import type { PageCaller } from '../dashboard/dashboard.ts';

@@ -1,9 +1,9 @@
 // Prometheus metrics about the agent's own work.
 
 import type { MetricsRegistry } from '../common/metrics/metrics.ts';
-import { checkStatuses } from '../registry/model/instance.ts';
 import type { Registrar } from '../registry/publish/registrar.ts';
 import type { RegistrarCounters } from '../registry/publish/registrar-options.ts';
+import { checkStatuses } from '../registry/records/instances/instance.ts';
 import type { LateProbes } from './checks/late-probes.ts';
 import type { ProbeGate } from './checks/probe-gate.ts';
 import type { LocalService } from './state/local-service.ts';

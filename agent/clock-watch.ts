@@ -2,8 +2,7 @@
 // but operators read its times, and certificates seem expired or not valid yet.
 
 import type { ServerFacts } from '../common/client/server-facts.ts';
-import type { TaskEnvironment } from '../common/runtime/task.ts';
-import { Task } from '../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../common/runtime/tasks/task.ts';
 import { formatDuration } from '../common/runtime/units.ts';
 
 const periodMs = 3_600_000;

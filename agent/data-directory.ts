@@ -1,8 +1,8 @@
 // What an agent keeps on disk, which is all files of --data-dir.
 
-import type { ClusterMemory } from '../common/client/cluster-tracker.ts';
-import type { DataHome } from '../common/runtime/data-home.ts';
-import type { Disk } from '../common/runtime/disk.ts';
+import type { ClusterMemory } from '../common/client/endpoints/cluster-tracker.ts';
+import type { DataHome } from '../common/runtime/disk/data-home.ts';
+import type { Disk } from '../common/runtime/disk/disk.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import { type LeaseJournal, noLeaseJournal } from '../registry/publish/retired-leases.ts';
 import type { Identity } from './identity.ts';

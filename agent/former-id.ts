@@ -4,14 +4,14 @@
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import { prefixRange } from '../common/client/prefix-range.ts';
 import { objectIn } from '../common/runtime/json-in.ts';
-import { Task, type TaskEnvironment } from '../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../common/runtime/tasks/task.ts';
 import { isUuid } from '../common/runtime/uuid.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import { syncsPrefix } from '../registry/model/key-kinds.ts';
-import { parseNodeValue } from '../registry/model/node.ts';
-import { copiedNodes, syncListPrefix, syncPrefix } from '../registry/model/sync-records.ts';
 import { readKeys } from '../registry/publish/record-calls.ts';
+import { syncsPrefix } from '../registry/records/key-kinds.ts';
+import { parseNodeValue } from '../registry/records/nodes/node.ts';
+import { copiedNodes, syncListPrefix, syncPrefix } from '../registry/records/sync/sync-records.ts';
 import type { DataFiles } from './store/data-files.ts';
 
 const fileName = 'node-id.json';

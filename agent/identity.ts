@@ -2,8 +2,8 @@
 // one was set.
 
 import { UsageError } from '../common/runtime/role.ts';
-import { parseAddress } from '../registry/model/instance-value.ts';
-import { nodeNameProblem, ownNodeName } from '../registry/model/node-name.ts';
+import { parseAddress } from '../registry/records/instances/instance-value.ts';
+import { nodeNameProblem, ownNodeName } from '../registry/records/names/node-name.ts';
 
 export interface Identity {
   readonly node: string;

@@ -12,8 +12,8 @@ import { httpPort } from '../common/port/listener/http-port.ts';
 import { isKept } from '../common/port/listener/kept-sockets.ts';
 import type { ListenAddress } from '../common/port/serve/client-port.ts';
 import type { Clock } from '../common/runtime/clock.ts';
-import type { DescriptorAccount } from '../common/runtime/descriptor-pool.ts';
-import { heldRequestsLimit, type LimitSize } from '../common/runtime/held-requests.ts';
+import type { DescriptorAccount } from '../common/runtime/limits/descriptor-pool.ts';
+import { heldRequestsLimit, type LimitSize } from '../common/runtime/limits/held-requests.ts';
 import { StartError } from '../common/runtime/role.ts';
 import { pollsMax } from './requests/long-polls.ts';
 

@@ -4,11 +4,11 @@
 import { atMost } from '../common/runtime/at-most.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import { agentHolder, type HolderPlace } from '../registry/model/lease-record.ts';
 import { deniedProblems } from '../registry/publish/denied-key.ts';
 import { NameClaim } from '../registry/publish/name-claim.ts';
 import { Registrar } from '../registry/publish/registrar.ts';
 import type { RegistrarOptions } from '../registry/publish/registrar-options.ts';
+import { agentHolder, type HolderPlace } from '../registry/records/leases/lease-record.ts';
 import { Agent, type AgentOptions } from './agent.ts';
 import type { DataDirectory } from './data-directory.ts';
 import type { FileContent } from './definitions/definition-files.ts';

@@ -3,8 +3,8 @@
 
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Need } from '../registry/catalog/source.ts';
-import type { Instance } from '../registry/model/instance.ts';
-import { nodeNameOf } from '../registry/model/node.ts';
+import type { Instance } from '../registry/records/instances/instance.ts';
+import { nodeNameOf } from '../registry/records/nodes/node.ts';
 import type { ReadHealth } from './checks/alias-probe.ts';
 import type { AliasTarget } from './checks/check-definition.ts';
 import { worstStatus } from './checks/check-status.ts';

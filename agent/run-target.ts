@@ -1,9 +1,9 @@
 // Opens what `rollcall run` registers with: the cluster, or the agent of its host. Either one also
 // tells the address of the host. exec/choose-way.ts decides which.
 
-import { type EndpointAddress, parseEndpoint } from '../common/client/endpoint-address.ts';
+import { type EndpointAddress, parseEndpoint } from '../common/client/endpoints/endpoint-address.ts';
+import { OpenSockets } from '../common/client/endpoints/open-sockets.ts';
 import { chosenAddress, followHostAddress, type HostAddress } from '../common/client/host-address.ts';
-import { OpenSockets } from '../common/client/open-sockets.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import { createRoleClient } from '../common/client/role-client.ts';
 import type { OptionValues } from '../common/config/option.ts';
@@ -18,8 +18,8 @@ import { sleep, toldTo } from '../common/runtime/wait.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { hasGuardPlan } from '../network/intentions/guard/guard-files.ts';
-import { withFormatGuard } from '../registry/model/format-guard.ts';
-import { keeperKey } from '../registry/model/key-kinds.ts';
+import { withFormatGuard } from '../registry/records/format-guard.ts';
+import { keeperKey } from '../registry/records/key-kinds.ts';
 import type { ServiceDefinition } from './definitions/service-definition.ts';
 import { AgentPublication } from './exec/agent-publication.ts';
 import { chooseWay, type HostSecurity, type WayEvidence } from './exec/choose-way.ts';

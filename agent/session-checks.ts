@@ -2,7 +2,7 @@
 // itself, because the registry learns of a change a little later.
 
 import type { Topic } from '../registry/catalog/source.ts';
-import type { CheckStatus } from '../registry/model/instance.ts';
+import type { CheckStatus } from '../registry/records/instances/instance.ts';
 import type { SessionChecks } from './api/session-routes.ts';
 import type { RegistryReader } from './registry-reader.ts';
 import type { AgentControl } from './requests/agent-control.ts';

@@ -13,7 +13,7 @@ export async function withCommandFirst(
   if (!mayNeedIt) return argv;
   const [{ parseFlags }, { globalOptions }] = await Promise.all([
     import('../common/config/flags.ts'),
-    import('../cli/global-options.ts'),
+    import('../cli/settings/global-options.ts'),
   ]);
   const [command, flags]: [string[], string[]] = [[], []];
   let rest = argv;

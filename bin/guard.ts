@@ -8,7 +8,7 @@ import { flagsHelp } from '../common/config/option-text.ts';
 import { runTool } from '../common/host/run-tool.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RunningRole, StartError, UsageError } from '../common/runtime/role.ts';
-import type { TaskEnvironment } from '../common/runtime/task.ts';
+import type { TaskEnvironment } from '../common/runtime/tasks/task.ts';
 import { createLogger } from '../common/winston-log.ts';
 import { userIdOf } from '../network/intentions/accounts.ts';
 import { effectivePlan, Guard } from '../network/intentions/guard/guard.ts';

@@ -1,7 +1,7 @@
 // Gives the intentions of a joined host their real machine, disk and guard.
 
 import type { JoinedHost } from '../access/join/joined-host.ts';
-import { realDisk } from '../common/runtime/real-disk.ts';
+import { realDisk } from '../common/runtime/disk/real-disk.ts';
 import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
 import type { EdgeProcess } from '../edge/start-roles.ts';
 import type { CallerSetting } from '../network/intentions/callers.ts';

@@ -7,7 +7,7 @@ import { consulModesIn } from '../cli/consul/mode-flags.ts';
 import { withExamples } from '../cli/examples.ts';
 import { failureCode } from '../cli/exit-error.ts';
 import { givenValues, withoutLines, withoutValues } from '../common/config/rejected-values.ts';
-import { keepTicksFast } from '../common/runtime/keep-ticks-fast.ts';
+import { keepTicksFast } from '../common/runtime/process/keep-ticks-fast.ts';
 import { realClock } from '../common/runtime/real-clock.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { systemRandom } from '../common/runtime/system-random.ts';

@@ -2,8 +2,8 @@
 // settings as the responder's unit does. The command's own variables and flags take precedence.
 
 import { existsSync } from 'node:fs';
-import { hostSettingsPath } from '../cli/host-settings.ts';
 import type { ResponderFlags } from '../cli/session.ts';
+import { hostSettingsPath } from '../cli/settings/host-settings.ts';
 import type { Environment } from '../common/config/environment.ts';
 import type { Responder } from '../common/config/forwarding-rules.ts';
 import { readEnvironmentFile } from '../common/files/environment-file.ts';

@@ -3,7 +3,7 @@
 // commands, or on a secured host its agent. The host's settings never keep the command from running.
 
 import type { HostSecurity, WayEvidence } from '../agent/exec/choose-way.ts';
-import { type ClusterValues, hostSettingsPath, withHostSettings } from '../cli/host-settings.ts';
+import { type ClusterValues, hostSettingsPath, withHostSettings } from '../cli/settings/host-settings.ts';
 import type { Origin } from '../common/config/assignment.ts';
 import { commonOptions } from '../common/config/common-options.ts';
 import { loadOptions } from '../common/config/load-options.ts';

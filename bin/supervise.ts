@@ -6,7 +6,7 @@ import type { Logger } from '../common/log.ts';
 import { atMost, withDeadline } from '../common/runtime/at-most.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
-import { createNotifier, type Notifier } from '../common/runtime/notify.ts';
+import { createNotifier, type Notifier } from '../common/runtime/process/notify.ts';
 import { RoleOver, type RunningRole, StartError, type StopSignal } from '../common/runtime/role.ts';
 import { type ProcessShell, signalExitCode } from './process-shell.ts';
 

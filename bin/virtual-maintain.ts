@@ -4,7 +4,7 @@
 import { loadOptions } from '../common/config/load-options.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RunningRole, StartError } from '../common/runtime/role.ts';
-import type { TaskEnvironment } from '../common/runtime/task.ts';
+import type { TaskEnvironment } from '../common/runtime/tasks/task.ts';
 import { createLogger } from '../common/winston-log.ts';
 import { checkPrivilege, hasChain, listTable, loadScript, readNftVersion, tableWatch } from '../network/nft/nft.ts';
 import { restoreBridge } from '../network/virtual/bridge.ts';

@@ -6,12 +6,12 @@ import type { Origin } from '../common/config/assignment.ts';
 import { propertyName } from '../common/config/option.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { foreignOptions } from '../registry/catalog/foreign-options.ts';
-import { formatKey } from '../registry/model/key-kinds.ts';
+import { formatKey } from '../registry/records/key-kinds.ts';
 import { ExitError, RemoteError } from './exit-error.ts';
-import type { HostSettings } from './host-settings.ts';
 import { NoAgent } from './local-agent.ts';
 import { createSession, type Session, type SessionEnvironment } from './session.ts';
-import { hasJoined, isFileClosed } from './settings-hint.ts';
+import type { HostSettings } from './settings/host-settings.ts';
+import { hasJoined, isFileClosed } from './settings/settings-hint.ts';
 
 const namingFlags = ['endpoints', 'discovery-srv', 'user', 'cert', 'key'];
 /** The agent has these settings of the host too. */

@@ -2,11 +2,11 @@
 
 import { ownUserName } from '../common/host/own-user-name.ts';
 import { type Compare, type RequestOp, TxnRequest, type TxnResponse } from '../common/wire/api/generated/messages.ts';
-import { noteOperation, withOptionalNote } from '../registry/model/change-note.ts';
-import { keyOfDrained } from '../registry/model/drained-instances.ts';
-import { nodeOfSlot } from '../registry/model/instance-slot.ts';
-import { parseKey } from '../registry/model/key-layout.ts';
-import { ownNodeName } from '../registry/model/node-name.ts';
+import { keyOfDrained } from '../registry/records/drains/drained-instances.ts';
+import { noteOperation, withOptionalNote } from '../registry/records/journal/change-note.ts';
+import { nodeOfSlot } from '../registry/records/layouts/instance-slot.ts';
+import { parseKey } from '../registry/records/layouts/key-layout.ts';
+import { ownNodeName } from '../registry/records/names/node-name.ts';
 import { orExit } from './exit-error.ts';
 import type { Session } from './session.ts';
 

@@ -15,7 +15,7 @@ import type { Call } from '../common/wire/api/call.ts';
 import { type RangeRequest, RangeRequestSortOrder, type RangeResponse } from '../common/wire/api/generated/messages.ts';
 import { ApiError, type Status } from '../common/wire/api/status.ts';
 import type { ListedAddress } from '../network/virtual/listed-addresses.ts';
-import { fieldsOf } from '../registry/model/stored-json.ts';
+import { fieldsOf } from '../registry/records/stored-json.ts';
 import { ExitError, exitCodes } from './exit-error.ts';
 
 const answerBytesMax = 64 * 1024 * 1024;

@@ -2,8 +2,8 @@
 // turns a failure into a line on stderr and etcdctl's exit code.
 
 import { withoutJoinTokens } from '../access/trust/join-token.ts';
-import { readCredentials } from '../common/client/read-credentials.ts';
-import { discoverEndpoints } from '../common/client/srv-endpoints.ts';
+import { readCredentials } from '../common/client/auth/read-credentials.ts';
+import { discoverEndpoints } from '../common/client/endpoints/srv-endpoints.ts';
 import type { Origin } from '../common/config/assignment.ts';
 import { parseFlags } from '../common/config/flags.ts';
 import { loadOptions } from '../common/config/load-options.ts';
@@ -16,16 +16,16 @@ import { type Arguments, withActionAlias } from './aliases.ts';
 import { unknownCommand } from './command-hints.ts';
 import { isEtcdctls, matching } from './command-names.ts';
 import { ExitError, exitCodes, failureCode } from './exit-error.ts';
-import { type GlobalValues, globalOptions } from './global-options.ts';
-import { withHostSettings, withMachineSettings } from './host-settings.ts';
-import { promptingOnStderr, withJsonOutput } from './json-output.ts';
-import type { Output } from './output.ts';
 import { withProfile } from './profile.ts';
 import { withMissingRole } from './role-advice.ts';
 import { withPassword } from './secret-prompt.ts';
 import { wrongUsage } from './service-arguments.ts';
 import { createSession, type Session, type SessionEnvironment } from './session.ts';
-import { machineAdvice, withOutageHint, withSettingsHint } from './settings-hint.ts';
+import { type GlobalValues, globalOptions } from './settings/global-options.ts';
+import { withHostSettings, withMachineSettings } from './settings/host-settings.ts';
+import { machineAdvice, withOutageHint, withSettingsHint } from './settings/settings-hint.ts';
+import { promptingOnStderr, withJsonOutput } from './terminal/json-output.ts';
+import type { Output } from './terminal/output.ts';
 import type { Verb } from './verb.ts';
 import { groupHelp, verbHelp } from './verb-help.ts';
 import { groupNames, groupSummaries, readingVerbs, registryVerbs, verbs } from './verbs.ts';

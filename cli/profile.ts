@@ -9,9 +9,9 @@ import { propertyName } from '../common/config/option.ts';
 import { readEnvironmentFile } from '../common/files/environment-file.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { UsageError } from '../common/runtime/role.ts';
-import { type GlobalValues, globalOptions } from './global-options.ts';
-import type { HostSettings } from './host-settings.ts';
 import type { SessionEnvironment } from './session.ts';
+import { type GlobalValues, globalOptions } from './settings/global-options.ts';
+import type { HostSettings } from './settings/host-settings.ts';
 
 export const profileFlags = ['endpoints', 'cacert', 'cert', 'key', 'user', 'password', 'password-file'] as const;
 export type ProfileFlag = (typeof profileFlags)[number];

@@ -5,7 +5,7 @@ import { serverFacts } from '../common/client/server-facts.ts';
 import { printableLine } from '../common/printable-text.ts';
 import { type ClientTls, readClientTls } from '../common/tls/client-tls.ts';
 import type { Member } from '../common/wire/api/generated/messages.ts';
-import type { LeaseRecord } from '../registry/model/lease-record.ts';
+import type { LeaseRecord } from '../registry/records/leases/lease-record.ts';
 import type { Session } from './session.ts';
 
 /** Older agents do not tell their release. */

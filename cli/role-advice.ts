@@ -2,7 +2,7 @@
 
 import { shellWord } from '../common/shell-word.ts';
 import { isApiError } from '../common/wire/api/errors.ts';
-import { everyService } from '../registry/model/routing-keys.ts';
+import { everyService } from '../registry/records/routing/routing-keys.ts';
 import { ExitError, exitCodes, RemoteError } from './exit-error.ts';
 
 /** The role that may change all settings of this service. */

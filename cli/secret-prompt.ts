@@ -2,11 +2,11 @@
 // like etcdctl.
 
 import type { Readable } from 'node:stream';
-import type { CredentialValues } from '../common/client/read-credentials.ts';
+import type { CredentialValues } from '../common/client/auth/read-credentials.ts';
 import { badArgs, ExitError } from './exit-error.ts';
-import { createLineReader } from './line-reader.ts';
-import type { Output } from './output.ts';
 import type { SessionEnvironment } from './session.ts';
+import { createLineReader } from './terminal/line-reader.ts';
+import type { Output } from './terminal/output.ts';
 
 /** No real password is longer; a longer one is probably a file passed by mistake. */
 const secretCharsMax = 4_096;

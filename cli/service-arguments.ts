@@ -1,6 +1,6 @@
 // Shared by the `service` verbs: their usage errors, and service names.
 
-import { everyService } from '../registry/model/routing-keys.ts';
+import { everyService } from '../registry/records/routing/routing-keys.ts';
 import { ExitError } from './exit-error.ts';
 
 /** These verbs are ours, not etcdctl's: wrong usage exits with 2, as everywhere in rollcall. */

@@ -3,7 +3,7 @@
 import { flagsHelp, wrap } from '../common/config/option-text.ts';
 import { aliases } from './aliases.ts';
 import { withExamples } from './examples.ts';
-import { globalOptions } from './global-options.ts';
+import { globalOptions } from './settings/global-options.ts';
 import type { Verb } from './verb.ts';
 import { groupSummaries, verbs } from './verbs.ts';
 

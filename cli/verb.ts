@@ -3,7 +3,7 @@
 
 import { defineOptions, type OptionTable, type OptionValues } from '../common/config/option.ts';
 import type { Session } from './session.ts';
-import type { MachineAdvice } from './settings-hint.ts';
+import type { MachineAdvice } from './settings/settings-hint.ts';
 
 export interface Invocation<T extends OptionTable = OptionTable> {
   /** The words after the verb, without flags. */

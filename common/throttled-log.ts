@@ -3,7 +3,7 @@
 
 import type { LogFields, Logger } from './log.ts';
 import type { Clock } from './runtime/clock.ts';
-import { type Rate, TokenBucket } from './runtime/token-bucket.ts';
+import { type Rate, TokenBucket } from './runtime/limits/token-bucket.ts';
 
 export class ThrottledLog {
   readonly #log: Logger;

@@ -2,7 +2,6 @@
 // everything up to some change gets only what came after it. Each part is turned into JSON once,
 // however many pages there are.
 
-import { rejectedDefinitions } from '../registry/model/node.ts';
 import {
   failedHosts,
   type HealthFacts,
@@ -11,6 +10,7 @@ import {
   knownServices,
   serviceHealth,
 } from '../registry/overview/health.ts';
+import { rejectedDefinitions } from '../registry/records/nodes/node.ts';
 import { BoardParts } from './board-parts.ts';
 import type { NodeRow } from './messages.ts';
 

@@ -7,13 +7,13 @@ import { visibleCatalog } from '../access/acl/visible-catalog.ts';
 import { visibleRegistry } from '../access/acl/visible-registry.ts';
 import type { Timer } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
-import { FairShare, type Holder } from '../common/runtime/fair-share.ts';
+import { FairShare, type Holder } from '../common/runtime/limits/fair-share.ts';
 import { type Changes, waitUntil } from '../common/runtime/wait.ts';
 import { apiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import type { DatacenterRecord } from '../registry/model/datacenter-record.ts';
-import type { KeyLayout } from '../registry/model/key-layout.ts';
 import { OnDemandRegistry, type OnDemandRegistryOptions } from '../registry/on-demand-registry.ts';
+import type { KeyLayout } from '../registry/records/layouts/key-layout.ts';
+import type { DatacenterRecord } from '../registry/records/routing/datacenter-record.ts';
 import type { AccessTo, RemoteAccess } from '../registry/sites/site-access.ts';
 import { Dashboard, type DashboardOptions } from './dashboard.ts';
 

@@ -4,8 +4,8 @@
 import type { ServerResponse } from 'node:http';
 import type { Access } from '../access/acl/access.ts';
 import type { Need } from '../access/acl/rights.ts';
-import { FairShare, type Holder } from '../common/runtime/fair-share.ts';
-import type { TaskEnvironment } from '../common/runtime/task.ts';
+import { FairShare, type Holder } from '../common/runtime/limits/fair-share.ts';
+import type { TaskEnvironment } from '../common/runtime/tasks/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
@@ -18,12 +18,12 @@ import type { Resolver } from '../registry/resolve/resolver.ts';
 import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { Board, renewalMs } from './board.ts';
 import { type ClusterSource, ClusterWatch } from './cluster-watch.ts';
-import { DashboardUsage } from './dashboard-usage.ts';
 import type { ActionAccess } from './instance-actions.ts';
-import type { KeyAccess } from './key-access.ts';
+import type { KeyAccess } from './keys/key-access.ts';
 import type { Hello, SiteFacts } from './messages.ts';
 import { type PageSource, PageStreams, pagesMax } from './page-streams.ts';
 import { siteFacts } from './site-facts.ts';
+import { DashboardUsage } from './usage/dashboard-usage.ts';
 
 /** After a keeper has died, there is another one within this time. */
 const electionMaxMs = 10_000;

@@ -4,7 +4,7 @@
 import type { Resource } from 'dns2';
 import { lateLibraries } from '../common/runtime/late-libraries.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
-import { defaultDomain } from '../registry/model/dns-label.ts';
+import { defaultDomain } from '../registry/records/names/dns-label.ts';
 import type { DnsAnswer, VirtualAnswer } from './messages.ts';
 
 const recordsMax = 50;

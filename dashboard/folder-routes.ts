@@ -4,9 +4,9 @@
 import type { BodyProblem } from '../common/port/gateway/request-body.ts';
 import type { Routes } from '../common/port/routes/routes.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import { entriesMax, searchCharsMax } from './folder-messages.ts';
-import { readFolder, readLevel, readNamed, searchKeys } from './folder-reader.ts';
 import { type KeyRoutesOptions, keyDoor, keyIn } from './key-door.ts';
+import { entriesMax, searchCharsMax } from './keys/folder-messages.ts';
+import { readFolder, readLevel, readNamed, searchKeys } from './keys/folder-reader.ts';
 
 export function addFolderRoutes(router: Routes, options: KeyRoutesOptions): void {
   const door = keyDoor(router, options);

@@ -17,7 +17,8 @@ import type { Service } from '../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { createdAt, isUnchanged, put, remove } from '../common/wire/api/txn.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
-import { noteOperation, withOptionalNote } from '../registry/model/change-note.ts';
+import { bridgeProgress, concernedBridges } from '../registry/presence/bridge-progress.ts';
+import { confirmationSpreadMs, drainProgress } from '../registry/presence/drain-progress.ts';
 import {
   covers,
   drainedKey,
@@ -25,13 +26,12 @@ import {
   drainedTtlSeconds,
   formatDrainedMark,
   parseMark,
-} from '../registry/model/drained-instances.ts';
-import { heldKey, parseHeldRecord } from '../registry/model/held-record.ts';
-import { formatInstance, givenNameOf, type Instance } from '../registry/model/instance.ts';
-import { parseInstanceValue } from '../registry/model/instance-value.ts';
-import { instanceKey, parseInstance, servicePrefix } from '../registry/model/key-layout.ts';
-import { bridgeProgress, concernedBridges } from '../registry/presence/bridge-progress.ts';
-import { confirmationSpreadMs, drainProgress } from '../registry/presence/drain-progress.ts';
+} from '../registry/records/drains/drained-instances.ts';
+import { formatInstance, givenNameOf, type Instance } from '../registry/records/instances/instance.ts';
+import { parseInstanceValue } from '../registry/records/instances/instance-value.ts';
+import { noteOperation, withOptionalNote } from '../registry/records/journal/change-note.ts';
+import { instanceKey, parseInstance, servicePrefix } from '../registry/records/layouts/key-layout.ts';
+import { heldKey, parseHeldRecord } from '../registry/records/leases/held-record.ts';
 import type { PageCaller } from './dashboard.ts';
 import type { DrainState, ServiceDetails } from './messages.ts';
 import { toChangeInstance } from './page-needs.ts';

@@ -9,10 +9,10 @@ import type { Handler, Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { isApiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import { dataPrefix, defaultPrefix } from '../registry/model/key-kinds.ts';
-import { entryName, scopeOf } from '../registry/model/key-owner.ts';
+import { dataPrefix, defaultPrefix } from '../registry/records/key-kinds.ts';
+import { entryName, scopeOf } from '../registry/records/key-owner.ts';
 import type { PageCaller } from './dashboard.ts';
-import type { KeyRights } from './key-access.ts';
+import type { KeyRights } from './keys/key-access.ts';
 import { toChangeKey, toSeeAnyBelow, toSeeKey } from './page-needs.ts';
 
 export interface HostKeys {

@@ -9,15 +9,15 @@ import { ApiError, Status } from '../common/wire/api/status.ts';
 import { get } from '../common/wire/api/txn.ts';
 import { keyOfFolder, validValues } from '../registry/kv/kept-records.ts';
 import { historiesBelow, purgeKeys, sendAll } from '../registry/kv/kept-store.ts';
-import { entryVersionsPrefix, plainVersionsPrefix } from '../registry/model/key-kinds.ts';
-import { entryName, scopeOf } from '../registry/model/key-owner.ts';
-import { contentOf, type KeyAccess } from './key-access.ts';
-import { changeKey, type KeyAction } from './key-changes.ts';
+import { entryVersionsPrefix, plainVersionsPrefix } from '../registry/records/key-kinds.ts';
+import { entryName, scopeOf } from '../registry/records/key-owner.ts';
 import { type KeyRoutesOptions, keyDoor } from './key-door.ts';
-import { type EditedScope, latestEdits } from './key-edits.ts';
-import { valueAt } from './key-history.ts';
-import type { DeletedKeys, ShownKey } from './key-messages.ts';
-import { readKey, readRevision } from './key-reader.ts';
+import { contentOf, type KeyAccess } from './keys/key-access.ts';
+import { changeKey, type KeyAction } from './keys/key-changes.ts';
+import { type EditedScope, latestEdits } from './keys/key-edits.ts';
+import { valueAt } from './keys/key-history.ts';
+import type { DeletedKeys, ShownKey } from './keys/key-messages.ts';
+import { readKey, readRevision } from './keys/key-reader.ts';
 
 export function addKeyRoutes(router: Routes, options: KeyRoutesOptions): void {
   const { clock, keys } = options;

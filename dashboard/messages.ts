@@ -2,11 +2,11 @@
 // milliseconds since the Unix epoch, on the clock of the server.
 
 import type { ClusterFacts } from '../common/client/member-facts.ts';
-import type { AppliedRule } from '../registry/model/applied-rule.ts';
-import type { JournalEntry } from '../registry/model/journal-entry.ts';
-import type { ChainLink } from '../registry/model/verdict.ts';
 import type { InstanceState } from '../registry/overview/instance-state.ts';
 import type { ProxyErrors, ServiceRow, Timeline } from '../registry/overview/rows.ts';
+import type { ChainLink } from '../registry/records/instances/verdict.ts';
+import type { JournalEntry } from '../registry/records/journal/journal-entry.ts';
+import type { AppliedRule } from '../registry/records/routing/applied-rule.ts';
 
 /** A page always hears something within this time, if the connection and the server are alive. */
 export const pulseMs = 1_500;

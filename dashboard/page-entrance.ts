@@ -6,10 +6,10 @@ import { setJsonBody } from '../common/port/routes/json-answer.ts';
 import type { Handler, Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
-import { defaultDatacenter } from '../registry/model/dns-label.ts';
-import { nodesPrefix } from '../registry/model/key-kinds.ts';
-import { parseNodeValue } from '../registry/model/node.ts';
-import type { KeyAccess } from './key-access.ts';
+import { nodesPrefix } from '../registry/records/key-kinds.ts';
+import { defaultDatacenter } from '../registry/records/names/dns-label.ts';
+import { parseNodeValue } from '../registry/records/nodes/node.ts';
+import type { KeyAccess } from './keys/key-access.ts';
 import type { Home } from './messages.ts';
 
 const recordsMax = 200;

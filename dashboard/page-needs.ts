@@ -3,8 +3,8 @@
 
 import { labelledKinds, type Need, toRead, toReadAll, toWrite, wholeCatalog } from '../access/acl/rights.ts';
 import { keyLabel } from '../access/acl/route-needs.ts';
-import * as kinds from '../registry/model/key-kinds.ts';
-import { entryName } from '../registry/model/key-owner.ts';
+import * as kinds from '../registry/records/key-kinds.ts';
+import { entryName } from '../registry/records/key-owner.ts';
 
 /** Raw records that have other names than those of services and nodes. */
 const otherNames: ReadonlyMap<string | undefined, readonly Need[]> = new Map([

@@ -11,14 +11,6 @@ import { appliedRules } from '../registry/catalog/applied-rules.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { InstanceEntry } from '../registry/catalog/selection.ts';
 import { type ExplainedInstance, explain } from '../registry/journal/explanation.ts';
-import { labelOfService } from '../registry/model/dns-label.ts';
-import type { Instance } from '../registry/model/instance.ts';
-import { entriesOf } from '../registry/model/intention-change.ts';
-import type { JournalEntry } from '../registry/model/journal-entry.ts';
-import { servicePrefix } from '../registry/model/key-layout.ts';
-import { portTexts } from '../registry/model/named-ports.ts';
-import { isMaintenance, nodeMaintenanceId, problemOf, whyStaysOut } from '../registry/model/verdict.ts';
-import { manualWords } from '../registry/model/wording.ts';
 import {
   type InstanceState,
   instanceStates,
@@ -27,6 +19,14 @@ import {
   stateOf,
 } from '../registry/overview/instance-state.ts';
 import { errorsOf } from '../registry/overview/service-row.ts';
+import type { Instance } from '../registry/records/instances/instance.ts';
+import { portTexts } from '../registry/records/instances/named-ports.ts';
+import { isMaintenance, nodeMaintenanceId, problemOf, whyStaysOut } from '../registry/records/instances/verdict.ts';
+import { entriesOf } from '../registry/records/intentions/intention-change.ts';
+import type { JournalEntry } from '../registry/records/journal/journal-entry.ts';
+import { servicePrefix } from '../registry/records/layouts/key-layout.ts';
+import { labelOfService } from '../registry/records/names/dns-label.ts';
+import { manualWords } from '../registry/records/names/wording.ts';
 import { asAnswered } from '../registry/resolve/selector.ts';
 import type { Trouble } from '../registry/usage/troubles.ts';
 import type { InstanceAction } from './instance-actions.ts';

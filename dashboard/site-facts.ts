@@ -3,11 +3,11 @@
 
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import { emptySelection } from '../registry/catalog/selection.ts';
-import { isServing } from '../registry/model/instance.ts';
-import { tierName } from '../registry/model/nearest-tier.ts';
-import { everyService } from '../registry/model/routing-keys.ts';
-import { policyText } from '../registry/model/service-policy.ts';
-import { manualWords } from '../registry/model/wording.ts';
+import { isServing } from '../registry/records/instances/instance.ts';
+import { manualWords } from '../registry/records/names/wording.ts';
+import { tierName } from '../registry/records/routing/nearest-tier.ts';
+import { everyService } from '../registry/records/routing/routing-keys.ts';
+import { policyText } from '../registry/records/routing/service-policy.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
 import { asAnswered, withSplit } from '../registry/resolve/selector.ts';
 import type { DatacenterFacts, MovedService, SiteFacts, ZoneFacts } from './messages.ts';

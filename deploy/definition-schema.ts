@@ -14,8 +14,8 @@ import {
 } from '../agent/definitions/definition-keys.ts';
 import { fieldsByKind } from '../agent/definitions/read-check.ts';
 import { checkRules, definitionLimits } from '../agent/definitions/service-definition.ts';
-import { checkStatuses, metaPairsMax, tagsMax } from '../registry/model/instance.ts';
-import { namedPortsMax } from '../registry/model/named-ports.ts';
+import { checkStatuses, metaPairsMax, tagsMax } from '../registry/records/instances/instance.ts';
+import { namedPortsMax } from '../registry/records/instances/named-ports.ts';
 
 export type Schema = Readonly<Record<string, unknown>>;
 

@@ -19,7 +19,7 @@ import { options as runOptions } from '../agent/run-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { markdownTable } from '../common/config/option-text.ts';
 import { grouped } from '../common/runtime/grouped.ts';
-import { type KeyKind, keyKinds } from '../registry/model/key-kinds.ts';
+import { type KeyKind, keyKinds } from '../registry/records/key-kinds.ts';
 import { metricTables } from './metrics-reference.ts';
 import { settingTables } from './settings-reference.ts';
 

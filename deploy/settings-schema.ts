@@ -3,9 +3,9 @@
 
 import { type SectionName, settingsLimits } from '../cli/apply/settings.ts';
 import { policyOptions } from '../cli/sites/policy-options.ts';
-import { intentionModes } from '../registry/model/intention.ts';
-import { policyLimits } from '../registry/model/service-policy.ts';
-import { type TrafficSetting, trafficSettings } from '../registry/model/traffic-settings.ts';
+import { intentionModes } from '../registry/records/intentions/intention.ts';
+import { policyLimits } from '../registry/records/routing/service-policy.ts';
+import { type TrafficSetting, trafficSettings } from '../registry/records/routing/traffic-settings.ts';
 import { duration, flag, integer, type Schema } from './definition-schema.ts';
 
 const durationOrZero = { anyOf: [duration, { const: 0 }] };

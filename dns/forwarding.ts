@@ -11,7 +11,7 @@ import {
 import { formatHostPort, type HostPort, isLoopback } from '../common/config/host-port.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import type { DnsSettings } from './options.ts';
-import type { Zone } from './zone.ts';
+import type { Zone } from './zone/zone.ts';
 
 export const forwarders = [
   'systemd-resolved-link',

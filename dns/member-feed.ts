@@ -1,10 +1,10 @@
 // Keeps the bootstrap names in sync with the cluster's member list.
 
-import { MemberFollower } from '../common/client/member-follower.ts';
-import { type MemberNews, memberListText } from '../common/client/member-news.ts';
-import type { TaskEnvironment } from '../common/runtime/task.ts';
+import { MemberFollower } from '../common/client/endpoints/member-follower.ts';
+import { type MemberNews, memberListText } from '../common/client/endpoints/member-news.ts';
+import type { TaskEnvironment } from '../common/runtime/tasks/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import type { BootstrapNames } from './bootstrap.ts';
+import type { BootstrapNames } from './zone/bootstrap.ts';
 
 const periodMs = 30_000;
 /** While the keeper announces the same list. */

@@ -5,9 +5,9 @@
 import type { HostPort } from '../common/config/host-port.ts';
 import { seededRandom } from '../common/runtime/random.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
-import type { ZoneView } from './resolver.ts';
-import { Responder, type ResponderOptions } from './responder.ts';
+import { Responder, type ResponderOptions } from './respond/responder.ts';
 import { createStats } from './stats.ts';
+import type { ZoneView } from './zone/resolver.ts';
 
 /** `options` are those of the responder for clients, which listens on `address`. */
 export function neighborOf(options: ResponderOptions & { readonly view: ZoneView }, address: HostPort): DnsNeighbor {

@@ -2,9 +2,9 @@
 // name that they ask for tells them apart as well. Pure.
 
 import { peerNetwork } from '../common/host/peer-network.ts';
-import type { Holder } from '../common/runtime/fair-share.ts';
-import { shownName } from '../common/runtime/holder-names.ts';
-import { labelsOf, type Name } from './name.ts';
+import type { Holder } from '../common/runtime/limits/fair-share.ts';
+import { shownName } from '../common/runtime/limits/holder-names.ts';
+import { labelsOf, type Name } from './wire/name.ts';
 
 /** For any name. A name server that is down delays a whole domain, and operators need see no more. */
 export function domainHolder(address: string, name: Name): Holder {

@@ -1,16 +1,16 @@
 // etcd's API has no watch for members, so one process reads the list for all: the keeper copies it
 // into a key under its lease, and the others watch that key. Without the key, for example with a
-// keeper before version 0.3, each client reads the list itself (common/client/cluster-tracker.ts).
+// keeper before version 0.3, each client reads the list itself (common/client/endpoints/cluster-tracker.ts).
 
-import { type FollowedKeys, followKeys } from '../common/client/follow-keys.ts';
-import { type MemberNews, memberListText } from '../common/client/member-news.ts';
+import { type MemberNews, memberListText } from '../common/client/endpoints/member-news.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
-import { WatchStream } from '../common/client/watch-stream.ts';
+import { type FollowedKeys, followKeys } from '../common/client/watch/follow-keys.ts';
+import { WatchStream } from '../common/client/watch/watch-stream.ts';
 import type { Timer } from '../common/runtime/clock.ts';
-import { Task, type TaskEnvironment } from '../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../common/runtime/tasks/task.ts';
 import * as m from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import { keeperKey, membersKey } from '../registry/model/key-kinds.ts';
+import { keeperKey, membersKey } from '../registry/records/key-kinds.ts';
 
 const periodMs = 1_000;
 const retry = { minMs: periodMs, maxMs: 10_000 } as const;

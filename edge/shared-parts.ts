@@ -3,13 +3,13 @@
 import type { HostAcls } from '../access/acl/host-acls.ts';
 import type { JoinedAccess } from '../access/join/joined-host.ts';
 import type { ClientOptions, ClusterClient } from '../common/client/cluster-client.ts';
-import type { MemberNews } from '../common/client/member-news.ts';
+import type { MemberNews } from '../common/client/endpoints/member-news.ts';
 import type { MetricsRegistry } from '../common/metrics/metrics.ts';
 import type { RunningRole } from '../common/runtime/role.ts';
 import type { HostIntentions } from '../network/intentions/host-intentions.ts';
 import type { VirtualAddresses } from '../network/virtual/virtual-addresses.ts';
 import type { HostRegistry } from '../registry/host-registry.ts';
-import type { Reporter } from '../registry/model/usage-keys.ts';
+import type { Reporter } from '../registry/records/reports/usage-keys.ts';
 
 /** What the roles of one process share. */
 export interface SharedParts {

@@ -2,7 +2,7 @@
 // the metadata that etcd servers read, and its path through proxies. Everything else (user-agent,
 // cookies, headers of HTTP intermediaries) is removed.
 
-import { callToken } from '../common/client/call-token.ts';
+import { callToken } from '../common/client/auth/call-token.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import { discoveryLeaseName } from '../common/wire/api/discovery-lease.ts';
 import { extendProxyClients, extendProxyPath, proxyClientsName, proxyPathName } from '../common/wire/api/proxy-path.ts';

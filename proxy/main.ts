@@ -4,7 +4,7 @@
 
 import { hostname } from 'node:os';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
-import { parseEndpoints } from '../common/client/endpoint-address.ts';
+import { parseEndpoints } from '../common/client/endpoints/endpoint-address.ts';
 import { formatHostPort, type HostPort } from '../common/config/host-port.ts';
 import { lookUpHost } from '../common/host/look-up-host.ts';
 import { hasInherited, keepForNext } from '../common/port/listener/kept-sockets.ts';
@@ -21,7 +21,7 @@ import type { PreparedRole, SharedParts } from '../edge/shared-parts.ts';
 import { startRoles } from '../edge/start-roles.ts';
 import { layoutsOf } from '../registry/catalog/registry-options.ts';
 import { probePort } from '../registry/keeper/tcp-reach.ts';
-import { ownNodeName } from '../registry/model/node-name.ts';
+import { ownNodeName } from '../registry/records/names/node-name.ts';
 import { homeOf } from '../registry/sites/site-options.ts';
 import { namespaceService } from './front/namespace-service.ts';
 import { Handover } from './handover/handover.ts';

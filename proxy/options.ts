@@ -7,7 +7,7 @@ import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
 import { rowsIn } from '../common/config/option-rows.ts';
 import { registryOptions } from '../registry/catalog/registry-options.ts';
-import { type SettingField, trafficSettings } from '../registry/model/traffic-settings.ts';
+import { type SettingField, trafficSettings } from '../registry/records/routing/traffic-settings.ts';
 
 const section = 'Proxy';
 const services = 'Services';

@@ -1,7 +1,7 @@
 // The proxy as a `Service` on top of another `Service`: unary calls and server streams are
 // forwarded; watches, keepalives and serializable reads are shared among clients (front/).
 
-import { isRead } from '../common/client/retry-policy.ts';
+import { isRead } from '../common/client/calls/retry-policy.ts';
 import type { OpenStream } from '../common/client/service-stream.ts';
 import { type Call, failedStream, type MaybePromise } from '../common/wire/api/call.ts';
 import { decorated, type UnaryCall } from '../common/wire/api/decorated-service.ts';

@@ -2,7 +2,7 @@
 // that changes the cluster is refused before it is sent. Logging in is not a change: without it,
 // nobody could read from a cluster that has users.
 
-import { isRead } from '../common/client/retry-policy.ts';
+import { isRead } from '../common/client/calls/retry-policy.ts';
 import { failedStream } from '../common/wire/api/call.ts';
 import { decorated } from '../common/wire/api/decorated-service.ts';
 import { apiError } from '../common/wire/api/errors.ts';

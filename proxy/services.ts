@@ -6,7 +6,7 @@ import type { Timer } from '../common/runtime/clock.ts';
 import { seededRandom } from '../common/runtime/random.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { HostRegistry } from '../registry/host-registry.ts';
-import type { Instance } from '../registry/model/instance.ts';
+import type { Instance } from '../registry/records/instances/instance.ts';
 import { HostAddresses } from '../registry/resolve/host-addresses.ts';
 import { Balancer } from './balance/balancer.ts';
 import { Vacancies } from './balance/vacancies.ts';

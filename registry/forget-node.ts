@@ -19,10 +19,10 @@ import { hasLease, hasValue, isAbsent, onlyIf, putWith, remove } from '../common
 import { goneForMs } from './journal/explanation.ts';
 import { batchesSince, parseBatch } from './journal/journal-batch.ts';
 import { endSessionsOf, moveSessionsOf } from './kv/node-sessions.ts';
-import type { JournalEntry } from './model/journal-entry.ts';
-import { failedNodesPrefix, forgottenNodesPrefix, keyKinds, ownKeys } from './model/key-kinds.ts';
-import { nodeKey } from './model/key-layout.ts';
-import { formatLeaseRecord, leaseRecordsOf, parseLeaseRecord } from './model/lease-record.ts';
+import type { JournalEntry } from './records/journal/journal-entry.ts';
+import { failedNodesPrefix, forgottenNodesPrefix, keyKinds, ownKeys } from './records/key-kinds.ts';
+import { nodeKey } from './records/layouts/key-layout.ts';
+import { formatLeaseRecord, leaseRecordsOf, parseLeaseRecord } from './records/leases/lease-record.ts';
 
 /** Of one node; within etcd's limit for the operations of a transaction. */
 const leasesMax = 60;

@@ -2,7 +2,7 @@
 // registry in memory, so only the keeper counts, and only while somebody reads its metrics.
 
 import type { MetricsRegistry } from '../common/metrics/metrics.ts';
-import { Task } from '../common/runtime/task.ts';
+import { Task } from '../common/runtime/tasks/task.ts';
 import { OnDemandRegistry, type OnDemandRegistryOptions } from './on-demand-registry.ts';
 import { type Condition, conditionOfRow, conditions } from './overview/condition.ts';
 import { failedHosts, healthVersion, hostFactsOf, knownServices, serviceHealth } from './overview/health.ts';

@@ -20,9 +20,9 @@ import {
 } from './follow/registry-copy.ts';
 import { HealthCounter, type HealthCounts } from './health-counter.ts';
 import type { Keeper } from './keeper/keeper.ts';
-import { labelOfService } from './model/dns-label.ts';
-import type { KeyLayout } from './model/key-layout.ts';
-import { type Reporter, reporterName } from './model/usage-keys.ts';
+import type { KeyLayout } from './records/layouts/key-layout.ts';
+import { labelOfService } from './records/names/dns-label.ts';
+import { type Reporter, reporterName } from './records/reports/usage-keys.ts';
 import { Resolver } from './resolve/resolver.ts';
 import type { AccessTo } from './sites/site-access.ts';
 import { homeOf } from './sites/site-options.ts';

@@ -2,14 +2,14 @@
 // open and for a moment after, so that reloading the page does not read everything again.
 
 import type { Timer } from '../common/runtime/clock.ts';
-import type { TaskEnvironment } from '../common/runtime/task.ts';
+import type { TaskEnvironment } from '../common/runtime/tasks/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Catalog } from './catalog/catalog.ts';
 import type { RestoredRegistry } from './catalog/restored-registry.ts';
 import type { Freshness } from './catalog/source.ts';
 import { Datacenter } from './follow/datacenter.ts';
-import { defaultDatacenter } from './model/dns-label.ts';
-import { type KeyLayout, rollcallLayout } from './model/key-layout.ts';
+import { type KeyLayout, rollcallLayout } from './records/layouts/key-layout.ts';
+import { defaultDatacenter } from './records/names/dns-label.ts';
 
 const lingerMs = 30_000;
 /** As long as DNS does by default. */

@@ -6,11 +6,11 @@ import type { Timer } from '../common/runtime/clock.ts';
 import type { RegistryValues } from './catalog/registry-options.ts';
 import type { Datacenter } from './follow/datacenter.ts';
 import type { Datacenters } from './follow/datacenters.ts';
-import type { AclReport } from './model/acl-report.ts';
-import { limitProblems, ProblemList } from './model/problem-list.ts';
-import type { Complaint } from './model/proxy-reports.ts';
-import { type DnsLack, type OpenTraffic, openField, type ReaderState } from './model/reader-record.ts';
 import { ReaderPresence, type ReaderPresenceOptions } from './presence/reader-presence.ts';
+import type { AclReport } from './records/nodes/acl-report.ts';
+import { limitProblems, ProblemList } from './records/nodes/problem-list.ts';
+import type { Complaint } from './records/reports/proxy-reports.ts';
+import { type DnsLack, type OpenTraffic, openField, type ReaderState } from './records/reports/reader-record.ts';
 import { readWellKnown } from './usage/well-known.ts';
 
 /** Limits change with every request, so they are looked at instead of followed. */

@@ -6,7 +6,7 @@ import { access } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
-import { makeDirectory, replaceFile } from '../common/runtime/durable-files.ts';
+import { makeDirectory, replaceFile } from '../common/runtime/disk/durable-files.ts';
 import { type ClientTls, readClientTls } from '../common/tls/client-tls.ts';
 import { type CertificateObjection, readServerTls, type ServerTls } from '../common/tls/server-tls.ts';
 import { issueCertificate } from '../common/x509/issue-certificate.ts';

@@ -1,7 +1,7 @@
 // Opens the files of a core node: the data directory with its state store, and the log. Refuses an
 // etcd data directory with the commands that migrate it.
 
-import { ensureDirectory } from '../common/runtime/durable-files.ts';
+import { ensureDirectory } from '../common/runtime/disk/durable-files.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { StartError, UsageError } from '../common/runtime/role.ts';
 import { formatUrlsMap } from './bootstrap/urls-map.ts';

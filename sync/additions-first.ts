@@ -3,10 +3,10 @@
 // others, except in a service in which such a write has failed.
 
 import { isDenied } from '../common/client/is-denied.ts';
-import { runBounded } from '../common/runtime/run-bounded.ts';
-import { labelOfService } from '../registry/model/dns-label.ts';
-import { parseKey } from '../registry/model/key-layout.ts';
+import { runBounded } from '../common/runtime/tasks/run-bounded.ts';
 import { type CallOrder, callsRunningMax } from '../registry/publish/call-order.ts';
+import { parseKey } from '../registry/records/layouts/key-layout.ts';
+import { labelOfService } from '../registry/records/names/dns-label.ts';
 import type { SyncedRecord } from './synced-records.ts';
 
 export interface WriteCounters {

@@ -1,18 +1,18 @@
 // Reads what the last elected copy has left in the cluster: its lease, and the records under it.
 
 import type { Service } from '../common/wire/api/generated/service.ts';
-import { copiedQueriesPrefix } from '../registry/model/routing-keys.ts';
+import { heldLeases } from '../registry/publish/held-leases.ts';
+import type { Publication } from '../registry/publish/reconcile.ts';
+import { keysOfLease, readKeys } from '../registry/publish/record-calls.ts';
+import type { Inheritance } from '../registry/publish/registrar-options.ts';
+import { copiedQueriesPrefix } from '../registry/records/routing/routing-keys.ts';
 import {
   parseSyncStatus,
   type SyncStatus,
   syncHolder,
   syncPrefix,
   syncStatusKey,
-} from '../registry/model/sync-records.ts';
-import { heldLeases } from '../registry/publish/held-leases.ts';
-import type { Publication } from '../registry/publish/reconcile.ts';
-import { keysOfLease, readKeys } from '../registry/publish/record-calls.ts';
-import type { Inheritance } from '../registry/publish/registrar-options.ts';
+} from '../registry/records/sync/sync-records.ts';
 import { recordOf, type SyncedRecord, storedInstance } from './synced-records.ts';
 
 /** The values of so many keys are in memory at a time, beside their texts. */

@@ -4,13 +4,13 @@
 import type { Logger } from '../common/log.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import { parseKey } from '../registry/model/key-layout.ts';
-import { taskProblems } from '../registry/model/problem-list.ts';
-import { copiedQueriesPrefix } from '../registry/model/routing-keys.ts';
-import { formatSyncStatus, syncHolder, syncStatusKey } from '../registry/model/sync-records.ts';
 import type { DesiredRecord } from '../registry/publish/desired-record.ts';
 import { Registrar } from '../registry/publish/registrar.ts';
 import { noLeaseJournal } from '../registry/publish/retired-leases.ts';
+import { parseKey } from '../registry/records/layouts/key-layout.ts';
+import { taskProblems } from '../registry/records/nodes/problem-list.ts';
+import { copiedQueriesPrefix } from '../registry/records/routing/routing-keys.ts';
+import { formatSyncStatus, syncHolder, syncStatusKey } from '../registry/records/sync/sync-records.ts';
 import { additionsFirst, type WriteCounters } from './additions-first.ts';
 import type { SyncInheritance } from './inheritance.ts';
 import type { Feed, FeedListener, Source } from './source.ts';

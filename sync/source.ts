@@ -2,8 +2,8 @@
 // is the unit in which the other system changes, such as one Service of Kubernetes.
 
 import type { Service } from '../common/wire/api/generated/service.ts';
-import type { Instance } from '../registry/model/instance.ts';
-import type { SyncStatus } from '../registry/model/sync-records.ts';
+import type { Instance } from '../registry/records/instances/instance.ts';
+import type { SyncStatus } from '../registry/records/sync/sync-records.ts';
 import type { WriteCounters } from './additions-first.ts';
 
 /** The publisher adds the rest. */

@@ -3,20 +3,20 @@
 // a leader that is cut off. A copy that reads another system than the registered instances came from
 // stays out.
 
+import { isRead } from '../common/client/calls/retry-policy.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
-import { isRead } from '../common/client/retry-policy.ts';
 import { withCalls } from '../common/client/with-calls.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { randomMark } from '../common/runtime/random.ts';
-import { Task, untilDone } from '../common/runtime/task.ts';
-import { TaskStatus } from '../common/runtime/task-status.ts';
+import { Task, untilDone } from '../common/runtime/tasks/task.ts';
+import { TaskStatus } from '../common/runtime/tasks/task-status.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import * as m from '../common/wire/api/generated/messages.ts';
 import { TxnRequest } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { createdAt, eitherOr, putWith, remove } from '../common/wire/api/txn.ts';
 import { Election, type Term } from '../registry/keeper/election.ts';
-import { syncLeaderKey } from '../registry/model/sync-records.ts';
+import { syncLeaderKey } from '../registry/records/sync/sync-records.ts';
 import type { WriteCounters } from './additions-first.ts';
 import { readInheritance } from './inheritance.ts';
 import { Publisher, type PublisherOptions } from './publisher.ts';

@@ -1,19 +1,18 @@
 // A copy's view of the two keys of its sync: who is elected, and what that copy reports.
 
-import type { FollowedKeys } from '../common/client/follow-keys.ts';
-import { followKeys } from '../common/client/follow-keys.ts';
+import { type FollowedKeys, followKeys } from '../common/client/watch/follow-keys.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { KeyValue } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import { parseFields } from '../registry/model/stored-json.ts';
+import { parseFields } from '../registry/records/stored-json.ts';
 import {
   parseSyncStatus,
   type SyncStatus,
   syncLeaderKey,
   syncPrefix,
   syncStatusKey,
-} from '../registry/model/sync-records.ts';
+} from '../registry/records/sync/sync-records.ts';
 
 export interface SyncKeysOptions extends RoleEnvironment {
   readonly service: Service;

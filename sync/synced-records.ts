@@ -1,12 +1,17 @@
 // Turns the instances of one origin into records, and stored records back. Pure. An instance that has
 // not changed gets the same value as before, whichever process wrote that, so it is not written again.
 
-import { processOf } from '../registry/model/drained-instances.ts';
-import { formatInstance, type Instance, type InstanceStatus, isServing } from '../registry/model/instance.ts';
-import { instanceSlot } from '../registry/model/instance-slot.ts';
-import { parseInstanceValue } from '../registry/model/instance-value.ts';
-import { instanceKey, parseInstance } from '../registry/model/key-layout.ts';
 import type { DesiredRecord } from '../registry/publish/desired-record.ts';
+import { processOf } from '../registry/records/drains/drained-instances.ts';
+import {
+  formatInstance,
+  type Instance,
+  type InstanceStatus,
+  isServing,
+} from '../registry/records/instances/instance.ts';
+import { parseInstanceValue } from '../registry/records/instances/instance-value.ts';
+import { instanceSlot } from '../registry/records/layouts/instance-slot.ts';
+import { instanceKey, parseInstance } from '../registry/records/layouts/key-layout.ts';
 import type { SourceInstance } from './source.ts';
 
 export interface SyncedRecord extends DesiredRecord {

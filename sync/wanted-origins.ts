@@ -1,9 +1,9 @@
 // The records that should exist, by origin. Pure. It begins with what the registry has, and an origin
 // changes only when its source knows all its instances. So no failure of a source deletes anything.
 
-import { processOf } from '../registry/model/drained-instances.ts';
-import type { Instance } from '../registry/model/instance.ts';
-import { syncServicesMax } from '../registry/model/sync-records.ts';
+import { processOf } from '../registry/records/drains/drained-instances.ts';
+import type { Instance } from '../registry/records/instances/instance.ts';
+import { syncServicesMax } from '../registry/records/sync/sync-records.ts';
 import type { Reading } from './source.ts';
 import { recordsOf, type SyncedRecord, type SyncedRecords, storedInstance } from './synced-records.ts';
 

@@ -1,7 +1,7 @@
 // Where hosts do not enforce what the cluster says, or the cluster has lost what it said. Pure.
 
-import { type AclReport, aclModes } from '../../registry/model/acl-report.ts';
-import { aclPrefix } from '../../registry/model/key-kinds.ts';
+import { aclPrefix } from '../../registry/records/key-kinds.ts';
+import { type AclReport, aclModes } from '../../registry/records/nodes/acl-report.ts';
 import { modeTexts } from './acl-records.ts';
 import type { AclTable } from './acl-table.ts';
 

@@ -2,7 +2,7 @@
 
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { readTree } from '../../registry/kv/kv-reads.ts';
-import { aclPrefix } from '../../registry/model/key-kinds.ts';
+import { aclPrefix } from '../../registry/records/key-kinds.ts';
 import { AclTable } from './acl-table.ts';
 import { lastUseKey } from './acl-use.ts';
 

@@ -3,9 +3,9 @@
 // A policy has its text and its rules, so that readers need no parser.
 
 import { anonymousAccessor } from '../../common/consul/consul-api.ts';
-import type { AclMode } from '../../registry/model/acl-report.ts';
-import { aclPrefix } from '../../registry/model/key-kinds.ts';
-import { digestOf } from '../../registry/model/token-digest.ts';
+import { aclPrefix } from '../../registry/records/key-kinds.ts';
+import { digestOf } from '../../registry/records/names/token-digest.ts';
+import type { AclMode } from '../../registry/records/nodes/acl-report.ts';
 import { type Level, labelledKinds, levels, type Rule, singleKinds } from './rights.ts';
 
 export type { AclMode };

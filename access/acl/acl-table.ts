@@ -1,7 +1,7 @@
 // The ACLs in memory: records by their ids, tokens by their digests, and the rights of each token. Pure.
 
-import { aclModes } from '../../registry/model/acl-report.ts';
-import { aclModeKey, aclPrefix, aclVersionKey } from '../../registry/model/key-kinds.ts';
+import { aclModeKey, aclPrefix, aclVersionKey } from '../../registry/records/key-kinds.ts';
+import { aclModes } from '../../registry/records/nodes/acl-report.ts';
 import {
   type AclList,
   type AclMode,

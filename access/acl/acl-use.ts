@@ -1,6 +1,6 @@
 // What hosts report about ACLs. It is information only: a host that cannot write it decides the same.
 
-import { lastUsesPrefix } from '../../registry/model/key-kinds.ts';
+import { lastUsesPrefix } from '../../registry/records/key-kinds.ts';
 
 export const lastUseKey = (accessor: string): string => lastUsesPrefix + accessor;
 

@@ -6,7 +6,7 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import { type RequestOp, TxnRequest, type TxnResponse } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
-import { aclModeKey, aclVersionKey } from '../../registry/model/key-kinds.ts';
+import { aclModeKey, aclVersionKey } from '../../registry/records/key-kinds.ts';
 import { type AclList, type AclMode, type AclRecords, aclKey } from './acl-records.ts';
 import type { AclRow } from './acl-table.ts';
 import { lastUseKey } from './acl-use.ts';

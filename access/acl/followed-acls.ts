@@ -2,7 +2,7 @@
 // away, and not when it has lost them. A process that has never known them reads nothing else from the
 // cluster before it does.
 
-import { createMirror } from '../../common/client/mirror.ts';
+import { createMirror } from '../../common/client/watch/mirror.ts';
 import { withCalls } from '../../common/client/with-calls.ts';
 import { silentLogger } from '../../common/log.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
@@ -11,8 +11,8 @@ import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { AclReport } from '../../registry/model/acl-report.ts';
-import { aclModeKey, aclPrefix } from '../../registry/model/key-kinds.ts';
+import { aclModeKey, aclPrefix } from '../../registry/records/key-kinds.ts';
+import type { AclReport } from '../../registry/records/nodes/acl-report.ts';
 import { lostAdvice } from './acl-problems.ts';
 import { type AclMode, modeTexts } from './acl-records.ts';
 import { AclTable, aclRowOf } from './acl-table.ts';

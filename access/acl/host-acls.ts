@@ -3,14 +3,14 @@
 
 import { hiddenSecret, hiddenSecretText } from '../../common/consul/consul-api.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
-import type { Disk } from '../../common/runtime/disk.ts';
+import type { Disk } from '../../common/runtime/disk/disk.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
 import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { digestOf, isQueryMark } from '../../registry/model/token-digest.ts';
-import { type Reporter, reporterKey } from '../../registry/model/usage-keys.ts';
+import { digestOf, isQueryMark } from '../../registry/records/names/token-digest.ts';
+import { type Reporter, reporterKey } from '../../registry/records/reports/usage-keys.ts';
 import { type Access, accessOf, type Lack } from './access.ts';
 import { anonymousToken, type Token } from './acl-records.ts';
 import type { Stored } from './acl-table.ts';

@@ -2,12 +2,12 @@
 // is on disk before it has any effect. ../login/DESIGN.md has the rules.
 
 import { join } from 'node:path';
-import type { Disk } from '../../common/runtime/disk.ts';
-import { DurableMap } from '../../common/runtime/durable-map.ts';
+import type { Disk } from '../../common/runtime/disk/disk.ts';
+import { DurableMap } from '../../common/runtime/disk/durable-map.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
-import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
-import { hiddenName, shownName } from '../../common/runtime/holder-names.ts';
-import { type Limit, nearShare, usedShare } from '../../common/runtime/limit-list.ts';
+import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
+import { hiddenName, shownName } from '../../common/runtime/limits/holder-names.ts';
+import { type Limit, nearShare, usedShare } from '../../common/runtime/limits/limit-list.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { parseAclRecord, type Token } from './acl-records.ts';
 import type { Stored } from './acl-table.ts';

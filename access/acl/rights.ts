@@ -10,8 +10,8 @@
 // `app/x` may be written, `app/secret/a` read, `app/secret/b` neither, and the tree `app/` not deleted.
 
 import { hash } from 'node:crypto';
-import { datacenterLimits } from '../../registry/model/datacenter-record.ts';
-import { labelOfService, labelStart } from '../../registry/model/dns-label.ts';
+import { labelOfService, labelStart } from '../../registry/records/names/dns-label.ts';
+import { datacenterLimits } from '../../registry/records/routing/datacenter-record.ts';
 
 export const labelledKinds = ['agent', 'event', 'key', 'node', 'query', 'service', 'session'] as const;
 /** Their label is empty. */

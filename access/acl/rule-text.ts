@@ -6,7 +6,7 @@
 
 import { FileProblem } from '../../common/files/file-problem.ts';
 import { hclTokens, type Token } from '../../common/files/hcl-tokens.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
 import { type Kind, type Level, labelledKinds, levels, type Rule, singleKinds } from './rights.ts';
 
 export const rulesCharsMax = 256 * 1024;

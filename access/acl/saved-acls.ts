@@ -2,10 +2,10 @@
 // that it knew. The file exists only while ACLs are on, so one that cannot be read denies everything.
 
 import { join } from 'node:path';
-import type { Disk } from '../../common/runtime/disk.ts';
+import type { Disk } from '../../common/runtime/disk/disk.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import { type AclRow, AclTable } from './acl-table.ts';
 
 const format = 1;

@@ -2,9 +2,9 @@
 // zones count only the instances that the client may get. Pure.
 
 import type { Catalog } from '../../registry/catalog/catalog.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import { givenNameOf, type Instance, serviceNames } from '../../registry/model/instance.ts';
-import { shownNodeOf } from '../../registry/model/node.ts';
+import { givenNameOf, type Instance, serviceNames } from '../../registry/records/instances/instance.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { shownNodeOf } from '../../registry/records/nodes/node.ts';
 import { narrowed, type Selector } from '../../registry/resolve/selector.ts';
 import type { Access } from './access.ts';
 import { type Need, Rights, type Rules, toRead, toReadAny } from './rights.ts';

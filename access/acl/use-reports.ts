@@ -3,12 +3,12 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import { inBackground } from '../../common/wire/api/background-call.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { eitherOr, hasValue, put } from '../../common/wire/api/txn.ts';
-import { denialsPrefix } from '../../registry/model/key-kinds.ts';
+import { denialsPrefix } from '../../registry/records/key-kinds.ts';
 import { type Denial, lastUseKey } from './acl-use.ts';
 
 const dayMs = 86_400_000;

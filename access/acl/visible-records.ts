@@ -2,21 +2,21 @@
 // visible-registry.ts applies this to reads and watches. Pure.
 
 import { jsonIn } from '../../common/runtime/json-in.ts';
-import { parseMark } from '../../registry/model/drained-instances.ts';
-import { parseHeldRecord } from '../../registry/model/held-record.ts';
-import { givenNameOf, type Instance } from '../../registry/model/instance.ts';
-import { idOfSlot, nodeOfSlot } from '../../registry/model/instance-slot.ts';
-import { parseInstanceValue } from '../../registry/model/instance-value.ts';
-import { unpackEntry } from '../../registry/model/journal-entry.ts';
-import * as kinds from '../../registry/model/key-kinds.ts';
-import type { KeyLayout } from '../../registry/model/key-layout.ts';
-import { shownNodeOf } from '../../registry/model/node.ts';
-import { isSyncNode } from '../../registry/model/node-name.ts';
-import { readerOfKey } from '../../registry/model/reader-record.ts';
-import { everyService } from '../../registry/model/routing-keys.ts';
-import { withoutSecrets } from '../../registry/model/secret-fields.ts';
-import { type Fields, fieldsOf, parseFields, textOf } from '../../registry/model/stored-json.ts';
-import { copiedNodes } from '../../registry/model/sync-records.ts';
+import { parseMark } from '../../registry/records/drains/drained-instances.ts';
+import { givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
+import { parseInstanceValue } from '../../registry/records/instances/instance-value.ts';
+import { unpackEntry } from '../../registry/records/journal/journal-entry.ts';
+import * as kinds from '../../registry/records/key-kinds.ts';
+import { idOfSlot, nodeOfSlot } from '../../registry/records/layouts/instance-slot.ts';
+import type { KeyLayout } from '../../registry/records/layouts/key-layout.ts';
+import { parseHeldRecord } from '../../registry/records/leases/held-record.ts';
+import { isSyncNode } from '../../registry/records/names/node-name.ts';
+import { shownNodeOf } from '../../registry/records/nodes/node.ts';
+import { readerOfKey } from '../../registry/records/reports/reader-record.ts';
+import { everyService } from '../../registry/records/routing/routing-keys.ts';
+import { withoutSecrets } from '../../registry/records/secret-fields.ts';
+import { type Fields, fieldsOf, parseFields, textOf } from '../../registry/records/stored-json.ts';
+import { copiedNodes } from '../../registry/records/sync/sync-records.ts';
 import { type Need, toRead, toReadAll } from './rights.ts';
 
 export type Sees = (need: Need) => boolean;

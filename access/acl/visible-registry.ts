@@ -19,8 +19,8 @@ import { apiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { methods, type Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
-import { defaultPrefix, formatKey } from '../../registry/model/key-kinds.ts';
-import type { KeyLayout } from '../../registry/model/key-layout.ts';
+import { defaultPrefix, formatKey } from '../../registry/records/key-kinds.ts';
+import type { KeyLayout } from '../../registry/records/layouts/key-layout.ts';
 import { type Sees, visibleValue } from './visible-records.ts';
 
 /** One report of use may have hundreds of kilobytes. */

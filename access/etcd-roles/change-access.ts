@@ -5,7 +5,7 @@ import type { Call } from '../../common/wire/api/call.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { leaseRecordsOf } from '../../registry/model/lease-record.ts';
+import { leaseRecordsOf } from '../../registry/records/leases/lease-record.ts';
 import type { AccessStep } from './access-plan.ts';
 
 /** `password` is for a new user. Without one, the user can only show a certificate. */

@@ -4,12 +4,12 @@
 //     viewer   operator   operator:web   deployer   deployer:web   editor:app/   editor:/config/   editor:*
 
 import { treeOf } from '../../registry/kv/kept-records.ts';
-import { drainedPrefix } from '../../registry/model/drained-instances.ts';
-import { guardPrefix } from '../../registry/model/guard-records.ts';
-import { serviceNames } from '../../registry/model/instance.ts';
-import * as kinds from '../../registry/model/key-kinds.ts';
-import { policyName } from '../../registry/model/routing-keys.ts';
-import type { Parsed } from '../../registry/model/routing-value.ts';
+import { drainedPrefix } from '../../registry/records/drains/drained-instances.ts';
+import { serviceNames } from '../../registry/records/instances/instance.ts';
+import { guardPrefix } from '../../registry/records/intentions/guard-records.ts';
+import * as kinds from '../../registry/records/key-kinds.ts';
+import { policyName } from '../../registry/records/routing/routing-keys.ts';
+import type { Parsed } from '../../registry/records/routing-value.ts';
 import { below, only, readBelow, type WantedAccess, type WantedPermission } from './wanted-access.ts';
 
 const rolePrefix = 'rollcall-';

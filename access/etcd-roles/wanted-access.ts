@@ -1,14 +1,13 @@
 // The users and roles with which each part of Rollcall can do its work and nothing else. Keys of
 // instances begin with the service, so a role for all services of one host is impossible: an agent
 // needs a permission for each service that its host runs.
-// registry/model/key-kinds.ts says who writes each kind of key.
+// registry/records/key-kinds.ts says who writes each kind of key.
 //
 // Agents and readers may also read the prefixes of other systems' layouts, such as /skydns/local/*.
 // A role that is set to read such a prefix cannot tell that a name is unknown without that right.
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import { PermissionType } from '../../common/wire/api/generated/messages.ts';
-import { instancePrefix } from '../../registry/model/instance-slot.ts';
 import {
   authorityKey,
   defaultPrefix,
@@ -16,9 +15,10 @@ import {
   keyKinds,
   ownKeys,
   type Writer,
-} from '../../registry/model/key-kinds.ts';
-import { nodeKey } from '../../registry/model/key-layout.ts';
-import { isSyncNode } from '../../registry/model/node-name.ts';
+} from '../../registry/records/key-kinds.ts';
+import { instancePrefix } from '../../registry/records/layouts/instance-slot.ts';
+import { nodeKey } from '../../registry/records/layouts/key-layout.ts';
+import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import type { SharedRights } from '../trust/join-records.ts';
 
 export interface WantedPermission extends KeyRange {

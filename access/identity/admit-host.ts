@@ -2,18 +2,26 @@
 // says whether it renews, is renamed, or is a stranger who needs a token. The caller takes the step, reads
 // again, and asks again, so a request may end between any two steps. Pure; refusals are thrown.
 
-import { failedNodesPrefix } from '../../registry/model/key-kinds.ts';
-import { isSyncNode, syncNode } from '../../registry/model/node-name.ts';
-import type { HostRecord, TokenRecord } from '../trust/join-records.ts';
-import { hostRecordKey, tokenRecordKey } from '../trust/join-records.ts';
-import type { HostRequest } from '../trust/join-routes.ts';
-import { JoinDelayed, JoinRefused } from '../trust/join-routes.ts';
+import { failedNodesPrefix } from '../../registry/records/key-kinds.ts';
+import { isSyncNode, syncNode } from '../../registry/records/names/node-name.ts';
+import { type HostRecord, hostRecordKey, type TokenRecord, tokenRecordKey } from '../trust/join-records.ts';
+import { type HostRequest, JoinDelayed, JoinRefused } from '../trust/join-routes.ts';
 import { tokenIdOf } from '../trust/join-token.ts';
-import type { HostCase, HostStep, Received, ShownToken } from './host-case.ts';
-import { belongsToOther, claimOf, clearingOf, isRestored, isValid, refuseLive, termsOf } from './host-case.ts';
+import {
+  belongsToOther,
+  claimOf,
+  clearingOf,
+  type HostCase,
+  type HostStep,
+  isRestored,
+  isValid,
+  type Received,
+  refuseLive,
+  type ShownToken,
+  termsOf,
+} from './host-case.ts';
 import { combined, grantedIn } from './host-rights.ts';
-import type { ValidToken } from './judge-token.ts';
-import { judgeToken } from './judge-token.ts';
+import { judgeToken, type ValidToken } from './judge-token.ts';
 import type { Change, KnownRecords } from './known-records.ts';
 import { moveHost } from './move-host.ts';
 import { expiry, removal } from './removal.ts';

@@ -2,7 +2,7 @@
 // know which of them were revoked later. Pure, so members that restore the same file get the same keys.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { linksPrefix, signInsPrefix } from '../../registry/model/key-kinds.ts';
+import { linksPrefix, signInsPrefix } from '../../registry/records/key-kinds.ts';
 import { type LinkRecord, parseJoinRecord } from '../trust/join-records.ts';
 
 /** A restore adds this to the revision of the users, which tells the signed tokens of the lost cluster apart. */

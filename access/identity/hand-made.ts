@@ -1,7 +1,7 @@
 // The list of certificates of the cluster's CA that clients use and nothing renews. `cert create` works
 // without the cluster, so core nodes learn of one only when it connects. Pure.
 
-import { parseFields } from '../../registry/model/stored-json.ts';
+import { parseFields } from '../../registry/records/stored-json.ts';
 import { type Authority, digestOf } from '../trust/authority.ts';
 
 export const handMadeMax = 500;

@@ -1,15 +1,12 @@
 // What the decisions about a host are given, what they return, and the parts that they share. Pure.
 
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
-import type { HolderPlace } from '../../registry/model/lease-record.ts';
-import type { HostRecord, HostRights } from '../trust/join-records.ts';
-import { hostRecordKey, removalKey } from '../trust/join-records.ts';
-import type { HostRequest } from '../trust/join-routes.ts';
-import { JoinRefused } from '../trust/join-routes.ts';
+import type { HolderPlace } from '../../registry/records/leases/lease-record.ts';
+import { type HostRecord, type HostRights, hostRecordKey, removalKey } from '../trust/join-records.ts';
+import { type HostRequest, JoinRefused } from '../trust/join-routes.ts';
 import { rightsOf } from './host-rights.ts';
 import type { Applicant, ValidToken } from './judge-token.ts';
-import type { Change, KnownRecords } from './known-records.ts';
-import { claimKey, claimOfKey, foldedName } from './known-records.ts';
+import { type Change, claimKey, claimOfKey, foldedName, type KnownRecords } from './known-records.ts';
 
 export interface HostCase {
   readonly request: Received<HostRequest>;

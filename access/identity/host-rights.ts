@@ -2,19 +2,23 @@
 // granted. A role does not say where a permission came from, so the record keeps the two apart whenever
 // the token changes. Pure.
 
-import type { KeyRange } from '../../common/client/prefix-range.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
+import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import { instancePrefix } from '../../registry/model/instance-slot.ts';
-import { kindOf } from '../../registry/model/key-kinds.ts';
-import { parseKey } from '../../registry/model/key-layout.ts';
-import { isSyncNode } from '../../registry/model/node-name.ts';
-import { copiedQueriesPrefix } from '../../registry/model/routing-keys.ts';
-import type { WantedAccess } from '../etcd-roles/wanted-access.ts';
-import { agentUser, joinedHostAccess, linkAccess } from '../etcd-roles/wanted-access.ts';
-import type { HostRecord, HostRights, SharedRights } from '../trust/join-records.ts';
-import { allowsService, hostRecordKey, removalKey } from '../trust/join-records.ts';
+import { kindOf } from '../../registry/records/key-kinds.ts';
+import { instancePrefix } from '../../registry/records/layouts/instance-slot.ts';
+import { parseKey } from '../../registry/records/layouts/key-layout.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { isSyncNode } from '../../registry/records/names/node-name.ts';
+import { copiedQueriesPrefix } from '../../registry/records/routing/routing-keys.ts';
+import { agentUser, joinedHostAccess, linkAccess, type WantedAccess } from '../etcd-roles/wanted-access.ts';
+import {
+  allowsService,
+  type HostRecord,
+  type HostRights,
+  hostRecordKey,
+  removalKey,
+  type SharedRights,
+} from '../trust/join-records.ts';
 import type { Change, KnownRecords } from './known-records.ts';
 
 export const noRights: HostRights = { services: [], kv: false };

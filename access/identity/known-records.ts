@@ -4,7 +4,6 @@
 import type { LogFields } from '../../common/log.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { dnsLabel } from '../../registry/model/dns-label.ts';
 import {
   authorityKey,
   claimsPrefix,
@@ -13,8 +12,9 @@ import {
   linksPrefix,
   removalsPrefix,
   tokensPrefix,
-} from '../../registry/model/key-kinds.ts';
-import { isSyncNode } from '../../registry/model/node-name.ts';
+} from '../../registry/records/key-kinds.ts';
+import { dnsLabel } from '../../registry/records/names/dns-label.ts';
+import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import type { Authority } from '../trust/authority.ts';
 import type { CoreRecord, HostRecord, LinkRecord, RemovalRecord, TokenRecord } from '../trust/join-records.ts';
 

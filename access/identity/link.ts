@@ -4,21 +4,30 @@
 
 import { createHash, createPublicKey, X509Certificate } from 'node:crypto';
 import { validityOf } from '../../common/tls/validity.ts';
-import type { DatacenterRecord, LinkAccess } from '../../registry/model/datacenter-record.ts';
-import { datacenterLimits } from '../../registry/model/datacenter-record.ts';
-import { dnsLabel } from '../../registry/model/dns-label.ts';
-import { expulsionKey } from '../../registry/model/key-kinds.ts';
+import { expulsionKey } from '../../registry/records/key-kinds.ts';
+import { dnsLabel } from '../../registry/records/names/dns-label.ts';
+import {
+  type DatacenterRecord,
+  datacenterLimits,
+  type LinkAccess,
+} from '../../registry/records/routing/datacenter-record.ts';
 import { digestsIn, keyDigest } from '../trust/authority.ts';
 import type { Question } from '../trust/join-client.ts';
-import type { HostRecord, LinkRecord } from '../trust/join-records.ts';
-import { hostRecordKey, linkKey } from '../trust/join-records.ts';
-import type { HostAnswer, ReaderRequest } from '../trust/join-routes.ts';
-import { JoinRefused, joinPaths } from '../trust/join-routes.ts';
+import { type HostRecord, hostRecordKey, type LinkRecord, linkKey } from '../trust/join-records.ts';
+import { type HostAnswer, JoinRefused, joinPaths, type ReaderRequest } from '../trust/join-routes.ts';
 import type { JoinToken } from '../trust/join-token.ts';
 import { endpointsOf, endpointUrl } from '../trust/machine-files.ts';
 import { keyOfLink } from '../trust/shared-key.ts';
-import type { HostCase, HostStep, Received } from './host-case.ts';
-import { belongsToOther, claimOf, clearingOf, isValid, termsOf } from './host-case.ts';
+import {
+  belongsToOther,
+  claimOf,
+  clearingOf,
+  type HostCase,
+  type HostStep,
+  isValid,
+  type Received,
+  termsOf,
+} from './host-case.ts';
 import { judgeToken } from './judge-token.ts';
 import type { Change } from './known-records.ts';
 

@@ -1,11 +1,21 @@
 // Decides about a host whose key has another name than it asks for. The machine was renamed, or one of the two
 // is a copy of the other. Pure; refusals are thrown.
 
-import { isSyncNode } from '../../registry/model/node-name.ts';
+import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import type { FormerName, HostRecord } from '../trust/join-records.ts';
 import { JoinDelayed, JoinRefused } from '../trust/join-routes.ts';
-import type { HostCase, HostStep, ShownToken } from './host-case.ts';
-import { belongsToOther, claimOf, clearingOf, hasTwin, isRestored, isValid, refuseLive } from './host-case.ts';
+import {
+  belongsToOther,
+  claimOf,
+  clearingOf,
+  type HostCase,
+  type HostStep,
+  hasTwin,
+  isRestored,
+  isValid,
+  refuseLive,
+  type ShownToken,
+} from './host-case.ts';
 import { grantedIn, noRights } from './host-rights.ts';
 import { removal } from './removal.ts';
 

@@ -1,9 +1,7 @@
 // Decides what is written when a host loses its name, and which keys are then deleted. The record of the
 // host and that of the removal are exchanged in one step, so whoever finds the second can finish the work. Pure.
 
-import type { KeyRange } from '../../common/client/prefix-range.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
-import type { KeyKind } from '../../registry/model/key-kinds.ts';
+import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import {
   allDrainedPrefix,
   allFailedPrefix,
@@ -12,17 +10,16 @@ import {
   drainedNodesPrefix,
   expulsionKey,
   failedNodesPrefix,
+  type KeyKind,
   keyKinds,
   leasesPrefix,
   ownKeys,
   servicesPrefix,
-} from '../../registry/model/key-kinds.ts';
-import { nodeKey } from '../../registry/model/key-layout.ts';
-import type { RemovalRecord } from '../trust/join-records.ts';
-import { hostRecordKey, removalKey, tokenRecordKey } from '../trust/join-records.ts';
+} from '../../registry/records/key-kinds.ts';
+import { nodeKey } from '../../registry/records/layouts/key-layout.ts';
+import { hostRecordKey, type RemovalRecord, removalKey, tokenRecordKey } from '../trust/join-records.ts';
 import { closingUse } from './judge-token.ts';
-import type { Change, KnownRecords } from './known-records.ts';
-import { claimKey, claimOfKey, foldedName } from './known-records.ts';
+import { type Change, claimKey, claimOfKey, foldedName, type KnownRecords } from './known-records.ts';
 
 /** The host's access ends with this change. `records` must have its record and its token. */
 export function removal(

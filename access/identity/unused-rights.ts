@@ -1,17 +1,14 @@
 // Decides which rights a host's role gives back, so that its size follows the names in use. A right goes only if the
 // host can ask for it again, and no key depends on it. server/join/role-sweeps.ts looks at the keys. Pure.
 
-import type { KeyRange } from '../../common/client/prefix-range.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
+import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
-import { drainedKey } from '../../registry/model/drained-instances.ts';
-import { callerKey } from '../../registry/model/guard-records.ts';
-import { instancePrefix } from '../../registry/model/instance-slot.ts';
-import { allFailedPrefix, allHeldPrefix, guardPlacesPrefix } from '../../registry/model/key-kinds.ts';
-import type { WantedPermission } from '../etcd-roles/wanted-access.ts';
-import { below, only } from '../etcd-roles/wanted-access.ts';
-import type { HostRecord } from '../trust/join-records.ts';
-import { allowsService } from '../trust/join-records.ts';
+import { drainedKey } from '../../registry/records/drains/drained-instances.ts';
+import { callerKey } from '../../registry/records/intentions/guard-records.ts';
+import { allFailedPrefix, allHeldPrefix, guardPlacesPrefix } from '../../registry/records/key-kinds.ts';
+import { instancePrefix } from '../../registry/records/layouts/instance-slot.ts';
+import { below, only, type WantedPermission } from '../etcd-roles/wanted-access.ts';
+import { allowsService, type HostRecord } from '../trust/join-records.ts';
 import { guardedIn, servicesIn } from './host-rights.ts';
 
 /** A role keeps this many unused rights, so that a few jobs that come back cause no work. */

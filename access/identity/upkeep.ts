@@ -2,14 +2,18 @@
 // repeated until it has worked, whoever leads, and no step depends on the one before it. Pure.
 
 import { formatDuration } from '../../common/runtime/units.ts';
-import { authorityKey, claimsPrefix, passwordsKey, rotationKey } from '../../registry/model/key-kinds.ts';
-import type { Authority, Generation } from '../trust/authority.ts';
-import { digestOf, hasLimits, signerIndex } from '../trust/authority.ts';
-import type { CoreRecord, HostRecord } from '../trust/join-records.ts';
-import { coreRecordKey, hostRecordKey, joinedEndpoints, removalKey } from '../trust/join-records.ts';
+import { authorityKey, claimsPrefix, passwordsKey, rotationKey } from '../../registry/records/key-kinds.ts';
+import { type Authority, digestOf, type Generation, hasLimits, signerIndex } from '../trust/authority.ts';
+import {
+  type CoreRecord,
+  coreRecordKey,
+  type HostRecord,
+  hostRecordKey,
+  joinedEndpoints,
+  removalKey,
+} from '../trust/join-records.ts';
 import type { KnownMember } from './admit-core.ts';
-import type { CoreNews, CoreState } from './core-machine.ts';
-import { isSameAuthority, reconciled } from './core-machine.ts';
+import { type CoreNews, type CoreState, isSameAuthority, reconciled } from './core-machine.ts';
 import type { Change, KnownRecords } from './known-records.ts';
 import { expiry, removal } from './removal.ts';
 

@@ -2,9 +2,8 @@
 // cluster keeps it valid.
 
 import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
-import type { DatacenterRecord } from '../../registry/model/datacenter-record.ts';
-import { formatDatacenter } from '../../registry/model/datacenter-record.ts';
-import { authorityKey, datacentersPrefix, expulsionKey } from '../../registry/model/key-kinds.ts';
+import { authorityKey, datacentersPrefix, expulsionKey } from '../../registry/records/key-kinds.ts';
+import { type DatacenterRecord, formatDatacenter } from '../../registry/records/routing/datacenter-record.ts';
 import { linkedRecord, linkQuestion, newLink } from '../identity/link.ts';
 import { digestOf } from '../trust/authority.ts';
 import { askCluster } from '../trust/join-client.ts';

@@ -1,8 +1,7 @@
 // Ends the access of hosts, syncs and links, and deletes what a removed host has left behind.
 // ../identity/removal.ts decides; commands and core nodes share these steps, and each can be repeated.
 
-import type { KeyRange } from '../../common/client/prefix-range.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
+import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import { isApiError, unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { isAbsent } from '../../common/wire/api/txn.ts';
@@ -14,14 +13,13 @@ import {
   hostsPrefix,
   removalsPrefix,
   tokensPrefix,
-} from '../../registry/model/key-kinds.ts';
+} from '../../registry/records/key-kinds.ts';
 import { endLeases } from '../etcd-roles/change-access.ts';
 import { agentUser } from '../etcd-roles/wanted-access.ts';
 import { guardedIn, servicesIn } from '../identity/host-rights.ts';
 import type { Change, KnownRecords } from '../identity/known-records.ts';
 import { dependents, hostsCalled, leftBehind, removal, revocation } from '../identity/removal.ts';
-import type { RemovalRecord } from '../trust/join-records.ts';
-import { hostRecordKey, removalKey, tokenRecordKey } from '../trust/join-records.ts';
+import { hostRecordKey, type RemovalRecord, removalKey, tokenRecordKey } from '../trust/join-records.ts';
 import type { JoinStore } from './join-store.ts';
 import { leavePlaces } from './left-places.ts';
 

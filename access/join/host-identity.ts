@@ -2,30 +2,35 @@
 // their results in the host's files. host-upkeep.ts decides when.
 
 import { createPrivateKey, type KeyObject } from 'node:crypto';
-import { readCredentials } from '../../common/client/read-credentials.ts';
+import { readCredentials } from '../../common/client/auth/read-credentials.ts';
 import type { RoleClientValues } from '../../common/client/role-client.ts';
 import { clientOptions } from '../../common/config/client-options.ts';
 import { StartError, UsageError } from '../../common/runtime/role.ts';
-import { syncNode } from '../../registry/model/node-name.ts';
-import type { HostAsk, HostSelf, HostState } from '../identity/host-machine.ts';
+import { syncNode } from '../../registry/records/names/node-name.ts';
 import {
   afterAnswer,
   afterRefusal,
   atStart,
   detourOf,
   firstAsk,
+  type HostAsk,
+  type HostSelf,
+  type HostState,
   hasNewToken,
   isTokenUnheard,
   requestOf,
 } from '../identity/host-machine.ts';
-import type { Question } from '../trust/join-client.ts';
-import { askCluster, askUntilDecided, NoAnswer } from '../trust/join-client.ts';
-import type { JoinValues } from '../trust/join-options.ts';
-import { readJoinToken, refuseOtherCluster } from '../trust/join-options.ts';
-import type { HostAnswer, HostRequest, RightsAnswer } from '../trust/join-routes.ts';
-import { JoinRefused, joinPaths } from '../trust/join-routes.ts';
-import type { MachineEnvironment } from '../trust/machine-files.ts';
-import { endpointsOf, endpointUrl, MachineFiles, newKey, pemOf } from '../trust/machine-files.ts';
+import { askCluster, askUntilDecided, NoAnswer, type Question } from '../trust/join-client.ts';
+import { type JoinValues, readJoinToken, refuseOtherCluster } from '../trust/join-options.ts';
+import { type HostAnswer, type HostRequest, JoinRefused, joinPaths, type RightsAnswer } from '../trust/join-routes.ts';
+import {
+  endpointsOf,
+  endpointUrl,
+  type MachineEnvironment,
+  MachineFiles,
+  newKey,
+  pemOf,
+} from '../trust/machine-files.ts';
 import { sharedKey } from '../trust/shared-key.ts';
 
 /** In one attempt. The first may tell a host that its record has an earlier token. */

@@ -2,15 +2,15 @@
 // renews when that is due, and in between saves changed addresses of the core nodes.
 
 import type { ClusterClient } from '../../common/client/cluster-client.ts';
-import { followKeys } from '../../common/client/follow-keys.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
-import type { Mirror } from '../../common/client/mirror.ts';
 import { Pace } from '../../common/client/pace.ts';
+import { followKeys } from '../../common/client/watch/follow-keys.ts';
+import type { Mirror } from '../../common/client/watch/mirror.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import { isTlsProblem } from '../../common/tls/tls-problem.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { authorityKey } from '../../registry/model/key-kinds.ts';
+import { authorityKey } from '../../registry/records/key-kinds.ts';
 import { isDue, isOutForGood, type Sight } from '../identity/host-machine.ts';
 import { type Authority, digestOf } from '../trust/authority.ts';
 import { joinedEndpoints, parseJoinRecord } from '../trust/join-records.ts';

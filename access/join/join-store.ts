@@ -2,20 +2,18 @@
 // commands use it alike, so both pass through the log and the audit log.
 
 import type { KeyRange } from '../../common/client/prefix-range.ts';
-import type { Logger } from '../../common/log.ts';
-import { silentLogger } from '../../common/log.ts';
+import { type Logger, silentLogger } from '../../common/log.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, isAbsent, isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
-import { clusterActor, noteOperation } from '../../registry/model/change-note.ts';
-import { departureKey, expulsionKey } from '../../registry/model/key-kinds.ts';
+import { clusterActor, noteOperation } from '../../registry/records/journal/change-note.ts';
+import { departureKey, expulsionKey } from '../../registry/records/key-kinds.ts';
 import { type ExistingAccess, planAccess } from '../etcd-roles/access-plan.ts';
 import { takeStep } from '../etcd-roles/change-access.ts';
 import type { WantedAccess } from '../etcd-roles/wanted-access.ts';
-import type { Change } from '../identity/known-records.ts';
-import { KnownRecords } from '../identity/known-records.ts';
+import { type Change, KnownRecords } from '../identity/known-records.ts';
 
 /** Bounds what one log entry costs a member: the changes in it, times the size of their role. */
 const permissionsPerEntryMax = 8_000;

@@ -10,13 +10,12 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
-import { instancePrefix } from '../../registry/model/instance-slot.ts';
+import { instancePrefix } from '../../registry/records/layouts/instance-slot.ts';
 import { hasNewToken } from '../identity/host-machine.ts';
 import { allowsService } from '../trust/join-records.ts';
 import type { RightsAnswer } from '../trust/join-routes.ts';
 import { HostIdentity, type JoinedHostOptions } from './host-identity.ts';
-import type { FollowedClient } from './host-upkeep.ts';
-import { HostUpkeep } from './host-upkeep.ts';
+import { type FollowedClient, HostUpkeep } from './host-upkeep.ts';
 import { notAllowedText, RightsOnDemand } from './rights-on-demand.ts';
 
 /** A start waits this long for a certificate that is overdue, and then goes on without it. */

@@ -8,9 +8,9 @@ import type { Logger } from '../../common/log.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { put } from '../../common/wire/api/txn.ts';
 import type { Reach } from '../../registry/keeper/tcp-reach.ts';
-import { noNode, type Place, parsePlaceName, placeKey } from '../../registry/model/guard-records.ts';
-import { guardPlacesPrefix, nodesPrefix } from '../../registry/model/key-kinds.ts';
-import { parseNodeValue } from '../../registry/model/node.ts';
+import { noNode, type Place, parsePlaceName, placeKey } from '../../registry/records/intentions/guard-records.ts';
+import { guardPlacesPrefix, nodesPrefix } from '../../registry/records/key-kinds.ts';
+import { parseNodeValue } from '../../registry/records/nodes/node.ts';
 import type { JoinStore } from './join-store.ts';
 
 export const leftPlacesEveryMs = 10_000;

@@ -3,14 +3,13 @@
 // to those services, and writes once more.
 
 import { withCalls } from '../../common/client/with-calls.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { keyOfDrained } from '../../registry/model/drained-instances.ts';
-import { parseKey } from '../../registry/model/key-layout.ts';
+import { keyOfDrained } from '../../registry/records/drains/drained-instances.ts';
+import { parseKey } from '../../registry/records/layouts/key-layout.ts';
 import type { RightsAnswer } from '../trust/join-routes.ts';
 
 export interface RightsOptions extends TaskEnvironment {

@@ -5,9 +5,9 @@ import { hash } from 'node:crypto';
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
-import type { Limit } from '../../common/runtime/limit-list.ts';
+import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
+import type { Limit } from '../../common/runtime/limits/limit-list.ts';
 import { newSecret, type Random } from '../../common/runtime/random.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
@@ -20,7 +20,7 @@ import {
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
-import { signInsPrefix } from '../../registry/model/key-kinds.ts';
+import { signInsPrefix } from '../../registry/records/key-kinds.ts';
 
 export const signInsMax = 1_000;
 /** Another session of the same user ends the oldest one, so no user can take all the room. */

@@ -3,11 +3,16 @@
 
 import { objectIn } from '../../common/runtime/json-in.ts';
 import type { Member } from '../../common/wire/api/generated/messages.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import { coresPrefix, hostsPrefix, linksPrefix, removalsPrefix, tokensPrefix } from '../../registry/model/key-kinds.ts';
+import {
+  coresPrefix,
+  hostsPrefix,
+  linksPrefix,
+  removalsPrefix,
+  tokensPrefix,
+} from '../../registry/records/key-kinds.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import type { Authority } from './authority.ts';
-import type { MachineKind } from './join-token.ts';
-import { secretDigest } from './join-token.ts';
+import { type MachineKind, secretDigest } from './join-token.ts';
 import { endpointsOf } from './machine-files.ts';
 
 export const tokenRecordKey = (tokenId: string): string => `${tokensPrefix}${tokenId}`;

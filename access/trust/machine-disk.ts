@@ -3,13 +3,12 @@
 import { readFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { hardwareAddresses } from '../../common/host/host-network.ts';
-import { dataHome } from '../../common/runtime/data-home.ts';
-import { directoryUser } from '../../common/runtime/directory-user.ts';
-import { makeDirectory, removeFile, replaceFiles } from '../../common/runtime/durable-files.ts';
+import { dataHome } from '../../common/runtime/disk/data-home.ts';
+import { directoryUser } from '../../common/runtime/disk/directory-user.ts';
+import { makeDirectory, removeFile, replaceFiles } from '../../common/runtime/disk/durable-files.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
 import { StartError } from '../../common/runtime/role.ts';
-import type { CredentialsEnvironment } from '../../common/tls/credentials.ts';
-import { holdFiles } from '../../common/tls/credentials.ts';
+import { type CredentialsEnvironment, holdFiles } from '../../common/tls/credentials.ts';
 
 /** Texts by path. */
 export type FileContents = Readonly<Record<string, string>>;

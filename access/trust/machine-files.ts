@@ -7,11 +7,10 @@ import { join, resolve } from 'node:path';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import { StartError } from '../../common/runtime/role.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import type { JoinEnvironment } from './join-exchange.ts';
 import type { MachineKind } from './join-token.ts';
-import type { FileContents, MachineDisk } from './machine-disk.ts';
-import { machineDisk } from './machine-disk.ts';
+import { type FileContents, type MachineDisk, machineDisk } from './machine-disk.ts';
 
 const stateFile = 'machine.json';
 

@@ -4,10 +4,10 @@
 // by a CA, or by URLs.
 
 import { join } from 'node:path';
+import { readCredentials } from '../../common/client/auth/read-credentials.ts';
 import type { ClientOptions, ClusterClient } from '../../common/client/cluster-client.ts';
-import { parseEndpoints } from '../../common/client/endpoint-address.ts';
+import { parseEndpoints } from '../../common/client/endpoints/endpoint-address.ts';
 import { networkClient } from '../../common/client/network-client.ts';
-import { readCredentials } from '../../common/client/read-credentials.ts';
 import { clientOptions } from '../../common/config/client-options.ts';
 import { loadOptions } from '../../common/config/load-options.ts';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
@@ -15,7 +15,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { pemTls, readClientTls } from '../../common/tls/client-tls.ts';
 import { protocolOptions } from '../../common/tls/protocol.ts';
-import type { DatacenterRecord, LinkAccess } from '../../registry/model/datacenter-record.ts';
+import type { DatacenterRecord, LinkAccess } from '../../registry/records/routing/datacenter-record.ts';
 import type { RemoteAccess } from '../../registry/sites/site-access.ts';
 import { pemOf } from './machine-files.ts';
 import { keyOfLink } from './shared-key.ts';

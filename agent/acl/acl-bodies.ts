@@ -24,8 +24,8 @@ import { JsonFields } from '../../common/consul/json-fields.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
-import { digestOf } from '../../registry/model/token-digest.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
+import { digestOf } from '../../registry/records/names/token-digest.ts';
 
 const nameAdvice = 'expected letters, digits, "-" and "_"';
 const reservedIds = '00000000-0000-0000-0000-0000000000';

@@ -13,7 +13,7 @@ import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Handler, Routes } from '../../common/port/routes/routes.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
 import { Refusal } from '../refusal.ts';
 import { tokenIn } from '../requests/api-access.ts';
 import { refuseOtherPlaces } from '../requests/api-guards.ts';

@@ -1,8 +1,8 @@
 // While a host forwards keys and sessions to Consul, Consul judges the token of those requests. So a login
 // with an imported method is made there too, and the host's token takes Consul's secret. It ends there too.
 
-import type { Holder } from '../../common/runtime/fair-share.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
+import type { Holder } from '../../common/runtime/limits/fair-share.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
 import type { ConsulUpstream } from '../forward/consul-upstream.ts';
 import { headersForConsul } from '../forward/forwarded-message.ts';

@@ -5,8 +5,8 @@ import { toRead, toWrite } from '../../access/acl/rights.ts';
 import { reads, writes } from '../../access/acl/route-needs.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
-import { sessionsPrefix } from '../../registry/model/key-kinds.ts';
-import { nodeSessionsPrefix, sessionKey } from '../../registry/model/kv-layout.ts';
+import { sessionsPrefix } from '../../registry/records/key-kinds.ts';
+import { nodeSessionsPrefix, sessionKey } from '../../registry/records/kv/kv-layout.ts';
 import type { Topic } from '../kv/kv-changes.ts';
 import type { NodeStates } from '../kv/remote-sessions.ts';
 import {

@@ -2,7 +2,7 @@
 // store/check-states.ts stores it. `afterAbsence` decides what remains valid after a restart.
 
 import { formatDuration } from '../../common/runtime/units.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import { type ProbeResult, probeResult } from './probe.ts';
 
 export interface CheckMemory {

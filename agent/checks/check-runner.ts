@@ -10,7 +10,7 @@
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import type { CheckMemory } from './check-memory.ts';
 import { type FlapThresholds, type FlapWindow, observe, openFlapWindow } from './flap-window.ts';
 import { type Probe, type ProbeProgress, type ProbeResult, probeResult } from './probe.ts';

@@ -3,7 +3,7 @@
 
 import { attempt } from '../../common/runtime/attempt.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
-import { plainHeaders } from '../../registry/model/hold-terms.ts';
+import { plainHeaders } from '../../registry/records/instances/hold-terms.ts';
 
 export interface CheckRequest {
   readonly url: string;

@@ -5,7 +5,7 @@
 //   result  ok        ok       bad      bad      ok       bad bad bad
 //   state   critical  passing  passing  passing  passing  …   …   critical
 
-import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 
 export interface FlapThresholds {
   /**

@@ -8,7 +8,7 @@ import {
   holdCheckTimeoutMs,
   holdFallMax,
   isHoldCheck,
-} from '../../registry/model/hold-terms.ts';
+} from '../../registry/records/instances/hold-terms.ts';
 import type { CheckDefinition } from './check-definition.ts';
 import { atHome } from './check-home.ts';
 import { isPublic } from './check-secrets.ts';

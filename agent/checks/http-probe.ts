@@ -6,7 +6,7 @@
 import { isIP, type LookupFunction } from 'node:net';
 import type { HttpAnswer } from '../../common/http/answer-reader.ts';
 import { askHttp, type HttpQuestion } from '../../common/http/ask-http.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import { bodyMessage } from './body-message.ts';
 import { basicAuthorization, secretMasker, shownUrl } from './check-secrets.ts';
 import { type Probe, type ProbeResult, probeFailure, probeOutput, probeOutputBytesMax, probeResult } from './probe.ts';

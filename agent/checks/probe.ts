@@ -6,7 +6,7 @@ import { printableText } from '../../common/printable-text.ts';
 import { isShortage } from '../../common/runtime/error-text.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
 import { opensslReason } from '../../common/tls/tls-problem.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 
 /** How many bytes of output are kept for the local API; the same as in Consul. */
 export const probeOutputBytesMax = 4096;

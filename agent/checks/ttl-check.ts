@@ -3,7 +3,7 @@
 // agent (check-memory.ts).
 
 import type { Timer } from '../../common/runtime/clock.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import { type CheckMemory, noReport, timeForNextReport, trustedMs } from './check-memory.ts';
 import type { CheckRunnerOptions, CheckState } from './check-runner.ts';
 import { probeOutput, probeResult } from './probe.ts';

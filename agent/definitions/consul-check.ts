@@ -4,7 +4,7 @@
 
 import { yamlBoolean } from '../../common/files/yaml-tags.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
-import { checkStatuses, nameCharsMax, notesCharsMax } from '../../registry/model/instance.ts';
+import { checkStatuses, nameCharsMax, notesCharsMax } from '../../registry/records/instances/instance.ts';
 import { ConsulFields, saysNothing, type Translation, withoutUndefined } from './consul-fields.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
 import { warnOfCheck } from './idle-fields.ts';

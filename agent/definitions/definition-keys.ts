@@ -8,8 +8,8 @@ import {
   metaValueCharsMax,
   tagCharsMax,
   tagsMax,
-} from '../../registry/model/instance.ts';
-import { namedPortsMax } from '../../registry/model/named-ports.ts';
+} from '../../registry/records/instances/instance.ts';
+import { namedPortsMax } from '../../registry/records/instances/named-ports.ts';
 import { checkDefaults, checkRules, definitionLimits } from './service-definition.ts';
 
 export interface DefinitionKey {

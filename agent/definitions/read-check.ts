@@ -1,7 +1,12 @@
 // Reads one entry of `checks:`. A check has exactly one target (`http`, `tcp`, `ttl` …), which
 // determines the other fields that are allowed. read-target.ts reads the target.
 
-import { type CheckStatus, checkStatuses, nameCharsMax, notesCharsMax } from '../../registry/model/instance.ts';
+import {
+  type CheckStatus,
+  checkStatuses,
+  nameCharsMax,
+  notesCharsMax,
+} from '../../registry/records/instances/instance.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import { checkKeys, checkTargetKeys, httpKeys, probeKeys, tlsKeys } from './definition-keys.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';

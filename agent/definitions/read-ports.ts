@@ -2,7 +2,6 @@
 // named ones becomes the port and the protocol of the service, so that everything that knows no
 // names uses it. consul-ports.ts translates Consul's form.
 
-import { dnsLabel, labelProblem } from '../../registry/model/dns-label.ts';
 import {
   type NamedPort,
   namedPorts,
@@ -11,7 +10,8 @@ import {
   portNameCharsMax,
   type StoredProtocol,
   storedProtocol,
-} from '../../registry/model/named-ports.ts';
+} from '../../registry/records/instances/named-ports.ts';
+import { dnsLabel, labelProblem } from '../../registry/records/names/dns-label.ts';
 import { portKeys } from './definition-keys.ts';
 import type { FieldPath, FieldReader } from './field-reader.ts';
 import type { DefinitionFields, ServiceDefinition } from './service-definition.ts';

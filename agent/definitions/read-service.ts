@@ -3,8 +3,7 @@
 // definition is refused, because an incomplete definition (a missing check or tag) would silently
 // lead to wrong answers.
 
-import { taggedAddressesMax } from '../../registry/model/consul-details.ts';
-import { dnsLabel, labelProblem, serviceOctetsMax } from '../../registry/model/dns-label.ts';
+import { taggedAddressesMax } from '../../registry/records/instances/consul-details.ts';
 import {
   metaKeyCharsMax,
   metaPairsMax,
@@ -12,9 +11,10 @@ import {
   nameCharsMax,
   tagCharsMax,
   tagsMax,
-} from '../../registry/model/instance.ts';
-import { parseAddress } from '../../registry/model/instance-value.ts';
-import { type Locality, locality, zoneProblem } from '../../registry/model/locality.ts';
+} from '../../registry/records/instances/instance.ts';
+import { parseAddress } from '../../registry/records/instances/instance-value.ts';
+import { type Locality, locality, zoneProblem } from '../../registry/records/instances/locality.ts';
+import { dnsLabel, labelProblem, serviceOctetsMax } from '../../registry/records/names/dns-label.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import { ConsulFields } from './consul-fields.ts';
 import { serviceKeys } from './definition-keys.ts';

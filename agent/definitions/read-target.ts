@@ -3,7 +3,7 @@
 
 import { METHODS } from 'node:http';
 import { parseHostPort } from '../../common/config/host-port.ts';
-import { nameCharsMax } from '../../registry/model/instance.ts';
+import { nameCharsMax } from '../../registry/records/instances/instance.ts';
 import type { CheckTarget } from '../checks/check-definition.ts';
 import type { SocketTarget, TlsWishes } from '../checks/probe-socket.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';

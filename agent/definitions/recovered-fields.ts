@@ -6,8 +6,8 @@
 // everything back.
 
 import { formatDuration } from '../../common/runtime/units.ts';
-import { givenNameOf, type Instance, type InstanceCheck } from '../../registry/model/instance.ts';
-import { givenAddressOf } from '../../registry/model/instance-value.ts';
+import { givenNameOf, type Instance, type InstanceCheck } from '../../registry/records/instances/instance.ts';
+import { givenAddressOf } from '../../registry/records/instances/instance-value.ts';
 import { maintenanceType, worstStatus } from '../checks/check-status.ts';
 import { isMapping } from './field-reader.ts';
 import { portsAsFields } from './read-ports.ts';

@@ -3,8 +3,8 @@
 // (checks/check-home.ts). read-service.ts reads and validates it; state/desired-records.ts creates
 // the record for the cluster.
 
-import type { TaggedAddresses } from '../../registry/model/consul-details.ts';
-import type { NamedPorts } from '../../registry/model/named-ports.ts';
+import type { TaggedAddresses } from '../../registry/records/instances/consul-details.ts';
+import type { NamedPorts } from '../../registry/records/instances/named-ports.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 
 export interface ServiceDefinition extends NamedPorts {

@@ -2,7 +2,7 @@
 // would create from `SERVICE_CHECK_…`.
 
 import { formatHostPort } from '../../common/config/host-port.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import { withoutUndefined } from '../definitions/consul-fields.ts';
 import type { ContainerHealth, HostBinding } from './inspected-container.ts';
 

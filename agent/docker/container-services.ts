@@ -6,7 +6,7 @@
 
 import { isIP } from 'node:net';
 import { isLoopback } from '../../common/config/host-port.ts';
-import { dnsLabel } from '../../registry/model/dns-label.ts';
+import { dnsLabel } from '../../registry/records/names/dns-label.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import { type FieldPath, FieldReader, formatProblem } from '../definitions/field-reader.ts';
 import { protocolRule } from '../definitions/read-ports.ts';

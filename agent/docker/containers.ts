@@ -7,9 +7,8 @@
 // the agent restarts: it remembers the containers. Intentions know one until its processes have ended.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { runBounded } from '../../common/runtime/run-bounded.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { runBounded } from '../../common/runtime/tasks/run-bounded.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { sleep, toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { GuardedContainer } from '../../network/intentions/callers.ts';

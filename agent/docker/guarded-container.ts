@@ -4,7 +4,7 @@
 import { canonicalAddress } from '../../common/host/network.ts';
 import type { Gap, GuardedContainer } from '../../network/intentions/callers.ts';
 import type { Offer } from '../../network/intentions/port-claims.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { bypassOf } from './container-networks.ts';
 import type { ContainerRules, ContainerServices } from './container-services.ts';
 import type { InspectedContainer } from './inspected-container.ts';

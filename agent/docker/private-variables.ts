@@ -3,7 +3,7 @@
 // suspicion is enough there. Labels and tags exist to be published, and lose only passwords. Pure.
 
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
-import { metaValueCharsMax, tagCharsMax } from '../../registry/model/instance.ts';
+import { metaValueCharsMax, tagCharsMax } from '../../registry/records/instances/instance.ts';
 import { ownSettings, splitTags } from './service-settings.ts';
 
 const secretName = /PASS|PWD|SECRET|TOKEN|KEY|CRED|AUTH|PRIVATE|CERT|SALT|SIGNATURE|COOKIE|DSN/i;

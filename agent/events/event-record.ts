@@ -7,7 +7,7 @@
 
 import { FilterProblem, LinearPatterns } from '../../common/consul/linear-pattern.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
-import { eventsPrefix } from '../../registry/model/key-kinds.ts';
+import { eventsPrefix } from '../../registry/records/key-kinds.ts';
 
 export interface UserEvent {
   readonly name: string;

@@ -4,14 +4,14 @@
 //    its handler the whole list, so a restart would otherwise repeat old events.
 // 2. It decides once whether the filters of an event mean it. So a later registration brings back no event.
 
-import { createMirror, type Mirror } from '../../common/client/mirror.ts';
+import { createMirror, type Mirror } from '../../common/client/watch/mirror.ts';
 import { silentLogger } from '../../common/log.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import { EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { eventsPrefix } from '../../registry/model/key-kinds.ts';
+import { eventsPrefix } from '../../registry/records/key-kinds.ts';
 import { type FiredEvent, isMeantFor, parseEvent, type Recipient } from './event-record.ts';
 
 /** Longer than the longest blocking query. */

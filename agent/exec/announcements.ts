@@ -4,7 +4,7 @@
 
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import { defaultDomain, dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
+import { defaultDomain, dnsLabel, serviceOctetsMax } from '../../registry/records/names/dns-label.ts';
 
 const patienceMs = 10_000;
 

@@ -1,6 +1,6 @@
 // The requests of `rollcall run` to the agent of its host.
 
-import type { EndpointAddress } from '../../common/client/endpoint-address.ts';
+import type { EndpointAddress } from '../../common/client/endpoints/endpoint-address.ts';
 import { fetchText } from '../../common/http/send-request.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { jsonIn } from '../../common/runtime/json-in.ts';

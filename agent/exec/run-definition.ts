@@ -3,7 +3,7 @@
 
 import { UsageError } from '../../common/runtime/role.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import { dnsLabel } from '../../registry/model/dns-label.ts';
+import { dnsLabel } from '../../registry/records/names/dns-label.ts';
 import { type FieldPath, FieldReader, shown } from '../definitions/field-reader.ts';
 import { readService } from '../definitions/read-service.ts';
 import type { DefinitionDefaults, ServiceDefinition } from '../definitions/service-definition.ts';

@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { attempt } from '../../common/runtime/attempt.ts';
-import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
+import { dnsLabel, serviceOctetsMax } from '../../registry/records/names/dns-label.ts';
 
 export interface FoundName {
   readonly name: string;

@@ -7,7 +7,7 @@ import { silentLogger } from '../../common/log.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import type { ProbeFor } from '../checks/create-probe.ts';
 import { ProbeGate } from '../checks/probe-gate.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';

@@ -5,8 +5,8 @@
 import { toWrite } from '../../access/acl/rights.ts';
 import type { TxnParts } from '../../common/wire/api/txn.ts';
 import type { Revisions } from '../../registry/catalog/selection.ts';
-import { givenNameOf, type Instance } from '../../registry/model/instance.ts';
-import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
+import { givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
+import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
 import { ConsulFields, isUnused } from '../definitions/consul-fields.ts';
 import { requestSource } from '../definitions/consul-registration.ts';
 import { FieldReader, type Problem } from '../definitions/field-reader.ts';

@@ -2,8 +2,8 @@
 // request can claim another service's name.
 
 import { type Need, toWrite } from '../../access/acl/rights.ts';
-import { givenNameOf, type Instance } from '../../registry/model/instance.ts';
-import { formatNode } from '../../registry/model/node.ts';
+import { givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
+import { formatNode } from '../../registry/records/nodes/node.ts';
 import type { ExternalNode, ExternalRegistration, ExternalRemoval } from './external-node.ts';
 
 const toChange = (instance: Instance): Need => toWrite('service', givenNameOf(instance));

@@ -3,12 +3,12 @@
 // writes the difference. No agent looks after these entries, so they have no lease: they stay until
 // somebody deregisters them, as Consul's users expect.
 
-import { formatInstance, type Instance, type InstanceCheck } from '../../registry/model/instance.ts';
-import { instanceSlot } from '../../registry/model/instance-slot.ts';
-import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
-import { inheritedLocality, locality } from '../../registry/model/locality.ts';
-import { formatNode, type Node } from '../../registry/model/node.ts';
-import { wanOf } from '../../registry/model/remote-reading.ts';
+import { formatInstance, type Instance, type InstanceCheck } from '../../registry/records/instances/instance.ts';
+import { inheritedLocality, locality } from '../../registry/records/instances/locality.ts';
+import { instanceSlot } from '../../registry/records/layouts/instance-slot.ts';
+import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
+import { formatNode, type Node } from '../../registry/records/nodes/node.ts';
+import { wanOf } from '../../registry/records/routing/remote-reading.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { nodeCheck } from '../kv/session.ts';
 import { tagsMark } from '../state/catalog-tags.ts';

@@ -11,7 +11,7 @@ import { type RequestOp, TxnRequest, type TxnResponse } from '../../common/wire/
 import type { TxnParts } from '../../common/wire/api/txn.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
-import { type ChangeNote, noteOperation, withOptionalNote } from '../../registry/model/change-note.ts';
+import { type ChangeNote, noteOperation, withOptionalNote } from '../../registry/records/journal/change-note.ts';
 import { requestSource } from '../definitions/consul-registration.ts';
 import { FieldReader, formatProblem, noEffect, type Problem } from '../definitions/field-reader.ts';
 import type { IgnoredFields } from '../definitions/ignored-fields.ts';

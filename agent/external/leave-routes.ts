@@ -11,7 +11,7 @@ import type { Call } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { forgetNode, markAsLeft, wasMember } from '../../registry/forget-node.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
 import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { clientText } from '../requests/client-text.ts';

@@ -1,6 +1,6 @@
 // Reads the bodies of PUT /v1/catalog/register and /v1/catalog/deregister.
 
-import { consulDetails } from '../../registry/model/consul-details.ts';
+import { consulDetails } from '../../registry/records/instances/consul-details.ts';
 import {
   checkOutputCharsMax,
   checkStatuses,
@@ -9,11 +9,11 @@ import {
   nameCharsMax,
   notesCharsMax,
   serviceNames,
-} from '../../registry/model/instance.ts';
-import { parseAddress } from '../../registry/model/instance-value.ts';
-import { locality } from '../../registry/model/locality.ts';
-import { namedPorts } from '../../registry/model/named-ports.ts';
-import type { Node, ExternalNode as NodeDetails } from '../../registry/model/node.ts';
+} from '../../registry/records/instances/instance.ts';
+import { parseAddress } from '../../registry/records/instances/instance-value.ts';
+import { locality } from '../../registry/records/instances/locality.ts';
+import { namedPorts } from '../../registry/records/instances/named-ports.ts';
+import type { Node, ExternalNode as NodeDetails } from '../../registry/records/nodes/node.ts';
 import { knownStatus } from '../definitions/consul-check.ts';
 import { ConsulFields, isUnused, saysNothing } from '../definitions/consul-fields.ts';
 import { localityIn, translateService } from '../definitions/consul-service.ts';

@@ -1,8 +1,8 @@
 // What registrations through the catalog make of a node, without a cluster and without ACLs. Pure.
 // `sync consul --copy-services` writes the result.
 
-import { formatInstance, type Instance, instanceBytesMax } from '../../registry/model/instance.ts';
-import type { Node } from '../../registry/model/node.ts';
+import { formatInstance, type Instance, instanceBytesMax } from '../../registry/records/instances/instance.ts';
+import type { Node } from '../../registry/records/nodes/node.ts';
 import { FieldReader, formatProblem } from '../definitions/field-reader.ts';
 import { type ExternalNode, withRegistration } from './external-node.ts';
 import { readExternalRegistration } from './read-external.ts';

@@ -7,9 +7,14 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { LeaseTimeToLiveRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { nodeKey } from '../../registry/model/key-layout.ts';
-import { holderText, type LeaseRecord, leaseRecordKey, parseLeaseRecord } from '../../registry/model/lease-record.ts';
 import { readKeys } from '../../registry/publish/record-calls.ts';
+import { nodeKey } from '../../registry/records/layouts/key-layout.ts';
+import {
+  holderText,
+  type LeaseRecord,
+  leaseRecordKey,
+  parseLeaseRecord,
+} from '../../registry/records/leases/lease-record.ts';
 import { type ExternalRemoval, removedKeys } from './external-node.ts';
 import type { StoredNode } from './stored-node.ts';
 

@@ -4,15 +4,14 @@
 
 import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { TxnParts } from '../../common/wire/api/txn.ts';
-import { isUnchanged, putWith, remove } from '../../common/wire/api/txn.ts';
+import { isUnchanged, putWith, remove, type TxnParts } from '../../common/wire/api/txn.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { InstanceEntry, Revisions } from '../../registry/catalog/selection.ts';
-import { heldKey } from '../../registry/model/held-record.ts';
-import { type Instance, instanceBytesMax } from '../../registry/model/instance.ts';
-import { instanceKey, nodeKey, parseInstance } from '../../registry/model/key-layout.ts';
-import { parseNodeValue } from '../../registry/model/node.ts';
 import { readKeys, type StoredKey } from '../../registry/publish/record-calls.ts';
+import { type Instance, instanceBytesMax } from '../../registry/records/instances/instance.ts';
+import { instanceKey, nodeKey, parseInstance } from '../../registry/records/layouts/key-layout.ts';
+import { heldKey } from '../../registry/records/leases/held-record.ts';
+import { parseNodeValue } from '../../registry/records/nodes/node.ts';
 import { Refusal } from '../refusal.ts';
 import { type ExternalNode, externalRecords, hasAgent } from './external-node.ts';
 

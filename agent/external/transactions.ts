@@ -5,7 +5,7 @@
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import type { KvOperation, KvOutcome, KvResult } from '../../registry/kv/run-operations.ts';
-import { noteOperation, withOptionalNote } from '../../registry/model/change-note.ts';
+import { noteOperation, withOptionalNote } from '../../registry/records/journal/change-note.ts';
 import type { KvStore } from '../kv/kv-store.ts';
 import { Refusal } from '../refusal.ts';
 import type { Caller } from '../requests/caller.ts';

@@ -1,11 +1,11 @@
 // The key-value store, locks and sessions, put together for the agent's HTTP API.
 
-import { ViewAge } from '../../common/client/view-age.ts';
+import { ViewAge } from '../../common/client/watch/view-age.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
-import { sessionKey } from '../../registry/model/kv-layout.ts';
+import { sessionKey } from '../../registry/records/kv/kv-layout.ts';
 import { EndedLocks } from './ended-locks.ts';
 import { KvChanges } from './kv-changes.ts';
 import { KvStore } from './kv-store.ts';

@@ -7,9 +7,9 @@ import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged, put } from '../../common/wire/api/txn.ts';
 import { readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
-import { locksPrefix } from '../../registry/model/key-kinds.ts';
-import { type KvEntry, storedValue } from '../../registry/model/kv-entry.ts';
-import { dataKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
+import { locksPrefix } from '../../registry/records/key-kinds.ts';
+import { type KvEntry, storedValue } from '../../registry/records/kv/kv-entry.ts';
+import { dataKey, keyBytes, sessionKey } from '../../registry/records/kv/kv-layout.ts';
 import { holderOf, readSession } from './session.ts';
 
 /** Resolves with whether any of the entries had lost its lock, and must be read again. */

@@ -4,18 +4,17 @@
 // a loss of the watch: a restored cluster that has passed it looks like the old one.
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import type { WatchedView } from '../../common/client/view-age.ts';
-import { WatchStream } from '../../common/client/watch-stream.ts';
-import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
+import type { WatchedView } from '../../common/client/watch/view-age.ts';
+import { WatchStream } from '../../common/client/watch/watch-stream.ts';
+import { createWatcher, type Watcher } from '../../common/client/watch/watcher.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import type { Event, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { dataPrefix, kvPrefix, locksPrefix, sessionsPrefix } from '../../registry/model/key-kinds.ts';
-import { readStoredValue } from '../../registry/model/kv-entry.ts';
-import { lockedKey, sessionKey } from '../../registry/model/kv-layout.ts';
+import { dataPrefix, kvPrefix, locksPrefix, sessionsPrefix } from '../../registry/records/key-kinds.ts';
+import { readStoredValue } from '../../registry/records/kv/kv-entry.ts';
+import { lockedKey, sessionKey } from '../../registry/records/kv/kv-layout.ts';
 import { RecentDeletions } from './recent-deletions.ts';
 import { StorePulse } from './store-pulse.ts';
 

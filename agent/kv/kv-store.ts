@@ -24,8 +24,8 @@ import {
   pendingIndex,
   runOperations,
 } from '../../registry/kv/run-operations.ts';
-import type { KvEntry, LockHolder } from '../../registry/model/kv-entry.ts';
-import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
+import type { KvEntry, LockHolder } from '../../registry/records/kv/kv-entry.ts';
+import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/records/kv/kv-layout.ts';
 import { restoreDroppedLocks } from './dropped-locks.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import type { RecentDeletions } from './recent-deletions.ts';

@@ -1,9 +1,8 @@
 // Calls about single leases: of sessions, and of the delay after their end.
 
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { mayRetry } from '../../common/client/retry-policy.ts';
+import { mayRetry } from '../../common/client/calls/retry-policy.ts';
+import { outgoingCall, requireLeader } from '../../common/client/outgoing-call.ts';
 import { consumeStream } from '../../common/client/service-stream.ts';
-import { requireLeader } from '../../common/client/watcher.ts';
 import { isApiError, unless } from '../../common/wire/api/errors.ts';
 import {
   LeaseGrantRequest,

@@ -2,12 +2,12 @@
 // of hosts that have failed or left. A host judges the sessions that its clients create or read, so whoever
 // holds a lock or waits for it has a judge. session-keeper.ts judges those of this host's own node.
 
-import { runBounded } from '../../common/runtime/run-bounded.ts';
-import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import { runBounded } from '../../common/runtime/tasks/run-bounded.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
-import type { LockHolder } from '../../registry/model/kv-entry.ts';
-import { sessionKey } from '../../registry/model/kv-layout.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
+import type { LockHolder } from '../../registry/records/kv/kv-entry.ts';
+import { sessionKey } from '../../registry/records/kv/kv-layout.ts';
 import type { KvChanges } from './kv-changes.ts';
 import { checkProblem, endsWithFailedNodeMs, hostSilenceMs, type Session } from './session.ts';
 import type { SessionStore } from './session-store.ts';

@@ -3,20 +3,20 @@
 // reboot. And it ends a session when one of its checks is critical or gone. Those without a TTL or a check end
 // only if the host leaves and stays away.
 
-import { followKeys } from '../../common/client/follow-keys.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
-import type { Mirror } from '../../common/client/mirror.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { WatchStream } from '../../common/client/watch-stream.ts';
+import { followKeys } from '../../common/client/watch/follow-keys.ts';
+import type { Mirror } from '../../common/client/watch/mirror.ts';
+import { WatchStream } from '../../common/client/watch/watch-stream.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isEndless, moveSessionsOf } from '../../registry/kv/node-sessions.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
-import { nodeSessionsPrefix } from '../../registry/model/kv-layout.ts';
 import { renewLeases } from '../../registry/publish/renew-leases.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
+import { nodeSessionsPrefix } from '../../registry/records/kv/kv-layout.ts';
 import { agentSessionTtlMs, boundChecks, isKeptByAgent, readSession, type Session } from './session.ts';
 import { sessionsInUse } from './session-limit.ts';
 import type { SessionStore } from './session-store.ts';

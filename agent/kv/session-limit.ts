@@ -2,12 +2,12 @@
 // create them, so each records its client. They are read only when a node is at its limit.
 
 import type { Clock } from '../../common/runtime/clock.ts';
-import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
-import { shownName } from '../../common/runtime/holder-names.ts';
-import type { Limit } from '../../common/runtime/limit-list.ts';
+import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
+import { shownName } from '../../common/runtime/limits/holder-names.ts';
+import type { Limit } from '../../common/runtime/limits/limit-list.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { countTree, readTree } from '../../registry/kv/kv-reads.ts';
-import { nodeSessionsPrefix } from '../../registry/model/kv-layout.ts';
+import { nodeSessionsPrefix } from '../../registry/records/kv/kv-layout.ts';
 import { readSession, type SessionSettings } from './session.ts';
 
 /** A client that never ends its sessions must not fill the cluster. */

@@ -5,14 +5,14 @@
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { runBounded } from '../../common/runtime/run-bounded.ts';
+import { runBounded } from '../../common/runtime/tasks/run-bounded.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { put } from '../../common/wire/api/txn.ts';
 import { type Reading, type Rows, readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
-import { sessionsPrefix } from '../../registry/model/key-kinds.ts';
-import { keyBytes, nodeSessionsPrefix, sessionKey, sessionLocksPrefix } from '../../registry/model/kv-layout.ts';
+import { sessionsPrefix } from '../../registry/records/key-kinds.ts';
+import { keyBytes, nodeSessionsPrefix, sessionKey, sessionLocksPrefix } from '../../registry/records/kv/kv-layout.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import { grantLease, renewLease, revokeLease } from './lease-calls.ts';
 import {

@@ -1,12 +1,12 @@
 // A session of Consul: what a client asks for, how it is stored, and how long its lease lives.
 
 import { otherScope } from '../../common/consul/json-fields.ts';
-import type { Holder } from '../../common/runtime/fair-share.ts';
+import type { Holder } from '../../common/runtime/limits/fair-share.ts';
 import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
 import type { StoredRow } from '../../registry/kv/kv-reads.ts';
 import { agentSessionTtlMs, endlessTtlMs } from '../../registry/kv/node-sessions.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
-import type { LockHolder, SessionBehavior } from '../../registry/model/kv-entry.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
+import type { LockHolder, SessionBehavior } from '../../registry/records/kv/kv-entry.ts';
 
 export { agentSessionTtlMs };
 

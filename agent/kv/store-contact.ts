@@ -2,8 +2,8 @@
 // is cut off, and which revision the cluster had when. DESIGN.md says why a host that is cut off
 // must refuse reads quickly.
 
-import { isRead } from '../../common/client/retry-policy.ts';
-import type { DatedRevision, WatchProof } from '../../common/client/watch-connections.ts';
+import { isRead } from '../../common/client/calls/retry-policy.ts';
+import type { DatedRevision, WatchProof } from '../../common/client/watch/watch-connections.ts';
 import { withCalls } from '../../common/client/with-calls.ts';
 import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';

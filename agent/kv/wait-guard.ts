@@ -1,7 +1,7 @@
 // Ends the waits for keys and sessions when the host cannot confirm its view. The holder of a lock
 // learns of its loss only through such a wait. DESIGN.md has the times, and why they are safe.
 
-import type { ViewAge } from '../../common/client/view-age.ts';
+import type { ViewAge } from '../../common/client/watch/view-age.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { WatchBehindError } from './kv-changes.ts';

@@ -6,12 +6,11 @@ import { type OrderedWriter, orderedWriter } from '../../common/client/ordered-w
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import { jsonIn } from '../../common/runtime/json-in.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
-import { agentMemoryKey } from '../../registry/model/keeper-keys.ts';
+import { agentMemoryKey } from '../../registry/records/keeper/keeper-keys.ts';
 import { isMapping } from '../definitions/field-reader.ts';
 import { readUnsavedChanges, type UnsavedChanges, withinBytes } from '../store/unsaved-changes.ts';
 

@@ -6,14 +6,14 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { eachKey, type ReadPage } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { heldPrefix, keyOfHeld, parseHeldRecord } from '../../registry/model/held-record.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { servicesPrefix } from '../../registry/model/key-kinds.ts';
-import { nodeKey, parseInstance } from '../../registry/model/key-layout.ts';
-import { agentHolder } from '../../registry/model/lease-record.ts';
-import { parseNodeValue } from '../../registry/model/node.ts';
 import { heldLeases } from '../../registry/publish/held-leases.ts';
 import { keysOfLease, readKeys } from '../../registry/publish/record-calls.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { servicesPrefix } from '../../registry/records/key-kinds.ts';
+import { nodeKey, parseInstance } from '../../registry/records/layouts/key-layout.ts';
+import { heldPrefix, keyOfHeld, parseHeldRecord } from '../../registry/records/leases/held-record.ts';
+import { agentHolder } from '../../registry/records/leases/lease-record.ts';
+import { parseNodeValue } from '../../registry/records/nodes/node.ts';
 
 const timeoutMs = 5_000;
 

@@ -4,11 +4,11 @@
 import type { JoinedAccess } from '../../access/join/joined-host.ts';
 import type { HostAddress } from '../../common/client/host-address.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import type { AclReport } from '../../registry/model/acl-report.ts';
-import type { NodeDetails } from '../../registry/model/node.ts';
-import type { ProblemList } from '../../registry/model/problem-list.ts';
 import type { RecordChanges } from '../../registry/publish/desired-record.ts';
 import type { Registrar } from '../../registry/publish/registrar.ts';
+import type { AclReport } from '../../registry/records/nodes/acl-report.ts';
+import type { NodeDetails } from '../../registry/records/nodes/node.ts';
+import type { ProblemList } from '../../registry/records/nodes/problem-list.ts';
 import { isRecovered } from '../definitions/recovered-fields.ts';
 import { nodeRecord } from '../state/desired-records.ts';
 import type { ServiceTable } from '../state/service-table.ts';

@@ -3,11 +3,13 @@
 import type { HostAcls } from '../../access/acl/host-acls.ts';
 import { type Need, toWrite } from '../../access/acl/rights.ts';
 import { JsonFields } from '../../common/consul/json-fields.ts';
-import type { Holder } from '../../common/runtime/fair-share.ts';
+import type { Holder } from '../../common/runtime/limits/fair-share.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
 import type { QueryTable, StoredQuery } from '../../registry/catalog/query-table.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
+import { filledIn } from '../../registry/queries/template.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
+import { digestOf } from '../../registry/records/names/token-digest.ts';
 import {
   formatQuery,
   hiddenToken,
@@ -15,9 +17,7 @@ import {
   type PreparedQuery,
   queriesMax,
   readPreparedQuery,
-} from '../../registry/model/prepared-query.ts';
-import { digestOf } from '../../registry/model/token-digest.ts';
-import { filledIn } from '../../registry/queries/template.ts';
+} from '../../registry/records/routing/prepared-query.ts';
 import type { SessionStore } from '../kv/session-store.ts';
 import { Refusal } from '../refusal.ts';
 import type { Caller } from '../requests/caller.ts';

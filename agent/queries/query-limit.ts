@@ -1,11 +1,11 @@
 // Decides whether a datacenter has room for another prepared query. Queries do not record who has
 // created them, so the queries of one service count as one client.
 
-import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
-import { shownName } from '../../common/runtime/holder-names.ts';
-import type { Limit } from '../../common/runtime/limit-list.ts';
+import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
+import { shownName } from '../../common/runtime/limits/holder-names.ts';
+import type { Limit } from '../../common/runtime/limits/limit-list.ts';
 import type { QueryTable } from '../../registry/catalog/query-table.ts';
-import { isUnnamed, type PreparedQuery, queriesMax } from '../../registry/model/prepared-query.ts';
+import { isUnnamed, type PreparedQuery, queriesMax } from '../../registry/records/routing/prepared-query.ts';
 
 const queryLimit = { name: 'prepared queries', max: queriesMax, reserve: queriesMax / 5 } as const;
 

@@ -3,8 +3,8 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import type { Holder } from '../../common/runtime/fair-share.ts';
-import type { LimitList } from '../../common/runtime/limit-list.ts';
+import type { Holder } from '../../common/runtime/limits/fair-share.ts';
+import type { LimitList } from '../../common/runtime/limits/limit-list.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';

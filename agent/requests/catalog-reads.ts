@@ -7,9 +7,9 @@ import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { CatalogPart } from '../../registry/catalog/catalog-parts.ts';
 import type { InstanceEntry, Selection } from '../../registry/catalog/selection.ts';
 import type { ServiceTopic } from '../../registry/catalog/source.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import { givenNameOf, type Instance } from '../../registry/model/instance.ts';
-import { shownNodeOf } from '../../registry/model/node.ts';
+import { givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { shownNodeOf } from '../../registry/records/nodes/node.ts';
 import {
   type CatalogCheck,
   type CatalogNode,

@@ -1,9 +1,9 @@
 // Runs this host's changes of one table in turn. Each compares the whole table, so of several at once, all but
 // one would have to be repeated. Clients take turns, so a long row of changes delays only its own client.
 
-import { FairQueue } from '../../common/runtime/fair-queue.ts';
-import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
-import type { LimitList } from '../../common/runtime/limit-list.ts';
+import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
+import type { LimitList } from '../../common/runtime/limits/limit-list.ts';
+import { FairQueue } from '../../common/runtime/tasks/fair-queue.ts';
 import { Refusal } from '../refusal.ts';
 import { asked } from './kv-answers.ts';
 

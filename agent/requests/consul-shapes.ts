@@ -3,12 +3,12 @@
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Member } from '../../common/wire/api/generated/messages.ts';
-import type { TaggedAddresses } from '../../registry/model/consul-details.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
-import { givenAddressOf } from '../../registry/model/instance-value.ts';
-import type { Locality } from '../../registry/model/locality.ts';
-import type { NamedPorts } from '../../registry/model/named-ports.ts';
-import type { Node } from '../../registry/model/node.ts';
+import type { TaggedAddresses } from '../../registry/records/instances/consul-details.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
+import { givenAddressOf } from '../../registry/records/instances/instance-value.ts';
+import type { Locality } from '../../registry/records/instances/locality.ts';
+import type { NamedPorts } from '../../registry/records/instances/named-ports.ts';
+import type { Node } from '../../registry/records/nodes/node.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import { checkTiming } from '../definitions/check-timing.ts';
 import type { LocalService } from '../state/local-service.ts';

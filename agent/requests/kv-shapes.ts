@@ -1,6 +1,6 @@
 // Keys and entries in Consul's format.
 
-import type { KvEntry } from '../../registry/model/kv-entry.ts';
+import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
 
 /** Keys that are not UTF-8 are shown with replacement characters, as in Consul. */
 export function keyText(key: string): string {

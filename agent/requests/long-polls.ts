@@ -3,9 +3,9 @@
 // client disconnects.
 
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { DescriptorAccount } from '../../common/runtime/descriptor-pool.ts';
-import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
-import type { LimitSize } from '../../common/runtime/held-requests.ts';
+import type { DescriptorAccount } from '../../common/runtime/limits/descriptor-pool.ts';
+import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
+import type { LimitSize } from '../../common/runtime/limits/held-requests.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { waitUntil } from '../../common/runtime/wait.ts';
 import { Refusal } from '../refusal.ts';

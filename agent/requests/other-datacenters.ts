@@ -2,7 +2,7 @@
 // beginning of Consul's two texts for an unknown and an unreachable one.
 
 import type { Obstacle } from '../../registry/catalog/source.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
 import { obstacleText } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { Refusal } from '../refusal.ts';

@@ -3,7 +3,7 @@
 // deletes what it finds would delete too much. All other parameters are harmless to ignore, or are read for every
 // route: `dc` in other-datacenters.ts, `ns` and `partition` in read-query.ts. Pure.
 
-import { quoted } from '../../registry/model/dns-label.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
 import { Refusal } from '../refusal.ts';
 import { first, type QueryFields } from './read-query.ts';
 

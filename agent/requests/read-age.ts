@@ -1,5 +1,5 @@
 // What a client's `?consistent` and `?max_stale` ask of the host's copy of the registry, and the
-// headers that say how old an answer is. Each datacenter knows its own age (common/client/view-age.ts).
+// headers that say how old an answer is. Each datacenter knows its own age (common/client/watch/view-age.ts).
 
 import type { Context } from 'koa';
 import { messageOf } from '../../common/runtime/error-text.ts';

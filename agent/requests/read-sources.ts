@@ -4,8 +4,8 @@
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Selection } from '../../registry/catalog/selection.ts';
 import { type Need, type Source, singleNodesMax } from '../../registry/catalog/source.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import { splitText } from '../../registry/model/split.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { splitText } from '../../registry/records/routing/split.ts';
 import { type Query, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { byTagName, byTest, everyInstance, type Selector, wholeService } from '../../registry/resolve/selector.ts';

@@ -3,7 +3,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { isOwnUserAgent } from '../../common/http/own-user-agent.ts';
-import type { Identity } from '../../registry/model/usage-record.ts';
+import type { Identity } from '../../registry/records/reports/usage-record.ts';
 import type { Program } from '../../registry/usage/api-programs.ts';
 import type { Asked } from '../../registry/usage/demands.ts';
 import type { HostUsage } from '../../registry/usage/host-usage.ts';

@@ -7,8 +7,8 @@
 import type { Context } from 'koa';
 import { peerNetwork } from '../../common/host/peer-network.ts';
 import { onClientEnd } from '../../common/port/listener/half-open.ts';
-import type { Holder } from '../../common/runtime/fair-share.ts';
-import { hiddenName, shownName } from '../../common/runtime/holder-names.ts';
+import type { Holder } from '../../common/runtime/limits/fair-share.ts';
+import { hiddenName, shownName } from '../../common/runtime/limits/holder-names.ts';
 import { tokenIn } from './api-access.ts';
 import type { Caller } from './caller.ts';
 import { clientSignal } from './kv-answers.ts';

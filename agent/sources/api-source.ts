@@ -4,9 +4,9 @@
 
 import type { JoinedAccess } from '../../access/join/joined-host.ts';
 import type { Logger } from '../../common/log.ts';
-import type { ChangeNote } from '../../registry/model/change-note.ts';
-import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
+import type { ChangeNote } from '../../registry/records/journal/change-note.ts';
+import { dnsLabel, serviceOctetsMax } from '../../registry/records/names/dns-label.ts';
 import { type ConsulRegistration, readConsulRegistration } from '../definitions/consul-registration.ts';
 import { formatProblem, isMapping, type Problem } from '../definitions/field-reader.ts';
 import { IgnoredFields } from '../definitions/ignored-fields.ts';

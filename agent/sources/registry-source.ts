@@ -11,7 +11,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { Instance } from '../../registry/model/instance.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
 import type { AgentMemory } from '../publish/agent-memory.ts';
 import { HeldInstances, inheritedInstances, type LastAgent, previousInstances } from '../publish/previous-records.ts';
 import { recoveredEntries, restore } from '../state/restore.ts';

@@ -1,7 +1,7 @@
 // What `rollcall run` and the agent of its host say to each other. Consul's requests would not do:
 // they have no priority, and do not tell whether a registration has reached the cluster.
 
-import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 import type { DefinitionFields } from '../definitions/service-definition.ts';
 import type { Standing } from '../publish/standing.ts';
 

@@ -3,8 +3,8 @@
 // repeats the wrapper's own check, which may fail for any time without removing it.
 
 import { formatDuration } from '../../common/runtime/units.ts';
-import { checkStatuses } from '../../registry/model/instance.ts';
-import { holderText } from '../../registry/model/lease-record.ts';
+import { checkStatuses } from '../../registry/records/instances/instance.ts';
+import { holderText } from '../../registry/records/leases/lease-record.ts';
 import { requestSource } from '../definitions/consul-registration.ts';
 import { FieldReader, formatProblem, isMapping } from '../definitions/field-reader.ts';
 import { readService } from '../definitions/read-service.ts';

@@ -1,21 +1,21 @@
 // The records that the cluster should have for this agent: one per instance and one for the node.
 // Pure: definitions and check statuses in, keys and values out.
 
-import type { AclReport } from '../../registry/model/acl-report.ts';
-import { consulDetails } from '../../registry/model/consul-details.ts';
+import type { DesiredRecord, DesiredRecords } from '../../registry/publish/desired-record.ts';
+import { consulDetails } from '../../registry/records/instances/consul-details.ts';
 import {
   formatInstance,
   type Instance,
   type InstanceCheck,
   instanceBytesMax,
   serviceNames,
-} from '../../registry/model/instance.ts';
-import { instanceSlot } from '../../registry/model/instance-slot.ts';
-import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
-import { inheritedLocality, type Locality, locality } from '../../registry/model/locality.ts';
-import { namedPorts } from '../../registry/model/named-ports.ts';
-import { formatNode, type NodeDetails } from '../../registry/model/node.ts';
-import type { DesiredRecord, DesiredRecords } from '../../registry/publish/desired-record.ts';
+} from '../../registry/records/instances/instance.ts';
+import { inheritedLocality, type Locality, locality } from '../../registry/records/instances/locality.ts';
+import { namedPorts } from '../../registry/records/instances/named-ports.ts';
+import { instanceSlot } from '../../registry/records/layouts/instance-slot.ts';
+import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
+import type { AclReport } from '../../registry/records/nodes/acl-report.ts';
+import { formatNode, type NodeDetails } from '../../registry/records/nodes/node.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { holdChecksOf } from '../checks/hold-checks.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';

@@ -1,8 +1,8 @@
 // One service of this agent: its definition, its running checks, its status, and the record that
 // follows from them.
 
-import type { CheckStatus } from '../../registry/model/instance.ts';
-import type { Locality } from '../../registry/model/locality.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
+import type { Locality } from '../../registry/records/instances/locality.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import { checkTiming } from '../definitions/check-timing.ts';

@@ -1,7 +1,7 @@
 // Maintenance mode of a service or of the whole node. As in Consul, it is a critical check with a
 // fixed id that exists until the mode is ended. So everything that looks at checks notices it.
 
-import type { Instance } from '../../registry/model/instance.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
 import { maintenanceType } from '../checks/check-status.ts';
 import type { CheckReport } from './desired-records.ts';
 

@@ -4,8 +4,8 @@
 // Worked example: an application registers `job-1`, `job-2` and so on, with 40 KiB each. They count
 // for "large registrations, services job*", and are refused long before `web` is.
 
-import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
-import { type LimitList, nearShare, usedShare } from '../../common/runtime/limit-list.ts';
+import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
+import { type LimitList, nearShare, usedShare } from '../../common/runtime/limits/limit-list.ts';
 import { definitionLimits } from '../definitions/service-definition.ts';
 
 /** An ordinary service with two checks has a third of this. */

@@ -2,7 +2,7 @@
 // registered-bytes.ts says for whom a service counts.
 
 import { serviceNamesLimit } from '../../access/trust/join-records.ts';
-import { FairShare } from '../../common/runtime/fair-share.ts';
+import { FairShare } from '../../common/runtime/limits/fair-share.ts';
 import { definitionLimits, type ServiceDefinition } from '../definitions/service-definition.ts';
 import { RegisteredBytes, type RoomOptions, type Share, shareOf } from './registered-bytes.ts';
 

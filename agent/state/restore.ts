@@ -3,7 +3,7 @@
 // validated again here, because the defaults of this agent apply. Pure.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { Instance } from '../../registry/model/instance.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
 import { FieldReader, formatProblem } from '../definitions/field-reader.ts';
 import { readNodeCheck } from '../definitions/read-node-check.ts';
 import { readService } from '../definitions/read-service.ts';

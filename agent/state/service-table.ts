@@ -3,11 +3,11 @@
 // records for the registrar. With thousands of services, a change must cost only what it changes.
 
 import { unreachable } from '../../common/runtime/assert.ts';
-import type { ChangeNote } from '../../registry/model/change-note.ts';
-import { parseInstance } from '../../registry/model/key-layout.ts';
-import type { Locality } from '../../registry/model/locality.ts';
 import type { DesiredRecord, RecordChanges } from '../../registry/publish/desired-record.ts';
 import type { StoredKey } from '../../registry/publish/record-calls.ts';
+import type { Locality } from '../../registry/records/instances/locality.ts';
+import type { ChangeNote } from '../../registry/records/journal/change-note.ts';
+import { parseInstance } from '../../registry/records/layouts/key-layout.ts';
 import type { RememberedService, RememberedStates } from '../checks/check-memory.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import type { RegistrationStore } from '../store/registration-store.ts';

@@ -2,9 +2,9 @@
 // submit events, and service-table.ts only carries out effects. Pure.
 
 import { unreachable } from '../../common/runtime/assert.ts';
-import type { ChangeNote } from '../../registry/model/change-note.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
-import { holderText } from '../../registry/model/lease-record.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
+import type { ChangeNote } from '../../registry/records/journal/change-note.ts';
+import { holderText } from '../../registry/records/leases/lease-record.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import type { SourcedCheck, SourcedService } from '../definitions/definition-files.ts';
 import { isGuess } from '../definitions/recovered-fields.ts';

@@ -7,10 +7,9 @@
 // A change is saved at once, and the next one after a pause that grows with the file: a thousand
 // checks that report every second cause about one save per second.
 
-import { type DataHome, msSince, type SavedTime, timeToSave } from '../../common/runtime/data-home.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
-import { checkStatuses } from '../../registry/model/instance.ts';
+import { type DataHome, msSince, type SavedTime, timeToSave } from '../../common/runtime/disk/data-home.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
+import { checkStatuses } from '../../registry/records/instances/instance.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import {
   type Absence,

@@ -2,8 +2,8 @@
 // cluster whose members were all replaced since its settings were written. The file is not
 // essential: if it is lost or damaged, only the settings count.
 
-import type { ClusterMemory, RememberedCluster } from '../../common/client/cluster-tracker.ts';
-import { parseEndpoints } from '../../common/client/endpoint-address.ts';
+import type { ClusterMemory, RememberedCluster } from '../../common/client/endpoints/cluster-tracker.ts';
+import { parseEndpoints } from '../../common/client/endpoints/endpoint-address.ts';
 import type { Logger } from '../../common/log.ts';
 import { type DataFiles, parseSaved } from './data-files.ts';
 

@@ -4,10 +4,9 @@
 
 import { join } from 'node:path';
 import type { Logger } from '../../common/log.ts';
-import type { Disk } from '../../common/runtime/disk.ts';
+import type { Disk } from '../../common/runtime/disk/disk.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 
 const retry = { minMs: 2_000, maxMs: 10_000 } as const;
 

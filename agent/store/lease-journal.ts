@@ -6,7 +6,7 @@
 // (data-home.ts). The journal of data format 1 has the name of the node instead.
 
 import type { Logger } from '../../common/log.ts';
-import type { DataHome } from '../../common/runtime/data-home.ts';
+import type { DataHome } from '../../common/runtime/disk/data-home.ts';
 import type { LeaseEntry, LeaseJournal } from '../../registry/publish/retired-leases.ts';
 import { type DataFiles, parseSaved } from './data-files.ts';
 

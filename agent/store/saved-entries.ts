@@ -6,8 +6,8 @@
 import { join } from 'node:path';
 import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import type { Disk } from '../../common/runtime/disk.ts';
-import { DurableMap } from '../../common/runtime/durable-map.ts';
+import type { Disk } from '../../common/runtime/disk/disk.ts';
+import { DurableMap } from '../../common/runtime/disk/durable-map.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { isMapping } from '../definitions/field-reader.ts';

@@ -4,11 +4,10 @@
 import { createHmac } from 'node:crypto';
 import { HttpError } from '../../common/http/http-error.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { matchesWords } from '../../registry/journal/entry-words.ts';
 import { PendingEntries } from '../../registry/journal/pending-entries.ts';
-import type { JournalEntry } from '../../registry/model/journal-entry.ts';
+import type { JournalEntry } from '../../registry/records/journal/journal-entry.ts';
 
 const entriesPerRequestMax = 100;
 /** With the pauses below, a receiver may be away for about six minutes. */

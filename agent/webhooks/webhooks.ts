@@ -6,7 +6,7 @@ import { rowsIn } from '../../common/config/option-rows.ts';
 import { readSecretLine } from '../../common/files/user-file.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { entryWords, unknownWord } from '../../registry/journal/entry-words.ts';
 import { JournalFeed } from '../../registry/journal/journal-feed.ts';

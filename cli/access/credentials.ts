@@ -8,13 +8,13 @@ import { parseHandMade, stillInUse } from '../../access/identity/hand-made.ts';
 import { KnownRecords } from '../../access/identity/known-records.ts';
 import { type HostRights, tokenState } from '../../access/trust/join-records.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { handMadeKey, joinPrefix } from '../../registry/model/key-kinds.ts';
-import { isSyncNode } from '../../registry/model/node-name.ts';
+import { handMadeKey, joinPrefix } from '../../registry/records/key-kinds.ts';
+import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import { changeAcls, readTable } from '../acl/cluster-acls.ts';
 import { linkNames, linksText } from '../acl/token-links.ts';
 import { joinStore, readMembers } from '../join/cluster-records.ts';
+import { forget } from '../node/node-forget.ts';
 import { readRows } from '../reads/registry-read.ts';
-import { forget } from '../service/node-forget.ts';
 import type { Session } from '../session.ts';
 import { asRoot, readSignIns, signIns } from './links.ts';
 

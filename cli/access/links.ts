@@ -10,7 +10,7 @@ import { serverFacts } from '../../common/client/server-facts.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
 import { PermissionType } from '../../common/wire/api/generated/messages.ts';
-import { authorityKey, looksPrefix, passwordsKey } from '../../registry/model/key-kinds.ts';
+import { authorityKey, looksPrefix, passwordsKey } from '../../registry/records/key-kinds.ts';
 import { askCluster } from '../cluster-call.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';

@@ -6,7 +6,7 @@ import type { AclChange } from '../../access/acl/acl-writes.ts';
 import { parseRules, rulesCharsMax } from '../../access/acl/rule-text.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
-import { digestOf } from '../../registry/model/token-digest.ts';
+import { digestOf } from '../../registry/records/names/token-digest.ts';
 import { badArgs } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, textFlag } from '../verb.ts';

@@ -12,7 +12,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type AclList, aclLists, type Token } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
 import type { AclChange } from '../../access/acl/acl-writes.ts';
-import { callsOf } from '../../registry/model/call-limits.ts';
+import { callsOf } from '../../registry/records/call-limits.ts';
 import type { Plan } from './cluster-acls.ts';
 import { importBytesMax, type Wanted } from './import-records.ts';
 import { linkedIds, withoutLinks } from './token-links.ts';

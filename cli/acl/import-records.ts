@@ -20,7 +20,7 @@ import { mayBind } from '../../access/login/binding.ts';
 import { bindingFields, methodFields } from '../../access/login/method-records.ts';
 import { FieldProblem, JsonFields } from '../../common/consul/json-fields.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
-import { digestOf, queryMark } from '../../registry/model/token-digest.ts';
+import { digestOf, queryMark } from '../../registry/records/names/token-digest.ts';
 import type {
   ConsulAcls,
   ConsulAuthMethod,

@@ -7,7 +7,7 @@ import { consulAccess, consulOptions } from '../../common/consul/consul-options.
 import { fromConsul } from '../consul/mode.ts';
 import { counted } from '../consul/name-list.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
-import { ownDatacenter } from '../sites/routing-read.ts';
+import { ownDatacenter } from '../reads/routing-read.ts';
 import { defineVerb } from '../verb.ts';
 import { changeAcls, checkUsage, listTitle, printOutcome, shownLists } from './cluster-acls.ts';
 import { readConsulAcls } from './consul-acls.ts';

@@ -4,7 +4,7 @@ import { aclKey, aclLists, modeTexts } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
 import { type Denial, parseDenials } from '../../access/acl/acl-use.ts';
 import { printableLine } from '../../common/printable-text.ts';
-import { denialsPrefix } from '../../registry/model/key-kinds.ts';
+import { denialsPrefix } from '../../registry/records/key-kinds.ts';
 import { columns } from '../format/columns.ts';
 import { timeText } from '../format/wall-time.ts';
 import { problemText, readAclState } from '../reads/acl-read.ts';

@@ -2,7 +2,7 @@
 
 import { findingText } from '../../common/files/file-finding.ts';
 import { yamlBoolean } from '../../common/files/yaml-tags.ts';
-import { everyService, policyName } from '../../registry/model/routing-keys.ts';
+import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
 import { failure, ifAllowed } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import { defineVerb, noOptions, type Verb } from '../verb.ts';

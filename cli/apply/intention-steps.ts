@@ -3,7 +3,7 @@
 
 import { formatDuration } from '../../common/runtime/units.ts';
 import { unconfirmedNodes } from '../../network/intentions/review.ts';
-import type { StoredIntention } from '../../registry/model/intention.ts';
+import type { StoredIntention } from '../../registry/records/intentions/intention.ts';
 import { stillApplying } from '../intentions/confirmation.ts';
 import { tryAsStranger, unseenTexts } from '../intentions/enforce.ts';
 import { unconfirmedText, weakGuardTexts } from '../intentions/guard-state.ts';

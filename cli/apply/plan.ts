@@ -1,11 +1,11 @@
 // Compares the files with the stored settings, and says which records get which values (DESIGN.md). Pure.
 
-import { intentionChangeText } from '../../registry/model/intention-change.ts';
-import { everyService } from '../../registry/model/routing-keys.ts';
-import { policyDefaults } from '../../registry/model/service-policy.ts';
-import { rulesChangeText } from '../../registry/model/service-rules.ts';
-import { parseFields } from '../../registry/model/stored-json.ts';
-import { settingFields } from '../../registry/model/traffic-settings.ts';
+import { intentionChangeText } from '../../registry/records/intentions/intention-change.ts';
+import { everyService } from '../../registry/records/routing/routing-keys.ts';
+import { policyDefaults } from '../../registry/records/routing/service-policy.ts';
+import { rulesChangeText } from '../../registry/records/routing/service-rules.ts';
+import { settingFields } from '../../registry/records/routing/traffic-settings.ts';
+import { parseFields } from '../../registry/records/stored-json.ts';
 import {
   type Place,
   policyFields,

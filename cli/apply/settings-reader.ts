@@ -9,12 +9,16 @@ import type { Document, Tree } from '../../common/files/document-tree.ts';
 import type { FileFinding } from '../../common/files/file-finding.ts';
 import { withNote } from '../../common/files/invisible-characters.ts';
 import { yamlBoolean } from '../../common/files/yaml-tags.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
-import { intentionModes, parseIntention } from '../../registry/model/intention.ts';
-import { everyService, policyName } from '../../registry/model/routing-keys.ts';
-import { policyDefaults, type ServicePolicy } from '../../registry/model/service-policy.ts';
-import { type Split, splitProblem, type TagShare } from '../../registry/model/split.ts';
-import { settingFields, type TrafficSettings, trafficSettings } from '../../registry/model/traffic-settings.ts';
+import { intentionModes, parseIntention } from '../../registry/records/intentions/intention.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
+import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
+import { policyDefaults, type ServicePolicy } from '../../registry/records/routing/service-policy.ts';
+import { type Split, splitProblem, type TagShare } from '../../registry/records/routing/split.ts';
+import {
+  settingFields,
+  type TrafficSettings,
+  trafficSettings,
+} from '../../registry/records/routing/traffic-settings.ts';
 import { ExitError, failure } from '../exit-error.ts';
 import { entryOf } from '../intentions/input-checks.ts';
 import { type PolicyValues, policyOf, policyOptions } from '../sites/policy-options.ts';

@@ -3,13 +3,17 @@
 
 import type { FileFinding } from '../../common/files/file-finding.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import type { Intention } from '../../registry/model/intention.ts';
-import { entriesOf } from '../../registry/model/intention-change.ts';
-import { policyDefaults, type ServicePolicy } from '../../registry/model/service-policy.ts';
-import type { ServiceRules } from '../../registry/model/service-rules.ts';
-import { type Split, splitText, tagShareOf } from '../../registry/model/split.ts';
-import { settingFields, type TrafficSettings, trafficSettings } from '../../registry/model/traffic-settings.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import type { Intention } from '../../registry/records/intentions/intention.ts';
+import { entriesOf } from '../../registry/records/intentions/intention-change.ts';
+import { policyDefaults, type ServicePolicy } from '../../registry/records/routing/service-policy.ts';
+import type { ServiceRules } from '../../registry/records/routing/service-rules.ts';
+import { type Split, splitText, tagShareOf } from '../../registry/records/routing/split.ts';
+import {
+  settingFields,
+  type TrafficSettings,
+  trafficSettings,
+} from '../../registry/records/routing/traffic-settings.ts';
 import type { policyOptions } from '../sites/policy-options.ts';
 
 export const sectionNames = ['rules', 'split', 'policy', 'intention'] as const;

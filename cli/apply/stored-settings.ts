@@ -1,11 +1,11 @@
 // Reads the rules, policies and intentions of all services at one revision.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { parseIntention } from '../../registry/model/intention.ts';
-import { intentionsPrefix, policiesPrefix, rulesPrefix } from '../../registry/model/key-kinds.ts';
-import { everyService, policyName } from '../../registry/model/routing-keys.ts';
-import { parsePolicy } from '../../registry/model/service-policy.ts';
-import { parseRules } from '../../registry/model/service-rules.ts';
+import { parseIntention } from '../../registry/records/intentions/intention.ts';
+import { intentionsPrefix, policiesPrefix, rulesPrefix } from '../../registry/records/key-kinds.ts';
+import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
+import { parsePolicy } from '../../registry/records/routing/service-policy.ts';
+import { parseRules } from '../../registry/records/routing/service-rules.ts';
 import { readRows } from '../reads/registry-read.ts';
 import { withRoleAdvice } from '../role-advice.ts';
 import type { Session } from '../session.ts';

@@ -10,7 +10,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readUserBytesLater } from '../../common/files/user-file.ts';
 import { decodePem } from '../../common/files/user-text.ts';
-import { makeDirectory, replaceFile, replaceFiles } from '../../common/runtime/durable-files.ts';
+import { makeDirectory, replaceFile, replaceFiles } from '../../common/runtime/disk/durable-files.ts';
 import { commonNameOf } from '../../common/tls/certificate-rules.ts';
 import { validityOf } from '../../common/tls/validity.ts';
 import { lacksExtensions } from '../../common/x509/certificate-fields.ts';

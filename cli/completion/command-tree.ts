@@ -2,7 +2,7 @@
 // each position of the command line.
 
 import type { OptionTable } from '../../common/config/option.ts';
-import { globalOptions } from '../global-options.ts';
+import { globalOptions } from '../settings/global-options.ts';
 import type { Verb } from '../verb.ts';
 
 export interface CommandPlace {

@@ -19,10 +19,10 @@ import {
   type WatchResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import { createdAt, get, putWith, remove } from '../../common/wire/api/txn.ts';
+import { createWatchStream, type WatchRange } from '../etcd/watch-stream.ts';
 import { printableBytes } from '../format/byte-text.ts';
 import { hexId } from '../format/go-number.ts';
 import type { Session } from '../session.ts';
-import { createWatchStream, type WatchRange } from '../watch-stream.ts';
 
 /** The prefix of all contenders' keys for a name. */
 export function contenderPrefix(name: Buffer): Buffer {

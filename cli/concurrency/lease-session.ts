@@ -3,8 +3,8 @@
 // loss of the lease.
 
 import { LeaseGrantRequest, LeaseRevokeRequest } from '../../common/wire/api/generated/messages.ts';
+import { renewLease } from '../etcd/lease-renewal.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
-import { renewLease } from '../lease-renewal.ts';
 import type { Session } from '../session.ts';
 import { keyFrom, untilDeleted } from './contender.ts';
 

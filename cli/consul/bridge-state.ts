@@ -1,7 +1,12 @@
 // Reads whether a copy of a sync runs, and what it reports.
 
 import { readKeys } from '../../registry/kv/kv-reads.ts';
-import { parseSyncStatus, type SyncStatus, syncLeaderKey, syncStatusKey } from '../../registry/model/sync-records.ts';
+import {
+  parseSyncStatus,
+  type SyncStatus,
+  syncLeaderKey,
+  syncStatusKey,
+} from '../../registry/records/sync/sync-records.ts';
 import { orExit } from '../exit-error.ts';
 import type { Bridge } from './mode.ts';
 

@@ -1,7 +1,7 @@
 // Reads all of Consul's keys in one answer of its leader, so that they are those of one moment.
 
 import { type ConsulAnswer, type ConsulApi, ConsulError } from '../../common/consul/consul-api.ts';
-import type { KvContent } from '../../registry/model/kv-entry.ts';
+import type { KvContent } from '../../registry/records/kv/kv-entry.ts';
 
 /** What Consul's JSON has in place of a byte that is not UTF-8. */
 const replacement = '\ufffd';

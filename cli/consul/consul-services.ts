@@ -3,9 +3,9 @@
 
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { isExported, serversService } from '../../registry/model/consul-bridge.ts';
-import { agentCheck } from '../../registry/model/consul-details.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
+import { agentCheck } from '../../registry/records/instances/consul-details.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
+import { isExported, serversService } from '../../registry/records/sync/consul-bridge.ts';
 
 type Meta = Readonly<Record<string, string>> | null;
 

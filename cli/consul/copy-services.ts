@@ -4,12 +4,12 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
-import { callsOf } from '../../registry/model/call-limits.ts';
-import { copiedServicesPrefix, formatCopiedNode, parseCopiedNode } from '../../registry/model/consul-bridge.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { failedNodesPrefix, nodesPrefix, servicesPrefix } from '../../registry/model/key-kinds.ts';
-import { parseInstance } from '../../registry/model/key-layout.ts';
-import { type Node, parseNodeValue } from '../../registry/model/node.ts';
+import { callsOf } from '../../registry/records/call-limits.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { failedNodesPrefix, nodesPrefix, servicesPrefix } from '../../registry/records/key-kinds.ts';
+import { parseInstance } from '../../registry/records/layouts/key-layout.ts';
+import { type Node, parseNodeValue } from '../../registry/records/nodes/node.ts';
+import { copiedServicesPrefix, formatCopiedNode, parseCopiedNode } from '../../registry/records/sync/consul-bridge.ts';
 import { changeWithNote } from '../change-author.ts';
 import { recordedLeases } from '../reads/node-read.ts';
 import { readRows } from '../reads/registry-read.ts';

@@ -3,8 +3,8 @@
 
 import type { AclTable } from '../../access/acl/acl-table.ts';
 import { Rights, toRead } from '../../access/acl/rights.ts';
-import { exportedNodeName } from '../../registry/model/consul-bridge.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
+import { exportedNodeName } from '../../registry/records/sync/consul-bridge.ts';
 
 export const missedRulesAdvice = 'give the exported name the same rule in Consul, and repeat "rollcall acl import"';
 

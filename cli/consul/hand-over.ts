@@ -6,7 +6,7 @@ import { formatDuration } from '../../common/runtime/units.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
 import { LeaseGrantRequest } from '../../common/wire/api/generated/messages.ts';
-import { handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
+import { handOverPrefix, isBridgeSource } from '../../registry/records/sync/consul-bridge.ts';
 import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
 import { readAclState } from '../reads/acl-read.ts';

@@ -1,8 +1,8 @@
 // Reads what both registries have of one host: the services of its agents, and the bridge's copies.
 
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
-import { exportedNodeName, exporterOf, unmarked } from '../../registry/model/consul-bridge.ts';
-import { givenNameOf, type Instance } from '../../registry/model/instance.ts';
+import { givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
+import { exportedNodeName, exporterOf, unmarked } from '../../registry/records/sync/consul-bridge.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import { readRegistry } from '../reads/registry-read.ts';
 import { readIdentity } from '../service/bridge-identity.ts';

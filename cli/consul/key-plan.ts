@@ -4,8 +4,8 @@
 // nobody uses them yet, so Consul's are the newer ones. A key that Consul lacks is never deleted
 // unasked, because Consul may have been emptied after the switch.
 
-import { callsOf } from '../../registry/model/call-limits.ts';
-import { isSameContent, type KvEntry } from '../../registry/model/kv-entry.ts';
+import { callsOf } from '../../registry/records/call-limits.ts';
+import { isSameContent, type KvEntry } from '../../registry/records/kv/kv-entry.ts';
 import type { ConsulKey } from './consul-keys.ts';
 
 /** etcd's default --max-txn-ops is 128, and a batch also writes the records of the copy. */

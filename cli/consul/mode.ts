@@ -5,9 +5,9 @@ import { defineOptions, type OptionTable, type OptionValues } from '../../common
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
 import { ConsulClient } from '../../common/consul/consul-client.ts';
 import { consulAccess, consulOptions } from '../../common/consul/consul-options.ts';
-import { defaultBridgeName } from '../../registry/model/consul-bridge.ts';
-import { syncNode } from '../../registry/model/node-name.ts';
-import { syncNameProblem } from '../../registry/model/sync-records.ts';
+import { syncNode } from '../../registry/records/names/node-name.ts';
+import { defaultBridgeName } from '../../registry/records/sync/consul-bridge.ts';
+import { syncNameProblem } from '../../registry/records/sync/sync-records.ts';
 import { exitCodes, orExit } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';

@@ -5,6 +5,11 @@
 import { ConsulError } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
+import { type ConsulQuery, copiedQueries } from '../../registry/queries/consul-queries.ts';
+import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
+import { isInMaintenance } from '../../registry/records/instances/verdict.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
+import { shownNodeOf } from '../../registry/records/nodes/node.ts';
 import {
   copiedServicesPrefix,
   type KeysRecord,
@@ -12,15 +17,10 @@ import {
   parseCopiedNode,
   parseKeysRecord,
   serversService,
-} from '../../registry/model/consul-bridge.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
-import { type Instance, isServing } from '../../registry/model/instance.ts';
-import { shownNodeOf } from '../../registry/model/node.ts';
-import { isInMaintenance } from '../../registry/model/verdict.ts';
-import { type ConsulQuery, copiedQueries } from '../../registry/queries/consul-queries.ts';
+} from '../../registry/records/sync/consul-bridge.ts';
 import { orExit } from '../exit-error.ts';
 import { readRows } from '../reads/registry-read.ts';
-import { readRoutingIfAllowed } from '../sites/routing-read.ts';
+import { readRoutingIfAllowed } from '../reads/routing-read.ts';
 import { readConsulKeys, readKeysIndex } from './consul-keys.ts';
 import { placeInConsul, readConsulNodes } from './consul-services.ts';
 import { type Bridge, fromConsul } from './mode.ts';

@@ -8,14 +8,20 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isAbsent, remove } from '../../common/wire/api/txn.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
-import { exportMeta, identityKey, isBridgeSource, isExportOf, unmarked } from '../../registry/model/consul-bridge.ts';
-import { syncLeaderKey, syncPrefix } from '../../registry/model/sync-records.ts';
+import {
+  exportMeta,
+  identityKey,
+  isBridgeSource,
+  isExportOf,
+  unmarked,
+} from '../../registry/records/sync/consul-bridge.ts';
+import { syncLeaderKey, syncPrefix } from '../../registry/records/sync/sync-records.ts';
 import { changeWithNote } from '../change-author.ts';
 import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
+import { warnOfHolds } from '../node/node-forget.ts';
 import { readRegistry } from '../reads/registry-read.ts';
 import { readIdentity, retireIdentity } from '../service/bridge-identity.ts';
-import { warnOfHolds } from '../service/node-forget.ts';
 import { usageError } from '../service-arguments.ts';
 import { flag } from '../verb.ts';
 import { readBridgeState } from './bridge-state.ts';

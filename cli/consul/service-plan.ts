@@ -3,11 +3,11 @@
 // A record of Rollcall is replaced only while it is as the last copy has left it. Any other is newer, or
 // was never Consul's. Nothing is deleted, because Consul may have been emptied after the switch.
 
-import type { CopiedNode } from '../../registry/model/consul-bridge.ts';
-import { nameMark } from '../../registry/model/dns-label.ts';
-import { checkStatuses, formatInstance, type Instance } from '../../registry/model/instance.ts';
-import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
-import { formatNode, type Node } from '../../registry/model/node.ts';
+import { checkStatuses, formatInstance, type Instance } from '../../registry/records/instances/instance.ts';
+import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
+import { nameMark } from '../../registry/records/names/dns-label.ts';
+import { formatNode, type Node } from '../../registry/records/nodes/node.ts';
+import type { CopiedNode } from '../../registry/records/sync/consul-bridge.ts';
 import { type ConsulNode, placeInConsul, type ServiceRow } from './consul-services.ts';
 
 /** Consul keeps four times as much as a registration may have. */

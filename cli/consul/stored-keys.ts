@@ -7,16 +7,16 @@ import { type RequestOp, TxnRequest } from '../../common/wire/api/generated/mess
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { isOlder, put, remove } from '../../common/wire/api/txn.ts';
 import { entryOf, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
+import { dataPrefix } from '../../registry/records/key-kinds.ts';
+import { storedValue } from '../../registry/records/kv/kv-entry.ts';
+import { dataKey, keyBytes, sessionKey } from '../../registry/records/kv/kv-layout.ts';
 import {
   formatKeysRecord,
   type KeysRecord,
   keysCopiedKey,
   keysWrittenKey,
   parseKeysRecord,
-} from '../../registry/model/consul-bridge.ts';
-import { dataPrefix } from '../../registry/model/key-kinds.ts';
-import { storedValue } from '../../registry/model/kv-entry.ts';
-import { dataKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
+} from '../../registry/records/sync/consul-bridge.ts';
 import { batchesOf, type KeyChange, type StoredKeys } from './key-plan.ts';
 import type { Bridge } from './mode.ts';
 

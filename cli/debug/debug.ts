@@ -13,13 +13,13 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
 import { formatSize } from '../../common/runtime/units.ts';
 import { productVersion } from '../../common/version.ts';
+import { domainFlag, examine } from '../doctor/doctor.ts';
 import { exitCodes, orExit } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
-import type { MachineAdvice } from '../settings-hint.ts';
+import type { MachineAdvice } from '../settings/settings-hint.ts';
 import { readCore, readRegistryStatus } from '../status/read-status.ts';
 import { defineVerb, durationFlag, listFlag, type Verb } from '../verb.ts';
-import { domainFlag, examine } from '../verbs/doctor.ts';
 import { writeArchive } from './archive.ts';
 import { isOurs, shareableFinding, shareableLog, shareableSettings, shareableValue } from './shareable.ts';
 

@@ -4,9 +4,9 @@
 import { aclKey, aclLists, anonymousToken } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
 import type { StoredQuery } from '../../registry/catalog/query-table.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
-import type { LeaseRecord } from '../../registry/model/lease-record.ts';
-import type { ReaderRecord } from '../../registry/model/reader-record.ts';
+import type { LeaseRecord } from '../../registry/records/leases/lease-record.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
+import type { ReaderRecord } from '../../registry/records/reports/reader-record.ts';
 import { missedRules, missedRulesAdvice } from '../consul/exported-rights.ts';
 import { listed } from '../format/columns.ts';
 import { type AclState, problemText } from '../reads/acl-read.ts';

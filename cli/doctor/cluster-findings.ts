@@ -12,7 +12,7 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import type { StatusResponse } from '../../common/wire/api/generated/messages.ts';
 import { always } from '../../common/x509/issue-certificate.ts';
 import { timeText } from '../format/wall-time.ts';
-import type { MachineAdvice } from '../settings-hint.ts';
+import type { MachineAdvice } from '../settings/settings-hint.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
 import { promoteAdvice, refusalAdvice } from './refusals.ts';
 

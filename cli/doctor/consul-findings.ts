@@ -2,11 +2,11 @@
 // holders. `sync-findings.ts` says whether the bridge works. Pure.
 
 import { formatDuration } from '../../common/runtime/units.ts';
-import { type KeysRecord, serversService } from '../../registry/model/consul-bridge.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import type { Node } from '../../registry/model/node.ts';
-import { isSyncNode } from '../../registry/model/node-name.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
+import { isSyncNode } from '../../registry/records/names/node-name.ts';
+import type { Node } from '../../registry/records/nodes/node.ts';
+import { type KeysRecord, serversService } from '../../registry/records/sync/consul-bridge.ts';
 import { listed } from '../format/columns.ts';
 import type { ListedBridge } from '../reads/bridge-read.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';

@@ -2,10 +2,10 @@
 // and core nodes in their metrics. The store is left to space-findings.ts. Pure.
 
 import { limitMetric } from '../../common/metrics/limit-metrics.ts';
-import { nearShare } from '../../common/runtime/limit-list.ts';
+import { nearShare } from '../../common/runtime/limits/limit-list.ts';
 import { storeLimitName } from '../../common/wire/api/space-report.ts';
-import { type LimitProblem, limitProblemText, parseLimitProblem } from '../../registry/model/problem-list.ts';
-import { serviceLimitName } from '../../registry/model/traffic-settings.ts';
+import { type LimitProblem, limitProblemText, parseLimitProblem } from '../../registry/records/nodes/problem-list.ts';
+import { serviceLimitName } from '../../registry/records/routing/traffic-settings.ts';
 import { type Finding, problem, shortened, warning } from './finding.ts';
 import { samplesOf } from './metric-samples.ts';
 import type { ProcessProblems } from './task-findings.ts';

@@ -2,13 +2,13 @@
 
 import type { HostRecord } from '../../access/trust/join-records.ts';
 import { firstNames } from '../../common/printable-text.ts';
-import { isSyncNode } from '../../registry/model/node-name.ts';
-import { scriptWords, type Wording } from '../../registry/model/wording.ts';
 import type { Condition } from '../../registry/overview/condition.ts';
+import { isSyncNode } from '../../registry/records/names/node-name.ts';
+import { scriptWords, type Wording } from '../../registry/records/names/wording.ts';
 import { hostsText } from '../../registry/usage/vacant-services.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
+import type { Health } from '../reads/health-read.ts';
 import type { ListedNode } from '../reads/node-rows.ts';
-import type { Health } from '../service/health-read.ts';
 import { type Finding, ok, problem, shortened, warning } from './finding.ts';
 
 const namedMax = 10;

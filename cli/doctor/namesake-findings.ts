@@ -2,7 +2,7 @@
 // Each agent has a record of its lease, also if another one owns the record of the node. Pure.
 
 import { grouped } from '../../common/runtime/grouped.ts';
-import type { LeaseRecord } from '../../registry/model/lease-record.ts';
+import type { LeaseRecord } from '../../registry/records/leases/lease-record.ts';
 import { type Finding, problem, shortened } from './finding.ts';
 
 /** For the clocks of hosts, and for an election, which extends all leases. */

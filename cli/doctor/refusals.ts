@@ -4,7 +4,7 @@
 import { isDenied } from '../../common/client/is-denied.ts';
 import { isTlsProblem } from '../../common/tls/tls-problem.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
-import type { MachineAdvice } from '../settings-hint.ts';
+import type { MachineAdvice } from '../settings/settings-hint.ts';
 
 export const promoteAdvice = (id = 'ID'): string =>
   `when it has caught up, promote it: "rollcall member promote ${id}"`;

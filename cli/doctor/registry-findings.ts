@@ -2,13 +2,13 @@
 // clocks of agents, and names that this host cannot resolve. Pure.
 
 import { guardAdvice } from '../../network/intentions/refusals.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { deniedServices, type Node } from '../../registry/model/node.ts';
-import { parseLimitProblem, parseTaskProblem } from '../../registry/model/problem-list.ts';
-import { scriptWords, type Wording } from '../../registry/model/wording.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { scriptWords, type Wording } from '../../registry/records/names/wording.ts';
+import { deniedServices, type Node } from '../../registry/records/nodes/node.ts';
+import { parseLimitProblem, parseTaskProblem } from '../../registry/records/nodes/problem-list.ts';
+import { type PortProbes, refusalAdvice, refusalText } from '../explain/port-probes.ts';
 import type { UnreadableInstance } from '../reads/registry-read.ts';
 import { placeOf } from '../service/place.ts';
-import { type PortProbes, refusalAdvice, refusalText } from '../service/port-probes.ts';
 import { type Finding, ok, problem, shortened, warning } from './finding.ts';
 
 const futureToleranceMs = 5_000;

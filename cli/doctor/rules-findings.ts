@@ -1,17 +1,17 @@
 // What is wrong with traffic rules and splits. A cluster without them has no findings.
 
 import { shellWord } from '../../common/shell-word.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { rulesPrefix } from '../../registry/model/key-kinds.ts';
-import type { ReaderRecord } from '../../registry/model/reader-record.ts';
-import { policyName } from '../../registry/model/routing-keys.ts';
-import { type Split, splitText } from '../../registry/model/split.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { rulesPrefix } from '../../registry/records/key-kinds.ts';
+import type { ReaderRecord } from '../../registry/records/reports/reader-record.ts';
+import { policyName } from '../../registry/records/routing/routing-keys.ts';
+import { type Split, splitText } from '../../registry/records/routing/split.ts';
 import { byService, emptiedServices } from '../../registry/resolve/split-parts.ts';
 import type { UnreadableInstance } from '../reads/registry-read.ts';
+import { readRoutingIfAllowed } from '../reads/routing-read.ts';
 import { oldReadersText } from '../rules/rules-output.ts';
 import type { Session } from '../session.ts';
 import { placeInstances } from '../sites/placed-instances.ts';
-import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { type Finding, ok, problem, shortened, warning } from './finding.ts';
 
 const subject = 'rules';

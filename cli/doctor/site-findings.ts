@@ -3,15 +3,15 @@
 
 import { accessPath } from '../../access/trust/remote-access.ts';
 import type { RoutingTable } from '../../registry/catalog/routing-table.ts';
-import { defaultDatacenter } from '../../registry/model/dns-label.ts';
-import { type Instance, isServing } from '../../registry/model/instance.ts';
-import { intentionsPrefix, rulesPrefix } from '../../registry/model/key-kinds.ts';
-import type { Node } from '../../registry/model/node.ts';
-import { everyService, policyName } from '../../registry/model/routing-keys.ts';
+import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
+import { intentionsPrefix, rulesPrefix } from '../../registry/records/key-kinds.ts';
+import { defaultDatacenter } from '../../registry/records/names/dns-label.ts';
+import type { Node } from '../../registry/records/nodes/node.ts';
+import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
+import { linkProblem } from '../reads/remote-session.ts';
+import { readRoutingIfAllowed } from '../reads/routing-read.ts';
 import type { Session } from '../session.ts';
 import { placeInstances } from '../sites/placed-instances.ts';
-import { linkProblem } from '../sites/remote-session.ts';
-import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { type Finding, ok, problem, shortened, warning } from './finding.ts';
 
 /** Each costs a connection to its other datacenters. */

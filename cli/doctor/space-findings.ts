@@ -3,10 +3,10 @@
 
 import type { AskedMember } from '../../common/client/cluster-facts.ts';
 import { limitMetric } from '../../common/metrics/limit-metrics.ts';
-import { nearShare } from '../../common/runtime/limit-list.ts';
+import { nearShare } from '../../common/runtime/limits/limit-list.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { type PrefixWeight, type SpaceReport, storeLimitName } from '../../common/wire/api/space-report.ts';
-import { keyKinds } from '../../registry/model/key-kinds.ts';
+import { keyKinds } from '../../registry/records/key-kinds.ts';
 import { type Finding, ok, warning } from './finding.ts';
 import { samplesOf } from './metric-samples.ts';
 import type { MemberReport } from './upkeep-findings.ts';

@@ -2,8 +2,8 @@
 // synced as its owner has asked. Pure.
 
 import { formatDuration } from '../../common/runtime/units.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { parseTaskProblem } from '../../registry/model/problem-list.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { parseTaskProblem } from '../../registry/records/nodes/problem-list.ts';
 import type { ListedSync } from '../reads/sync-read.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
 

@@ -2,9 +2,9 @@
 // in their metrics, which have only the kind of each error. Pure.
 
 import { taskMetric } from '../../common/metrics/task-metrics.ts';
-import { adviceFor } from '../../common/runtime/task-list.ts';
+import { adviceFor } from '../../common/runtime/tasks/task-list.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import { parseTaskProblem, type TaskProblem } from '../../registry/model/problem-list.ts';
+import { parseTaskProblem, type TaskProblem } from '../../registry/records/nodes/problem-list.ts';
 import { type Finding, shortened, warning } from './finding.ts';
 import { samplesOf } from './metric-samples.ts';
 import type { MemberReport } from './upkeep-findings.ts';

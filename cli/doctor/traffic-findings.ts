@@ -1,7 +1,7 @@
 // What proxies see and checks do not: instances whose requests fail. Pure.
 
 import type { Trouble } from '../../registry/usage/troubles.ts';
-import { troubleAdvice, troubledName, troubleText } from '../service/trouble-text.ts';
+import { troubleAdvice, troubledName, troubleText } from '../reads/trouble-text.ts';
 import { type Finding, ok, shortened, warning } from './finding.ts';
 
 export function trafficFindings(troubles: readonly Trouble[]): Finding[] {

@@ -5,7 +5,7 @@ import type { ServerFacts } from '../../common/client/server-facts.ts';
 import { certificateEndMetric, certificateStartMetric } from '../../common/metrics/certificate-metrics.ts';
 import { firstNames } from '../../common/printable-text.ts';
 import type { Validity } from '../../common/tls/validity.ts';
-import { scriptWords, type Wording } from '../../registry/model/wording.ts';
+import { scriptWords, type Wording } from '../../registry/records/names/wording.ts';
 import { timeText } from '../format/wall-time.ts';
 import { oldHostRelease, type RunningRelease } from '../releases.ts';
 import { certificateFinding, servedValidity } from './cluster-findings.ts';

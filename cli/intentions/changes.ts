@@ -1,8 +1,8 @@
 // `intention allow`, `revoke`, `mode` and `remove`: the commands that change who may call a service.
 
-import { quoted } from '../../registry/model/dns-label.ts';
-import { intentionModes } from '../../registry/model/intention.ts';
-import { entriesOf } from '../../registry/model/intention-change.ts';
+import { intentionModes } from '../../registry/records/intentions/intention.ts';
+import { entriesOf } from '../../registry/records/intentions/intention-change.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
 import { failure } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
 import { usageError } from '../service-arguments.ts';

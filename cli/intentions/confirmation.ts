@@ -3,8 +3,8 @@
 import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { type GuardRecords, unconfirmedNodes } from '../../network/intentions/review.ts';
-import type { StoredIntention } from '../../registry/model/intention.ts';
-import { type IntentionChange, intentionChangeText } from '../../registry/model/intention-change.ts';
+import type { StoredIntention } from '../../registry/records/intentions/intention.ts';
+import { type IntentionChange, intentionChangeText } from '../../registry/records/intentions/intention-change.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { firstLines } from '../format/first-lines.ts';
 import { awaitGuardRecords } from '../reads/guard-read.ts';

@@ -1,7 +1,7 @@
 // Sets the mode `enforce`, after checking that it cuts nobody, and tests it (network/intentions/DESIGN.md, rule 13).
 
 import { sleep } from '../../common/runtime/wait.ts';
-import { sightingKeptMs } from '../../registry/model/guard-records.ts';
+import { sightingKeptMs } from '../../registry/records/intentions/guard-records.ts';
 import { failure } from '../exit-error.ts';
 import { firstLines } from '../format/first-lines.ts';
 import { timeText } from '../format/wall-time.ts';

@@ -3,8 +3,8 @@
 import { contains, memberTest, parseNetwork } from '../../common/host/network.ts';
 import { guardAdvice, type ReviewedIntention } from '../../network/intentions/refusals.ts';
 import { type GuardRecords, noReport } from '../../network/intentions/review.ts';
-import type { GuardReport } from '../../registry/model/guard-records.ts';
-import type { Intention } from '../../registry/model/intention.ts';
+import type { GuardReport } from '../../registry/records/intentions/guard-records.ts';
+import type { Intention } from '../../registry/records/intentions/intention.ts';
 import { listed } from '../format/columns.ts';
 import { firstLines } from '../format/first-lines.ts';
 import { guardOf } from './guard-state.ts';

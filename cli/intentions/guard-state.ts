@@ -4,9 +4,9 @@
 import { shellWord } from '../../common/shell-word.ts';
 import { guardAdvice, type ReviewedIntention } from '../../network/intentions/refusals.ts';
 import { type GuardRecords, noReport } from '../../network/intentions/review.ts';
-import type { Confirmation, GuardReport } from '../../registry/model/guard-records.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { isSyncNode } from '../../registry/model/node-name.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import type { Confirmation, GuardReport } from '../../registry/records/intentions/guard-records.ts';
+import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import { placeOf } from '../service/place.ts';
 
 type Subject = Pick<ReviewedIntention, 'records' | 'service'>;

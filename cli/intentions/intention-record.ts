@@ -4,11 +4,11 @@
 import { printableLine } from '../../common/printable-text.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import { type Intention, parseIntention, type StoredIntention } from '../../registry/model/intention.ts';
-import type { IntentionChange } from '../../registry/model/intention-change.ts';
-import { intentionsPrefix } from '../../registry/model/key-kinds.ts';
-import { parseFields } from '../../registry/model/stored-json.ts';
+import { type Intention, parseIntention, type StoredIntention } from '../../registry/records/intentions/intention.ts';
+import type { IntentionChange } from '../../registry/records/intentions/intention-change.ts';
+import { intentionsPrefix } from '../../registry/records/key-kinds.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { parseFields } from '../../registry/records/stored-json.ts';
 import { ExitError, exitCodes, failure } from '../exit-error.ts';
 import { deployerOf, roleAdvice } from '../role-advice.ts';
 import { emptyRecord, readRecord, rewriteRecord, type StoredRecord } from '../rules/stored-record.ts';

@@ -1,7 +1,7 @@
 // `intention show`: whom the intention of a service allows and refuses, and how well it is enforced.
 
 import { printableLine } from '../../common/printable-text.ts';
-import type { DeclaredCaller } from '../../registry/model/guard-records.ts';
+import type { DeclaredCaller } from '../../registry/records/intentions/guard-records.ts';
 import { columns, listed } from '../format/columns.ts';
 import { ageText } from '../format/wall-time.ts';
 import { placeOf } from '../service/place.ts';

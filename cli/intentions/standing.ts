@@ -3,16 +3,16 @@
 
 import { nodesByAddress, type Refusal, refusalsOf } from '../../network/intentions/refusals.ts';
 import { type GuardRecords, unconfirmedNodes } from '../../network/intentions/review.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import type { StoredIntention } from '../../registry/model/intention.ts';
-import type { Node } from '../../registry/model/node.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import type { StoredIntention } from '../../registry/records/intentions/intention.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import type { Node } from '../../registry/records/nodes/node.ts';
 import { failure } from '../exit-error.ts';
 import { firstLines } from '../format/first-lines.ts';
+import { readAllLayouts } from '../reads/all-layouts.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import { readServiceNames } from '../reads/registry-read.ts';
-import { readAllLayouts } from '../service/all-layouts.ts';
 import type { Session } from '../session.ts';
 import { unconfirmedText, unguardedTexts, weakGuardTexts } from './guard-state.ts';
 import { noIntention, readIntention } from './intention-record.ts';

@@ -2,15 +2,15 @@
 // promises and what happened. `intention verify` prints that, and `intention mode … enforce` ends with it.
 
 import { isIP } from 'node:net';
-import { runBounded } from '../../common/runtime/run-bounded.ts';
+import { runBounded } from '../../common/runtime/tasks/run-bounded.ts';
 import { ownerAt } from '../../network/intentions/listeners.ts';
 import { RealMachine } from '../../network/intentions/real-machine.ts';
 import { nodesByAddress } from '../../network/intentions/refusals.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { unguardedCheck } from '../../registry/model/intention.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { unguardedCheck } from '../../registry/records/intentions/intention.ts';
+import { admitsAsker, askerFor, nodeOf } from '../explain/own-admission.ts';
+import { serviceName } from '../explain/port-probes.ts';
 import { recordedNodes } from '../reads/node-read.ts';
-import { admitsAsker, askerFor, nodeOf } from '../service/own-admission.ts';
-import { serviceName } from '../service/port-probes.ts';
 import type { Session } from '../session.ts';
 import { guardOf } from './guard-state.ts';
 import type { Facts } from './standing.ts';

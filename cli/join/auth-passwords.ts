@@ -1,7 +1,7 @@
 // `auth passwords`: shows or changes whether clients with a password need a certificate as well.
 
 import { changeRecords } from '../../access/join/end-access.ts';
-import { passwordsKey } from '../../registry/model/key-kinds.ts';
+import { passwordsKey } from '../../registry/records/key-kinds.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { joinStore, readJoinRecords } from './cluster-records.ts';

@@ -7,7 +7,7 @@ import { rotationReport } from '../../access/identity/rotation-report.ts';
 import { type Authority, digestOf } from '../../access/trust/authority.ts';
 import { firstNames } from '../../common/printable-text.ts';
 import { sleep } from '../../common/runtime/wait.ts';
-import { handMadeKey, rotationKey } from '../../registry/model/key-kinds.ts';
+import { handMadeKey, rotationKey } from '../../registry/records/key-kinds.ts';
 import { askCluster } from '../cluster-call.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { goQuote } from '../format/go-quote.ts';

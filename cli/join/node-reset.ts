@@ -5,12 +5,12 @@ import { existsSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
 import { runTool } from '../../common/host/run-tool.ts';
-import { directoryUser } from '../../common/runtime/directory-user.ts';
+import { directoryUser } from '../../common/runtime/disk/directory-user.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
-import { hostSettingsPath } from '../host-settings.ts';
-import { packageData } from '../own-machine.ts';
 import { usageError } from '../service-arguments.ts';
+import { hostSettingsPath } from '../settings/host-settings.ts';
+import { packageData } from '../settings/own-machine.ts';
 import { defineVerb, textFlag, type Verb } from '../verb.ts';
 
 const roles = ['host', 'agent', 'dns', 'proxy'];

@@ -10,8 +10,8 @@ import { findAccess, kubernetesOptions } from '../../common/kubernetes/find-acce
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { newSecret, randomMark } from '../../common/runtime/random.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
-import { textOfFile, writeSecretFile } from '../secret-files.ts';
 import type { Session } from '../session.ts';
+import { textOfFile, writeSecretFile } from '../settings/secret-files.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 import { syncNameOf } from './join-token.ts';
 

@@ -10,8 +10,8 @@ import { changeRequest } from '../../registry/kv/change-request.ts';
 import { KeepingWrites } from '../../registry/kv/keeping-writes.ts';
 import { entryOf, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
 import { type KvOperation, type KvOutcome, runOperations } from '../../registry/kv/run-operations.ts';
-import type { KvEntry } from '../../registry/model/kv-entry.ts';
-import { dataKey, keyBytes } from '../../registry/model/kv-layout.ts';
+import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
+import { dataKey, keyBytes } from '../../registry/records/kv/kv-layout.ts';
 import { ExitError, exitCodes, failure, orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 

@@ -2,8 +2,8 @@
 
 import { isUtf8 } from 'node:buffer';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { KvEntry } from '../../registry/model/kv-entry.ts';
-import { keyBytes } from '../../registry/model/kv-layout.ts';
+import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
+import { keyBytes } from '../../registry/records/kv/kv-layout.ts';
 import { failure } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';

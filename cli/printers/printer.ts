@@ -4,7 +4,7 @@
 import type * as m from '../../common/wire/api/generated/messages.ts';
 import type { MessageType } from '../../common/wire/protobuf/message-type.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
-import type { Output } from '../output.ts';
+import type { Output } from '../terminal/output.ts';
 
 export interface EndpointHealth {
   readonly endpoint: string;

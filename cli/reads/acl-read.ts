@@ -4,10 +4,9 @@ import { type AclProblem, type AclReporter, aclProblems } from '../../access/acl
 import { AclTable, aclRowOf } from '../../access/acl/acl-table.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { AuthStatusRequest } from '../../common/wire/api/generated/messages.ts';
-import { aclPrefix, nodesPrefix, readersPrefix } from '../../registry/model/key-kinds.ts';
-import { parseNodeValue } from '../../registry/model/node.ts';
-import type { ReaderRecord } from '../../registry/model/reader-record.ts';
-import { parseReaderRecord } from '../../registry/model/reader-record.ts';
+import { aclPrefix, nodesPrefix, readersPrefix } from '../../registry/records/key-kinds.ts';
+import { parseNodeValue } from '../../registry/records/nodes/node.ts';
+import { parseReaderRecord, type ReaderRecord } from '../../registry/records/reports/reader-record.ts';
 import { ifAllowed } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
 import type { Session } from '../session.ts';

@@ -2,11 +2,11 @@
 // not confirmed its port (network/intentions/DESIGN.md, rule 6). A deploy must not go on without them.
 
 import { firstNames } from '../../common/printable-text.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import { isAdmittedAt } from '../../registry/model/guard-records.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { parseIntention } from '../../registry/model/intention.ts';
-import { intentionsPrefix } from '../../registry/model/key-kinds.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { isAdmittedAt } from '../../registry/records/intentions/guard-records.ts';
+import { parseIntention } from '../../registry/records/intentions/intention.ts';
+import { intentionsPrefix } from '../../registry/records/key-kinds.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import type { Session } from '../session.ts';
 import { readGuardRecordsIfAllowed } from './guard-read.ts';
 import { recordedNodes } from './node-read.ts';

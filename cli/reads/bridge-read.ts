@@ -1,16 +1,16 @@
 // Reads what the bridges to Consul keep in the cluster besides their instances.
 
+import { agentCheck } from '../../registry/records/instances/consul-details.ts';
+import { locksPrefix } from '../../registry/records/key-kinds.ts';
+import { parseNodeValue } from '../../registry/records/nodes/node.ts';
 import {
   handOverPrefix,
   isBridgeSource,
   type KeysRecord,
   keysCopiedKey,
   parseKeysRecord,
-} from '../../registry/model/consul-bridge.ts';
-import { agentCheck } from '../../registry/model/consul-details.ts';
-import { locksPrefix } from '../../registry/model/key-kinds.ts';
-import { parseNodeValue } from '../../registry/model/node.ts';
-import { copiedNodes, syncListPrefix, syncPrefix } from '../../registry/model/sync-records.ts';
+} from '../../registry/records/sync/consul-bridge.ts';
+import { copiedNodes, syncListPrefix, syncPrefix } from '../../registry/records/sync/sync-records.ts';
 import type { Session } from '../session.ts';
 import { readRowsIfAllowed } from './registry-read.ts';
 import type { ListedSync } from './sync-read.ts';

@@ -1,12 +1,12 @@
 // Reads what hosts have stored for intentions, once or until a condition holds.
 
-import { copyOfKeyValue } from '../../common/client/event-copy.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { createWatcher } from '../../common/client/watcher.ts';
+import { copyOfKeyValue } from '../../common/client/watch/event-copy.ts';
+import { createWatcher } from '../../common/client/watch/watcher.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import { type GuardRecords, guardRecordsOf } from '../../network/intentions/review.ts';
-import { guardPrefix } from '../../registry/model/guard-records.ts';
+import { guardPrefix } from '../../registry/records/intentions/guard-records.ts';
 import { ifAllowed } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { readRows } from './registry-read.ts';

@@ -1,11 +1,11 @@
 // Reads the nodes of the registry, with those that disappeared in the last day.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import type { JournalEntry } from '../../registry/model/journal-entry.ts';
-import { drainedNodesPrefix, failedNodesPrefix, leasesPrefix, nodesPrefix } from '../../registry/model/key-kinds.ts';
-import { type LeaseRecord, parseLeaseRecord } from '../../registry/model/lease-record.ts';
-import { type Node, parseNodeValue } from '../../registry/model/node.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import type { JournalEntry } from '../../registry/records/journal/journal-entry.ts';
+import { drainedNodesPrefix, failedNodesPrefix, leasesPrefix, nodesPrefix } from '../../registry/records/key-kinds.ts';
+import { type LeaseRecord, parseLeaseRecord } from '../../registry/records/leases/lease-record.ts';
+import { type Node, parseNodeValue } from '../../registry/records/nodes/node.ts';
 import type { Session } from '../session.ts';
 import { type ListedNode, nodeRows } from './node-rows.ts';
 import { readRows, readRowsIfAllowed } from './registry-read.ts';

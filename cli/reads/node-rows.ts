@@ -2,15 +2,15 @@
 // disappeared. Pure.
 
 import { goneForMs } from '../../registry/journal/explanation.ts';
-import { type Instance, isServing } from '../../registry/model/instance.ts';
-import { hasEnded, type JournalEntry } from '../../registry/model/journal-entry.ts';
-import type { LeaseRecord } from '../../registry/model/lease-record.ts';
-import { type Node, nodeNameOf, rejectedDefinitions } from '../../registry/model/node.ts';
-import { isSyncNode } from '../../registry/model/node-name.ts';
-import { syncHolder } from '../../registry/model/sync-records.ts';
-import { isInMaintenance, problemOf, verdictOf } from '../../registry/model/verdict.ts';
 import { failedHosts } from '../../registry/overview/health.ts';
 import { historyOf } from '../../registry/overview/history.ts';
+import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
+import { isInMaintenance, problemOf, verdictOf } from '../../registry/records/instances/verdict.ts';
+import { hasEnded, type JournalEntry } from '../../registry/records/journal/journal-entry.ts';
+import type { LeaseRecord } from '../../registry/records/leases/lease-record.ts';
+import { isSyncNode } from '../../registry/records/names/node-name.ts';
+import { type Node, nodeNameOf, rejectedDefinitions } from '../../registry/records/nodes/node.ts';
+import { syncHolder } from '../../registry/records/sync/sync-records.ts';
 import { hostReleases } from '../releases.ts';
 
 export interface ListedNode {

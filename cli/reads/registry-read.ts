@@ -5,23 +5,23 @@ import { eachKey, type ReadPage } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
-import { drainedPrefix } from '../../registry/model/drained-instances.ts';
-import { heldKey, heldPrefix } from '../../registry/model/held-record.ts';
-import type { Instance } from '../../registry/model/instance.ts';
+import { isUnchecked } from '../../registry/overview/instance-state.ts';
+import { drainedPrefix } from '../../registry/records/drains/drained-instances.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
 import {
   drainedNodesPrefix,
   intentionsPrefix,
   policiesPrefix,
   servicesPrefix,
-} from '../../registry/model/key-kinds.ts';
+} from '../../registry/records/key-kinds.ts';
 import {
   instanceKey,
   type KeyLayout,
   parseKey,
   rollcallLayout,
   servicePrefix,
-} from '../../registry/model/key-layout.ts';
-import { isUnchecked } from '../../registry/overview/instance-state.ts';
+} from '../../registry/records/layouts/key-layout.ts';
+import { heldKey, heldPrefix } from '../../registry/records/leases/held-record.ts';
 import { asAnswered } from '../../registry/resolve/selector.ts';
 import { askCluster } from '../cluster-call.ts';
 import { ifAllowed } from '../exit-error.ts';

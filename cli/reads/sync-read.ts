@@ -1,9 +1,9 @@
 // Reads the syncs that have instances in the registry, and what they report.
 
-import { identityKey, parseIdentity } from '../../registry/model/consul-bridge.ts';
-import { syncsPrefix } from '../../registry/model/key-kinds.ts';
-import type { LeaseRecord } from '../../registry/model/lease-record.ts';
-import * as records from '../../registry/model/sync-records.ts';
+import { syncsPrefix } from '../../registry/records/key-kinds.ts';
+import type { LeaseRecord } from '../../registry/records/leases/lease-record.ts';
+import { identityKey, parseIdentity } from '../../registry/records/sync/consul-bridge.ts';
+import * as records from '../../registry/records/sync/sync-records.ts';
 import { askCluster } from '../cluster-call.ts';
 import type { Session } from '../session.ts';
 import { readRowsIfAllowed } from './registry-read.ts';

@@ -4,8 +4,8 @@
 import { modeTexts } from '../../access/acl/acl-records.ts';
 import { openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
 import { keyChangesOf } from '../../common/snapshot/key-changes.ts';
-import { type AclMode, aclModes } from '../../registry/model/acl-report.ts';
-import { aclModeKey, aclPrefix, defaultPrefix } from '../../registry/model/key-kinds.ts';
+import { aclModeKey, aclPrefix, defaultPrefix } from '../../registry/records/key-kinds.ts';
+import { type AclMode, aclModes } from '../../registry/records/nodes/acl-report.ts';
 import { changeAcls } from '../acl/cluster-acls.ts';
 import { type AclState, readAclState } from '../reads/acl-read.ts';
 import type { Session } from '../session.ts';

@@ -3,9 +3,9 @@
 
 import { createHash } from 'node:crypto';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { dataPrefix, hostsPrefix, keyKinds, kindOf } from '../../registry/model/key-kinds.ts';
-import type { KeyLayout } from '../../registry/model/key-layout.ts';
-import { readStoredValue, storedValue } from '../../registry/model/kv-entry.ts';
+import { dataPrefix, hostsPrefix, keyKinds, kindOf } from '../../registry/records/key-kinds.ts';
+import { readStoredValue, storedValue } from '../../registry/records/kv/kv-entry.ts';
+import type { KeyLayout } from '../../registry/records/layouts/key-layout.ts';
 
 /**
  * Consul's clients give these flags to the keys of a semaphore (`SemaphoreFlagValue`). One of them

@@ -4,8 +4,8 @@
 import { unless } from '../../common/wire/api/errors.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { isKeptRecord, purgedAmong } from '../../registry/kv/kept-records.ts';
-import { dataPrefix, locksPrefix } from '../../registry/model/key-kinds.ts';
-import { lockedKey } from '../../registry/model/kv-layout.ts';
+import { dataPrefix, locksPrefix } from '../../registry/records/key-kinds.ts';
+import { lockedKey } from '../../registry/records/kv/kv-layout.ts';
 import type { BackupKey } from './backup-keys.ts';
 import { batches } from './batches.ts';
 import type { ClusterKeys } from './cluster-keys.ts';

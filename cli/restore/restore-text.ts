@@ -1,7 +1,7 @@
 // What an online restore prints: its plan before the first write, and its outcome. Keys are quoted,
 // because they can be any bytes. Pure.
 
-import { aclPrefix, hostsPrefix, intentionsPrefix } from '../../registry/model/key-kinds.ts';
+import { aclPrefix, hostsPrefix, intentionsPrefix } from '../../registry/records/key-kinds.ts';
 import { goQuote } from '../format/go-quote.ts';
 import type { Write } from './key-rules.ts';
 import type { Outcome } from './plan-writer.ts';

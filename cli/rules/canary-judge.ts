@@ -4,8 +4,8 @@
 // Worked example: 5 of 5 requests fail at the canary, and 0 of 95 elsewhere. If both were equally good,
 // the chance of that would be 1 in 75 million, so the canary has failed.
 
-import { dnsLabel } from '../../registry/model/dns-label.ts';
-import type { Split, TagShare } from '../../registry/model/split.ts';
+import { dnsLabel } from '../../registry/records/names/dns-label.ts';
+import type { Split, TagShare } from '../../registry/records/routing/split.ts';
 import { partName } from '../../registry/resolve/split-parts.ts';
 
 /** The chance that one whole watch blames a tag that is as good as the rest. */

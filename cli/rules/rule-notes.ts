@@ -1,8 +1,12 @@
 // The effects of new settings that an operator may not expect. Pure.
 
-import type { Instance } from '../../registry/model/instance.ts';
-import { namedProtocol } from '../../registry/model/named-ports.ts';
-import { balanceHeader, type TrafficSettings, trafficSettings } from '../../registry/model/traffic-settings.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { namedProtocol } from '../../registry/records/instances/named-ports.ts';
+import {
+  balanceHeader,
+  type TrafficSettings,
+  trafficSettings,
+} from '../../registry/records/routing/traffic-settings.ts';
 
 interface Circumstances {
   /** The rule that applies to the service. */

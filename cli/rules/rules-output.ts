@@ -2,14 +2,14 @@
 // and the hosts that ignore rules.
 
 import type { RulesTable } from '../../registry/catalog/rules-table.ts';
-import { readersPrefix, rulesPrefix } from '../../registry/model/key-kinds.ts';
-import { parseReaderRecord, type ReaderRecord } from '../../registry/model/reader-record.ts';
-import { everyService } from '../../registry/model/routing-keys.ts';
-import { type RulesChange, rulesChangeText } from '../../registry/model/service-rules.ts';
+import { readersPrefix, rulesPrefix } from '../../registry/records/key-kinds.ts';
+import { parseReaderRecord, type ReaderRecord } from '../../registry/records/reports/reader-record.ts';
+import { everyService } from '../../registry/records/routing/routing-keys.ts';
+import { type RulesChange, rulesChangeText } from '../../registry/records/routing/service-rules.ts';
 import { listed } from '../format/columns.ts';
 import { readRowsIfAllowed } from '../reads/registry-read.ts';
+import { readServiceRouting } from '../reads/routing-read.ts';
 import type { Session } from '../session.ts';
-import { readServiceRouting } from '../sites/routing-read.ts';
 import { readOwnRules } from './rules-record.ts';
 
 export async function printChange(session: Session, service: string, change: RulesChange): Promise<void> {

@@ -3,10 +3,15 @@
 
 import { shellWord } from '../../common/shell-word.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
-import { rulesPrefix } from '../../registry/model/key-kinds.ts';
-import { everyService } from '../../registry/model/routing-keys.ts';
-import { noRules, parseRules, type RulesChange, type ServiceRules } from '../../registry/model/service-rules.ts';
-import { parseFields } from '../../registry/model/stored-json.ts';
+import { rulesPrefix } from '../../registry/records/key-kinds.ts';
+import { everyService } from '../../registry/records/routing/routing-keys.ts';
+import {
+  noRules,
+  parseRules,
+  type RulesChange,
+  type ServiceRules,
+} from '../../registry/records/routing/service-rules.ts';
+import { parseFields } from '../../registry/records/stored-json.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { emptyRecord, readRecord, rewriteRecord, type StoredRecord } from './stored-record.ts';

@@ -3,17 +3,17 @@
 
 import { type OptionTable, propertyName } from '../../common/config/option.ts';
 import { appliedRules } from '../../registry/catalog/applied-rules.ts';
-import { everyService, policyName } from '../../registry/model/routing-keys.ts';
-import { noRules } from '../../registry/model/service-rules.ts';
+import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
+import { noRules } from '../../registry/records/routing/service-rules.ts';
 import {
   type SettingField,
   settingFields,
   type TrafficSettings,
   trafficSettings,
-} from '../../registry/model/traffic-settings.ts';
+} from '../../registry/records/routing/traffic-settings.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
-import { readAnySpelling } from '../service/all-layouts.ts';
-import { similarServices } from '../service/known-names.ts';
+import { readAnySpelling } from '../reads/all-layouts.ts';
+import { similarServices } from '../reads/known-names.ts';
 import { serviceOrAllOf, usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';

@@ -1,18 +1,18 @@
 // Reads the instances that a split divides, and stops a command whose split does not fit them.
 // split-review.ts decides what fits.
 
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { everyService, policyName } from '../../registry/model/routing-keys.ts';
-import { type Split, splitText } from '../../registry/model/split.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
+import { type Split, splitText } from '../../registry/records/routing/split.ts';
 import { everyInstance } from '../../registry/resolve/selector.ts';
 import { emptiedServices } from '../../registry/resolve/split-parts.ts';
 import { splitRefusals, splitWarnings } from '../../registry/resolve/split-review.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
-import { readAllLayouts } from '../service/all-layouts.ts';
+import { readAllLayouts } from '../reads/all-layouts.ts';
+import { readRoutingIfAllowed } from '../reads/routing-read.ts';
 import type { Session } from '../session.ts';
 import { placeInstances } from '../sites/placed-instances.ts';
-import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 
 export interface Guarded {
   readonly service: string;

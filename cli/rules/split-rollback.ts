@@ -6,8 +6,8 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import { ApiError } from '../../common/wire/api/status.ts';
-import type { RulesChange, ServiceRules } from '../../registry/model/service-rules.ts';
-import { noSplit, splitText } from '../../registry/model/split.ts';
+import type { RulesChange, ServiceRules } from '../../registry/records/routing/service-rules.ts';
+import { noSplit, splitText } from '../../registry/records/routing/split.ts';
 import type { Session } from '../session.ts';
 import { changeRules } from './rules-record.ts';
 

@@ -1,9 +1,9 @@
 // Follows the instances and the traffic of a service under a new split. It notices a tag that has lost
 // its instances, and leaves errors to canary-judge.ts. Pure.
 
-import { type Instance, isServing } from '../../registry/model/instance.ts';
-import { type ReportedInstance, reportedKey } from '../../registry/model/proxy-reports.ts';
-import type { Split } from '../../registry/model/split.ts';
+import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
+import { type ReportedInstance, reportedKey } from '../../registry/records/reports/proxy-reports.ts';
+import type { Split } from '../../registry/records/routing/split.ts';
 import { partName, tagOf, wantedShares } from '../../registry/resolve/split-parts.ts';
 import { added, CanaryJudge, type Counts, type Judgement, type JudgeOptions, noCounts } from './canary-judge.ts';
 

@@ -1,9 +1,9 @@
 // `service split`: sets, shows or removes the percentages of a service's traffic that its tags get.
 
-import { quoted } from '../../registry/model/dns-label.ts';
-import { isServing } from '../../registry/model/instance.ts';
-import { everyService, policyName } from '../../registry/model/routing-keys.ts';
-import { type Split, splitProblem, type TagShare } from '../../registry/model/split.ts';
+import { isServing } from '../../registry/records/instances/instance.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
+import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
+import { type Split, splitProblem, type TagShare } from '../../registry/records/routing/split.ts';
 import { partName, partsOf, tagOf } from '../../registry/resolve/split-parts.ts';
 import { serviceOrAllOf, usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';

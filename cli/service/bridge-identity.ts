@@ -2,7 +2,7 @@
 
 import { put } from '../../common/wire/api/txn.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
-import { type BridgeIdentity, identityKey, parseIdentity } from '../../registry/model/consul-bridge.ts';
+import { type BridgeIdentity, identityKey, parseIdentity } from '../../registry/records/sync/consul-bridge.ts';
 import { changeWithNote } from '../change-author.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';

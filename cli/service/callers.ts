@@ -3,20 +3,20 @@
 
 import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import { inUseMs } from '../../registry/model/usage-record.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { inUseMs } from '../../registry/records/reports/usage-record.ts';
 import { type Coverage, type Recency, UsageIndex } from '../../registry/usage/callers.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
+import { readAllLayouts } from '../reads/all-layouts.ts';
+import { similarServices } from '../reads/known-names.ts';
+import { type RemoteUsage, readRemoteUsage, readUsage } from '../reads/usage-read.ts';
 import { serviceNameOf, usageError } from '../service-arguments.ts';
 import { printService, type ServiceOutput } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, textFlag } from '../verb.ts';
-import { readAllLayouts } from './all-layouts.ts';
-import { similarServices } from './known-names.ts';
 import { pastMoment } from './past-moment.ts';
-import { type RemoteUsage, readRemoteUsage, readUsage } from './usage-read.ts';
 
 /** In one cell of the table. `-w json` has all. */
 const cellNamesMax = 5;

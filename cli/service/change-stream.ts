@@ -1,26 +1,26 @@
 // Follows the registry and delivers each change as an entry of the journal, without waiting for the
 // keeper to write it.
 
-import { copyOfEvent } from '../../common/client/event-copy.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { createWatcher, type Watcher, type WatcherOptions } from '../../common/client/watcher.ts';
+import { copyOfEvent } from '../../common/client/watch/event-copy.ts';
+import { createWatcher, type Watcher, type WatcherOptions } from '../../common/client/watch/watcher.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import { type Event, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import { ChangeReader, withoutLists } from '../../registry/journal/change-reader.ts';
 import { parseBatch } from '../../registry/journal/journal-batch.ts';
-import { isReported, type JournalEntry } from '../../registry/model/journal-entry.ts';
-import { registryPrefix } from '../../registry/model/keeper-keys.ts';
+import { isReported, type JournalEntry } from '../../registry/records/journal/journal-entry.ts';
+import { registryPrefix } from '../../registry/records/keeper/keeper-keys.ts';
 import {
   intentionsPrefix,
   journalPrefix,
   nodesPrefix,
   rulesPrefix,
   servicesPrefix,
-} from '../../registry/model/key-kinds.ts';
-import { registryRange } from '../../registry/model/key-layout.ts';
-import { routingPrefix } from '../../registry/model/routing-keys.ts';
+} from '../../registry/records/key-kinds.ts';
+import { registryRange } from '../../registry/records/layouts/key-layout.ts';
+import { routingPrefix } from '../../registry/records/routing/routing-keys.ts';
 import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';

@@ -2,8 +2,13 @@
 // then the last part of the key (`host-a~web-1~3s06d1go`) identifies the instance.
 
 import { remove } from '../../common/wire/api/txn.ts';
-import { holderText, type LeaseRecord, leaseRecordKey, parseLeaseRecord } from '../../registry/model/lease-record.ts';
-import { syncHolder } from '../../registry/model/sync-records.ts';
+import {
+  holderText,
+  type LeaseRecord,
+  leaseRecordKey,
+  parseLeaseRecord,
+} from '../../registry/records/leases/lease-record.ts';
+import { syncHolder } from '../../registry/records/sync/sync-records.ts';
 import { changeWithNote } from '../change-author.ts';
 import { askCluster } from '../cluster-call.ts';
 import type { ListedInstance } from '../reads/registry-read.ts';

@@ -7,8 +7,8 @@ import {
   namesInstance,
   spanText,
   subjectText,
-} from '../../registry/model/journal-entry.ts';
-import type { Wording } from '../../registry/model/wording.ts';
+} from '../../registry/records/journal/journal-entry.ts';
+import type { Wording } from '../../registry/records/names/wording.ts';
 import { timeText } from '../format/wall-time.ts';
 
 export const entryHeader = ['TIME', 'EVENT', 'NAME', 'NODE', 'CHANGE', 'CAUSE', 'BY'] as const;

@@ -3,12 +3,12 @@
 
 import { nearestNames } from '../../common/config/nearest.ts';
 import { printableLine } from '../../common/printable-text.ts';
-import { withoutTwins } from '../../registry/model/drained-instances.ts';
+import { withoutTwins } from '../../registry/records/drains/drained-instances.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
+import { readAllLayouts } from '../reads/all-layouts.ts';
+import { serviceHint, suggestion } from '../reads/known-names.ts';
 import { type RegistryContent, readRegistry } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
-import { readAllLayouts } from './all-layouts.ts';
-import { serviceHint, suggestion } from './known-names.ts';
 
 /** How many instances the error lists. */
 const choicesMax = 5;

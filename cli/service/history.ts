@@ -2,15 +2,15 @@
 // when, why and by whom.
 
 import { selectEntries } from '../../registry/journal/journal-queries.ts';
-import { everyService } from '../../registry/model/routing-keys.ts';
+import { everyService } from '../../registry/records/routing/routing-keys.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
+import { journalStart, readJournal } from '../reads/journal-read.ts';
+import { similarServices } from '../reads/known-names.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 import { entryHeader, entryRow } from './entry-text.ts';
-import { journalStart, readJournal } from './journal-read.ts';
-import { similarServices } from './known-names.ts';
 import { pastMoment } from './past-moment.ts';
 
 export const serviceHistory = defineVerb({

@@ -5,14 +5,14 @@ import { goneForMs } from '../../registry/journal/explanation.ts';
 import { rowsAt } from '../../registry/overview/past.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
+import { readAllLayouts } from '../reads/all-layouts.ts';
+import { type Health, readHealth } from '../reads/health-read.ts';
+import { journalStart, readJournal } from '../reads/journal-read.ts';
+import { judgedRow } from '../reads/service-rows.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, textFlag } from '../verb.ts';
-import { readAllLayouts } from './all-layouts.ts';
-import { type Health, readHealth } from './health-read.ts';
-import { journalStart, readJournal } from './journal-read.ts';
 import { pastMoment } from './past-moment.ts';
-import { judgedRow } from './service-rows.ts';
 
 export const serviceList = defineVerb({
   name: 'service list',

@@ -4,10 +4,10 @@
 import { remove } from '../../common/wire/api/txn.ts';
 import { changeWithNote } from '../change-author.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
+import { serviceHint } from '../reads/known-names.ts';
 import { readRegistry } from '../reads/registry-read.ts';
 import { usageError } from '../service-arguments.ts';
 import { defineVerb, noOptions } from '../verb.ts';
-import { serviceHint } from './known-names.ts';
 
 export const serviceRelease = defineVerb({
   name: 'service release',

@@ -2,15 +2,15 @@
 // the resolver that DNS and the proxy ask.
 
 import { printableLine } from '../../common/printable-text.ts';
-import { routingPrefix } from '../../registry/model/routing-keys.ts';
+import { routingPrefix } from '../../registry/records/routing/routing-keys.ts';
 import { type Known, obstacleText, type Query, type Unavailable } from '../../registry/resolve/resolution.ts';
 import { atPortNamed, byTag } from '../../registry/resolve/selector.ts';
 import { ExitError, exitCodes, RemoteError } from '../exit-error.ts';
+import { serviceHint } from '../reads/known-names.ts';
 import { serviceNameOf } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { withResolver } from '../sites/command-resolver.ts';
 import { defineVerb, textFlag } from '../verb.ts';
-import { serviceHint } from './known-names.ts';
 import { placeOf } from './place.ts';
 
 export const serviceResolve = defineVerb({

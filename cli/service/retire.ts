@@ -3,20 +3,20 @@
 
 import { put, remove } from '../../common/wire/api/txn.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import { retiredPrefix } from '../../registry/model/key-kinds.ts';
-import { formatRetirement, vacanciesMax } from '../../registry/model/vacancy.ts';
+import { retiredPrefix } from '../../registry/records/key-kinds.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { formatRetirement, vacanciesMax } from '../../registry/records/reports/vacancy.ts';
 import { foundNames } from '../../registry/usage/vacant-services.ts';
 import { changeWithNote } from '../change-author.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
+import { readJournalIfPossible } from '../reads/journal-read.ts';
+import { similarServices } from '../reads/known-names.ts';
 import { readServiceNames } from '../reads/registry-read.ts';
+import { readUsage } from '../reads/usage-read.ts';
+import { readVacancies } from '../reads/vacancy-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
-import { readJournalIfPossible } from './journal-read.ts';
-import { similarServices } from './known-names.ts';
-import { readUsage } from './usage-read.ts';
-import { readVacancies } from './vacancy-read.ts';
 
 export const serviceRetire = defineVerb({
   name: 'service retire',

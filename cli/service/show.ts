@@ -1,20 +1,20 @@
 // `service show`: all instances of one service with all their details, including unreadable ones.
 
-import type { Instance } from '../../registry/model/instance.ts';
-import { portTexts } from '../../registry/model/named-ports.ts';
-import { reportedKey } from '../../registry/model/proxy-reports.ts';
-import { problemOf, verdictOf } from '../../registry/model/verdict.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { portTexts } from '../../registry/records/instances/named-ports.ts';
+import { problemOf, verdictOf } from '../../registry/records/instances/verdict.ts';
+import { reportedKey } from '../../registry/records/reports/proxy-reports.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { hex16 } from '../format/go-number.ts';
 import { timeText } from '../format/wall-time.ts';
+import { readAllLayouts } from '../reads/all-layouts.ts';
+import { serviceHint } from '../reads/known-names.ts';
+import { troubleText } from '../reads/trouble-text.ts';
+import { readTroubles } from '../reads/usage-read.ts';
 import { serviceNameOf } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import { defineVerb, noOptions } from '../verb.ts';
-import { readAllLayouts } from './all-layouts.ts';
-import { serviceHint } from './known-names.ts';
 import { placeOf } from './place.ts';
-import { troubleText } from './trouble-text.ts';
-import { readTroubles } from './usage-read.ts';
 
 /** `critical (unchecked)`: it was never checked, so it has not failed. */
 function statusText({ status, hold }: Instance, isUnchecked: boolean): string {

@@ -2,8 +2,8 @@
 // show the split of that service.
 
 import { readServiceNames } from '../reads/registry-read.ts';
+import { readServiceRouting } from '../reads/routing-read.ts';
 import { printService } from '../service-output.ts';
-import { readServiceRouting } from '../sites/routing-read.ts';
 import type { Verb } from '../verb.ts';
 
 export function splitList(serviceSplit: Verb): Verb {

@@ -3,25 +3,25 @@
 
 import { formatDuration } from '../../common/runtime/units.ts';
 import { polled, waitUntil } from '../../common/runtime/wait.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { reportedKey } from '../../registry/model/proxy-reports.ts';
-import { type Split, splitText } from '../../registry/model/split.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { reportedKey } from '../../registry/records/reports/proxy-reports.ts';
+import { type Split, splitText } from '../../registry/records/routing/split.ts';
 import { partName, partsOf, tagOf } from '../../registry/resolve/split-parts.ts';
 import { proxyingHosts } from '../../registry/usage/cluster-usage.ts';
 import { TrafficLook } from '../../registry/usage/traffic-look.ts';
 import type { Traffic, TrafficRow } from '../../registry/usage/traffic-sum.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
+import { readAnySpelling } from '../reads/all-layouts.ts';
+import { similarServices } from '../reads/known-names.ts';
+import { readRoutingIfAllowed } from '../reads/routing-read.ts';
+import { readUsage } from '../reads/usage-read.ts';
 import { serviceNameOf } from '../service-arguments.ts';
 import { printService, type ServiceOutput } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { placeInstances } from '../sites/placed-instances.ts';
-import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb, durationFlag } from '../verb.ts';
-import { readAnySpelling } from './all-layouts.ts';
-import { similarServices } from './known-names.ts';
-import { readUsage } from './usage-read.ts';
 
 /** For the look to reach the proxies, and their reports to come back. */
 const delayMs = 500;

@@ -3,14 +3,14 @@
 
 import { silentLogger } from '../../common/log.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
-import { defaultDatacenter } from '../../registry/model/dns-label.ts';
-import { remoteReading } from '../../registry/model/remote-reading.ts';
+import { defaultDatacenter } from '../../registry/records/names/dns-label.ts';
+import { remoteReading } from '../../registry/records/routing/remote-reading.ts';
 import { Resolver } from '../../registry/resolve/resolver.ts';
 import { checkedZone } from '../../registry/sites/site-options.ts';
+import { inRemote } from '../reads/remote-session.ts';
+import { othersHidden, ownDatacenterText } from '../reads/routing-read.ts';
 import type { Session } from '../session.ts';
 import { ReadSource } from './read-source.ts';
-import { inRemote } from './remote-session.ts';
-import { othersHidden, ownDatacenterText } from './routing-read.ts';
 
 /**
  * Calls `use` with a resolver that knows `service`. `namesDatacenter`: the caller needs the name of

@@ -11,23 +11,23 @@ import {
   LeaseRevokeRequest,
   LeaseTimeToLiveRequest,
 } from '../../common/wire/api/generated/messages.ts';
+import { authorityKey, datacenterNamesKey, datacentersPrefix } from '../../registry/records/key-kinds.ts';
+import { defaultDatacenter } from '../../registry/records/names/dns-label.ts';
 import {
   type DatacenterRecord,
   datacenterLimits,
   datacenterProblem,
   formatDatacenter,
   parseRemoteUrls,
-} from '../../registry/model/datacenter-record.ts';
-import { defaultDatacenter } from '../../registry/model/dns-label.ts';
-import { authorityKey, datacenterNamesKey, datacentersPrefix } from '../../registry/model/key-kinds.ts';
+} from '../../registry/records/routing/datacenter-record.ts';
 import { askCluster } from '../cluster-call.ts';
 import { failure, ifAllowed, orExit } from '../exit-error.ts';
+import { inRemote, linkProblem, readClusterId } from '../reads/remote-session.ts';
+import { anyAgent, ownDatacenter, readRouting } from '../reads/routing-read.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, listFlag, noOptions, textFlag } from '../verb.ts';
-import { inRemote, linkProblem, readClusterId } from './remote-session.ts';
-import { anyAgent, ownDatacenter, readRouting } from './routing-read.ts';
 
 const markTtlSeconds = 10;
 /** That of every single member with the default peer URL and token. */

@@ -1,10 +1,10 @@
 // What each tier of a service's policy has, and which one the resolver gives, for operators.
 
 import type { Obstacle } from '../../registry/catalog/source.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import type { TierPlace } from '../../registry/model/nearest-tier.ts';
-import type { ServicePolicy } from '../../registry/model/service-policy.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import type { TierPlace } from '../../registry/records/routing/nearest-tier.ts';
+import type { ServicePolicy } from '../../registry/records/routing/service-policy.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { byTag, type Selector } from '../../registry/resolve/selector.ts';
 import type { Session } from '../session.ts';

@@ -3,10 +3,10 @@
 import { printableLine } from '../../common/printable-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import type { Explanation } from '../../registry/journal/explanation.ts';
-import { isLost } from '../../registry/model/journal-entry.ts';
-import { tierName } from '../../registry/model/nearest-tier.ts';
-import { policyText, type ServicePolicy } from '../../registry/model/service-policy.ts';
-import { scriptWords, type Wording } from '../../registry/model/wording.ts';
+import { isLost } from '../../registry/records/journal/journal-entry.ts';
+import { scriptWords, type Wording } from '../../registry/records/names/wording.ts';
+import { tierName } from '../../registry/records/routing/nearest-tier.ts';
+import { policyText, type ServicePolicy } from '../../registry/records/routing/service-policy.ts';
 import { timeText } from '../format/wall-time.ts';
 import type { PlacedInstances, ReadTier } from './placed-instances.ts';
 

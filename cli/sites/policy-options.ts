@@ -2,14 +2,19 @@
 
 import type { OptionValues } from '../../common/config/option.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import { datacenterNamesKey } from '../../registry/model/key-kinds.ts';
-import { policyDefaults, policyLimits, type ServicePolicy, warningRules } from '../../registry/model/service-policy.ts';
+import { datacenterNamesKey } from '../../registry/records/key-kinds.ts';
+import {
+  policyDefaults,
+  policyLimits,
+  type ServicePolicy,
+  warningRules,
+} from '../../registry/records/routing/service-policy.ts';
 import { ifAllowed } from '../exit-error.ts';
 import { readRowsIfAllowed } from '../reads/registry-read.ts';
+import { ownDatacenter, readRoutingIfAllowed } from '../reads/routing-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { flag, listFlag } from '../verb.ts';
-import { ownDatacenter, readRoutingIfAllowed } from './routing-read.ts';
 
 const section = 'Flags';
 

@@ -1,18 +1,18 @@
 // `service policy set`, `show` and `remove`: where the clients of a service are sent.
 
 import { formatDuration } from '../../common/runtime/units.ts';
-import { policiesPrefix } from '../../registry/model/key-kinds.ts';
-import { everyService, policyName } from '../../registry/model/routing-keys.ts';
-import { formatPolicy, policyText, type ServicePolicy } from '../../registry/model/service-policy.ts';
+import { policiesPrefix } from '../../registry/records/key-kinds.ts';
+import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
+import { formatPolicy, policyText, type ServicePolicy } from '../../registry/records/routing/service-policy.ts';
 import { askCluster } from '../cluster-call.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
+import { readServiceRouting } from '../reads/routing-read.ts';
 import { deployerOf, withRoleAdvice } from '../role-advice.ts';
 import { serviceOrAllOf, usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb } from '../verb.ts';
 import { policyOf, policyOptions, readFailoverCheck } from './policy-options.ts';
-import { readServiceRouting } from './routing-read.ts';
 
 export const servicePolicy = defineVerb({
   name: 'service policy',

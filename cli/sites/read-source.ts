@@ -6,12 +6,12 @@ import { sleep } from '../../common/runtime/wait.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { Catalog, type CatalogOptions } from '../../registry/catalog/catalog.ts';
 import type { Freshness, Obstacle, Source } from '../../registry/catalog/source.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import { keeperKey, namesPrefix } from '../../registry/model/key-kinds.ts';
-import { type KeyLayout, rollcallLayout } from '../../registry/model/key-layout.ts';
+import { keeperKey, namesPrefix } from '../../registry/records/key-kinds.ts';
+import { type KeyLayout, rollcallLayout } from '../../registry/records/layouts/key-layout.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { readRows, readRowsIfAllowed, readServiceNames, readServiceRows } from '../reads/registry-read.ts';
+import { readRoutingRows } from '../reads/routing-read.ts';
 import type { Session } from '../session.ts';
-import { readRoutingRows } from './routing-read.ts';
 
 /** The pause before a service is read again, while the keeper decides about it. */
 const againMs = 500;

@@ -7,13 +7,13 @@ import { withCalls } from '../../common/client/with-calls.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { MemberListRequest, StatusRequest } from '../../common/wire/api/generated/messages.ts';
 import { conditionRank } from '../../registry/overview/condition.ts';
+import { factsOf } from '../doctor/doctor.ts';
 import { ExitError, orExit } from '../exit-error.ts';
+import { readHealth } from '../reads/health-read.ts';
 import { readNodes } from '../reads/node-read.ts';
 import type { ListedNode } from '../reads/node-rows.ts';
-import { readHealth } from '../service/health-read.ts';
-import type { JudgedService } from '../service/service-rows.ts';
+import type { JudgedService } from '../reads/service-rows.ts';
 import type { Session } from '../session.ts';
-import { factsOf } from '../verbs/doctor.ts';
 
 export interface CoreNodeStatus {
   /** Empty if only its endpoint is known. */

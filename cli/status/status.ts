@@ -7,7 +7,7 @@ import { exitCodes } from '../exit-error.ts';
 import { columns } from '../format/columns.ts';
 import { timeText } from '../format/wall-time.ts';
 import type { ListedNode } from '../reads/node-rows.ts';
-import type { JudgedService } from '../service/service-rows.ts';
+import type { JudgedService } from '../reads/service-rows.ts';
 import { usageError } from '../service-arguments.ts';
 import { defineVerb, noOptions, type Verb } from '../verb.ts';
 import { type CoreStatus, type RegistryStatus, readCore, readRegistryStatus } from './read-status.ts';

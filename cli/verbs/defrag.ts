@@ -2,7 +2,7 @@
 
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { DefragmentRequest } from '../../common/wire/api/generated/messages.ts';
-import { clusterFlag, endpointsOf } from '../cluster-endpoints.ts';
+import { clusterFlag, endpointsOf } from '../etcd/cluster-endpoints.ts';
 import { exitCodes } from '../exit-error.ts';
 import { durationText } from '../format/go-number.ts';
 import { defineVerb } from '../verb.ts';

@@ -3,8 +3,8 @@
 import type { OptionValues } from '../../common/config/option.ts';
 import { DeleteRangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { askCluster } from '../cluster-call.ts';
+import { keyRange } from '../etcd/key-range.ts';
 import { badArgs } from '../exit-error.ts';
-import { keyRange } from '../key-range.ts';
 import { defineVerb, flag } from '../verb.ts';
 
 export const delOptions = {

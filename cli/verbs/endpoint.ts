@@ -12,7 +12,7 @@ import {
   StatusRequest,
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { clusterFlag, endpointsOf } from '../cluster-endpoints.ts';
+import { clusterFlag, endpointsOf } from '../etcd/cluster-endpoints.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { durationText } from '../format/go-number.ts';
 import { alarmName } from '../printers/names.ts';

@@ -9,10 +9,10 @@ import {
   RangeRequestSortOrder as SortOrder,
   RangeRequestSortTarget as SortTarget,
 } from '../../common/wire/api/generated/messages.ts';
-import { dataPrefix } from '../../registry/model/key-kinds.ts';
+import { dataPrefix } from '../../registry/records/key-kinds.ts';
 import { askCluster } from '../cluster-call.ts';
+import { keyRange } from '../etcd/key-range.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
-import { keyRange } from '../key-range.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, integerFlag, textFlag } from '../verb.ts';
 

@@ -4,9 +4,9 @@
 import { consumeStream, type StreamHandle } from '../../common/client/service-stream.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../../common/wire/api/generated/messages.ts';
+import { renewLease } from '../etcd/lease-renewal.ts';
 import { badArgs, exitCodes, orExit } from '../exit-error.ts';
 import { hex16 } from '../format/go-number.ts';
-import { renewLease } from '../lease-renewal.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
 import { leaseIdOf } from './lease.ts';

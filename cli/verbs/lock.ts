@@ -3,7 +3,6 @@
 
 import { signalMarked } from '../../common/host/marked-processes.ts';
 import { polled, waitUntil } from '../../common/runtime/wait.ts';
-import { type RunningCommand, startCommand } from '../child-command.ts';
 import { askCluster } from '../cluster-call.ts';
 import { showHolder } from '../concurrency/contender.ts';
 import { type LeaseSession, openLeaseSession } from '../concurrency/lease-session.ts';
@@ -11,6 +10,7 @@ import { acquireLock, type HeldLock } from '../concurrency/mutex.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import type { Session } from '../session.ts';
+import { type RunningCommand, startCommand } from '../terminal/child-command.ts';
 import { defineVerb, durationFlag } from '../verb.ts';
 
 const ttl = {

@@ -2,9 +2,9 @@
 // stopped. Each revision of the source becomes one transaction at the destination, or several if it
 // changed more keys than a transaction may have.
 
+import { readCredentials } from '../../common/client/auth/read-credentials.ts';
 import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { readCredentials } from '../../common/client/read-credentials.ts';
 import type { OptionValues } from '../../common/config/option.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
 import {
@@ -16,11 +16,11 @@ import {
   type WatchResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
+import { createWatchStream } from '../etcd/watch-stream.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import type { OtherCluster, Session } from '../session.ts';
 import { defineVerb, flag, integerFlag, textFlag } from '../verb.ts';
-import { createWatchStream } from '../watch-stream.ts';
 
 const pageKeys = 1_000;
 const reportMs = 30_000;

@@ -4,10 +4,10 @@ import { resolve } from 'node:path';
 import { environmentName } from '../../common/config/environment.ts';
 import { failure } from '../exit-error.ts';
 import { type ProfileFlag, parseProfile, profileFlags, profilePath, readProfile } from '../profile.ts';
-import { removeFile, textOfFile, writeSecretFile } from '../secret-files.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
+import { removeFile, textOfFile, writeSecretFile } from '../settings/secret-files.ts';
 import { defineVerb, type Invocation, noOptions, type Verb } from '../verb.ts';
 
 const save = defineVerb({

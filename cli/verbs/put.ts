@@ -2,11 +2,11 @@
 
 import type { OptionValues } from '../../common/config/option.ts';
 import { PutRequest } from '../../common/wire/api/generated/messages.ts';
-import { putKeepingLock } from '../entry-puts.ts';
+import { putKeepingLock } from '../etcd/entry-puts.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import { parseInt64 } from '../format/go-number.ts';
-import { readAll } from '../line-reader.ts';
+import { readAll } from '../terminal/line-reader.ts';
 import { defineVerb, flag, textFlag } from '../verb.ts';
 
 export const putOptions = {

@@ -4,7 +4,7 @@
 import { readTokenLines, tokenLine } from '../../common/port/serve/access-tokens.ts';
 import { newSecret } from '../../common/runtime/random.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
-import { appendToFile, textOfFile } from '../secret-files.ts';
+import { appendToFile, textOfFile } from '../settings/secret-files.ts';
 import { defineVerb, flag, textFlag } from '../verb.ts';
 
 export const tokenCreate = defineVerb({

@@ -1,16 +1,15 @@
 // `txn`: reads compares, then requests for success, then requests for failure; an empty line ends
 // each block.
 
-import type { LoadedOptions } from '../../common/config/load-options.ts';
-import { loadOptions } from '../../common/config/load-options.ts';
+import { type LoadedOptions, loadOptions } from '../../common/config/load-options.ts';
 import type { OptionTable } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
-import { argify } from '../argify.ts';
-import { txnKeepingLocks } from '../entry-puts.ts';
+import { argify } from '../etcd/argify.ts';
+import { txnKeepingLocks } from '../etcd/entry-puts.ts';
+import { parseCompare } from '../etcd/txn-compare.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
-import { createLineReader, type LineReader } from '../line-reader.ts';
-import { parseCompare } from '../txn-compare.ts';
+import { createLineReader, type LineReader } from '../terminal/line-reader.ts';
 import { defineVerb } from '../verb.ts';
 import { delOptions, delRequest } from './del.ts';
 import { getOptions, getRequest } from './get.ts';

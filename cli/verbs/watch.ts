@@ -6,16 +6,16 @@ import { loadOptions } from '../../common/config/load-options.ts';
 import type { OptionValues } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import type { WatchResponse } from '../../common/wire/api/generated/messages.ts';
-import { argify } from '../argify.ts';
-import { type CommandEnvironment, runCommand } from '../child-command.ts';
+import { argify } from '../etcd/argify.ts';
+import { keyRange } from '../etcd/key-range.ts';
+import { createWatchStream, type WatchStream } from '../etcd/watch-stream.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { goQuote } from '../format/go-quote.ts';
-import { keyRange } from '../key-range.ts';
-import { createLineReader } from '../line-reader.ts';
 import { eventName } from '../printers/names.ts';
 import type { Session } from '../session.ts';
+import { type CommandEnvironment, runCommand } from '../terminal/child-command.ts';
+import { createLineReader } from '../terminal/line-reader.ts';
 import { defineVerb, flag, integerFlag } from '../verb.ts';
-import { createWatchStream, type WatchStream } from '../watch-stream.ts';
 
 /**
  * Responses that wait for their commands; beyond this limit, the command is too slow and the watch

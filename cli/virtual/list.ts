@@ -5,7 +5,7 @@ import { printableLine } from '../../common/printable-text.ts';
 import { type ListedAddress, listAddresses } from '../../network/virtual/listed-addresses.ts';
 import type { Setup } from '../../network/virtual/machine-setup.ts';
 import { readSetup } from '../../network/virtual/network-tools.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { columns } from '../format/columns.ts';
 import { usageError } from '../service-arguments.ts';

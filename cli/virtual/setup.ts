@@ -1,15 +1,20 @@
 // `virtual setup`: checks that a range and its interfaces fit this machine, and only then changes it.
 
-import type { Command } from '../../common/host/run-tool.ts';
-import { runTool } from '../../common/host/run-tool.ts';
+import { type Command, runTool } from '../../common/host/run-tool.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { lastingHarm, observe } from '../../network/bystanders/bystanders.ts';
 import { checkScript, readNftVersion } from '../../network/nft/nft.ts';
-import type { IpRoute, Setup } from '../../network/virtual/machine-setup.ts';
-import { aliasOf, describedSetup, isNamedBy, overlapsOf, overlapText } from '../../network/virtual/machine-setup.ts';
+import {
+  aliasOf,
+  describedSetup,
+  type IpRoute,
+  isNamedBy,
+  overlapsOf,
+  overlapText,
+  type Setup,
+} from '../../network/virtual/machine-setup.ts';
 import { hasBridge, ledgerDirectories, readLinks, readRoutes } from '../../network/virtual/network-tools.ts';
-import type { VirtualRange } from '../../network/virtual/range.ts';
-import { parseRange, rangeRisk, secondAddressRisk } from '../../network/virtual/range.ts';
+import { parseRange, rangeRisk, secondAddressRisk, type VirtualRange } from '../../network/virtual/range.ts';
 import { rulesetOf } from '../../network/virtual/ruleset.ts';
 import {
   guardedPort,
@@ -20,7 +25,7 @@ import {
   undoCommands,
 } from '../../network/virtual/setup-plan.ts';
 import { restoreTranslations } from '../../network/virtual/translations.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';

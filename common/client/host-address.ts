@@ -7,13 +7,12 @@ import { type AddressFinding, findAddress, type MemberUrls } from '../host/find-
 import type { HostNetwork } from '../host/host-network.ts';
 import { withDeadline } from '../runtime/at-most.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
-import type { TaskEnvironment } from '../runtime/task.ts';
-import { Task } from '../runtime/task.ts';
+import { Task, type TaskEnvironment } from '../runtime/tasks/task.ts';
 import { type Changes, toldTo, waitUntil } from '../runtime/wait.ts';
 import { MemberListRequest } from '../wire/api/generated/messages.ts';
 import { ApiError, Status } from '../wire/api/status.ts';
 import type { ClusterClient } from './cluster-client.ts';
-import type { OpenSockets } from './open-sockets.ts';
+import type { OpenSockets } from './endpoints/open-sockets.ts';
 import { outgoingCall } from './outgoing-call.ts';
 
 export interface HostAddress {

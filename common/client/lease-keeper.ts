@@ -6,7 +6,7 @@
 import { type Backoff, createBackoff } from '../runtime/backoff.ts';
 import type { Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
-import type { TaskEnvironment } from '../runtime/task.ts';
+import type { TaskEnvironment } from '../runtime/tasks/task.ts';
 import { sleep } from '../runtime/wait.ts';
 import { grantDiscoveryLease } from '../wire/api/discovery-lease.ts';
 import { isApiError } from '../wire/api/errors.ts';
@@ -18,10 +18,9 @@ import {
 } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
 import { ApiError, Status } from '../wire/api/status.ts';
-import { outgoingCall } from './outgoing-call.ts';
+import { outgoingCall, requireLeader } from './outgoing-call.ts';
 import { createReopeningStream, type ReopeningStream } from './reopening-stream.ts';
 import { isLasting } from './stream-errors.ts';
-import { requireLeader } from './watcher.ts';
 
 /**
  * `expired`: the server reported it. `deadline`: not renewed within the TTL, so it must be

@@ -3,7 +3,7 @@
 
 import { defaultClientTls } from '../tls/client-tls.ts';
 import { type ClientOptions, type ClusterClient, connectTimeoutDefaultMs, createClient } from './cluster-client.ts';
-import { tcpDial } from './dial.ts';
+import { tcpDial } from './endpoints/dial.ts';
 
 const keepAliveDefaultMs = 10_000;
 const keepAliveTimeoutDefaultMs = 5_000;

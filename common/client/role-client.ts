@@ -5,11 +5,11 @@ import { clientOptions } from '../config/client-options.ts';
 import type { OptionValues } from '../config/option.ts';
 import type { RoleEnvironment } from '../runtime/role.ts';
 import { readClientTls } from '../tls/client-tls.ts';
+import { readCredentials } from './auth/read-credentials.ts';
 import type { ClientOptions, ClusterClient } from './cluster-client.ts';
+import { discoverEndpoints, discoveredServerName } from './endpoints/srv-endpoints.ts';
+import { lookupSrv } from './endpoints/srv-lookup.ts';
 import { networkClient } from './network-client.ts';
-import { readCredentials } from './read-credentials.ts';
-import { discoverEndpoints, discoveredServerName } from './srv-endpoints.ts';
-import { lookupSrv } from './srv-lookup.ts';
 
 export type RoleClientValues = OptionValues<typeof clientOptions>;
 

@@ -3,10 +3,9 @@
 
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import type { HttpServer } from '../http/send-request.ts';
-import { fetchText, sendRequest } from '../http/send-request.ts';
+import { fetchText, type HttpServer, sendRequest } from '../http/send-request.ts';
 import type { ClientTls } from '../tls/client-tls.ts';
-import { parseEndpoint } from './endpoint-address.ts';
+import { parseEndpoint } from './endpoints/endpoint-address.ts';
 
 export interface ServerFacts {
   /** Wall-clock ms, with a resolution of a second. */

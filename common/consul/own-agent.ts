@@ -1,6 +1,6 @@
 // Where a command finds the agent of its host.
 
-import { type EndpointAddress, parseEndpoint } from '../client/endpoint-address.ts';
+import { type EndpointAddress, parseEndpoint } from '../client/endpoints/endpoint-address.ts';
 import { isLoopback } from '../config/host-port.ts';
 import { attempt } from '../runtime/attempt.ts';
 

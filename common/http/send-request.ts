@@ -1,6 +1,6 @@
 // Adapter: the one function that makes HTTP requests. Each request has a deadline, a limit on the
 // size of its answer, and the TLS options of ../tls/client-tls.ts. It follows no redirect. After a failure,
-// a task (../runtime/task.ts) repeats it, with the pause of an HttpError.
+// a task (../runtime/tasks/task.ts) repeats it, with the pause of an HttpError.
 
 import { Agent, type IncomingHttpHeaders, type IncomingMessage, type OutgoingHttpHeaders, request } from 'node:http';
 import { connect, type IpcNetConnectOpts, type Socket, type TcpNetConnectOpts } from 'node:net';
@@ -9,8 +9,7 @@ import { codeOf } from '../runtime/error-text.ts';
 import { realClock } from '../runtime/real-clock.ts';
 import { formatDuration } from '../runtime/units.ts';
 import { sleep } from '../runtime/wait.ts';
-import type { ClientTls } from '../tls/client-tls.ts';
-import { connectTls, publicTls } from '../tls/client-tls.ts';
+import { type ClientTls, connectTls, publicTls } from '../tls/client-tls.ts';
 import { HttpTimeout } from './http-error.ts';
 
 const repeatsMax = 3;

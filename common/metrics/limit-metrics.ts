@@ -1,6 +1,6 @@
-// The one metric of all limits that clients share (common/runtime/limit-list.ts).
+// The one metric of all limits that clients share (common/runtime/limits/limit-list.ts).
 
-import { type LimitList, nearShare, usedShare } from '../runtime/limit-list.ts';
+import { type LimitList, nearShare, usedShare } from '../runtime/limits/limit-list.ts';
 import type { MetricsRegistry } from './metrics.ts';
 
 export const limitMetric = 'rollcall_limit_used_ratio';

@@ -1,7 +1,7 @@
 // The metric of background tasks. It has the kind of each error and not its text, which may name
 // keys and files, and would make a new series whenever it changes.
 
-import type { TaskEnvironment } from '../runtime/task.ts';
+import type { TaskEnvironment } from '../runtime/tasks/task.ts';
 import type { MetricsRegistry } from './metrics.ts';
 
 export const taskMetric = 'rollcall_task_failing_seconds';

@@ -4,7 +4,7 @@
 
 import type { LogFeed } from '../log-feed.ts';
 import type { Declaration } from './route-declaration.ts';
-import type { TaskEnvironment } from './task.ts';
+import type { TaskEnvironment } from './tasks/task.ts';
 
 /** A DNS responder that runs in the same process. */
 export interface DnsNeighbor {

@@ -6,7 +6,7 @@ import { createSocket } from 'node:dgram';
 import { connect, isIPv6 } from 'node:net';
 import type { HostPort } from '../../common/config/host-port.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import { FrameReader } from '../frame-reader.ts';
+import { FrameReader } from '../wire/frame-reader.ts';
 
 export interface ExchangeOptions<T> {
   readonly server: HostPort;

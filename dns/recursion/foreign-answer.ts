@@ -2,7 +2,7 @@
 // the time in our cache, an OPT record if the client sent one, and no more records than the client
 // can receive.
 
-import { Rcode } from '../protocol.ts';
+import { Rcode } from '../wire/protocol.ts';
 import type { Reply } from './upstream-query.ts';
 
 /** The client's query and its limits. */

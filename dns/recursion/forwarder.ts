@@ -5,12 +5,12 @@
 import type { Network } from '../../common/host/network.ts';
 import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { DescriptorAccount } from '../../common/runtime/descriptor-pool.ts';
-import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
-import type { LimitList } from '../../common/runtime/limit-list.ts';
-import type { Name } from '../name.ts';
+import type { DescriptorAccount } from '../../common/runtime/limits/descriptor-pool.ts';
+import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
+import type { LimitList } from '../../common/runtime/limits/limit-list.ts';
 import { domainHolder } from '../query-holder.ts';
 import type { DnsStats } from '../stats.ts';
+import type { Name } from '../wire/name.ts';
 import { isInNetworks } from './client-networks.ts';
 import { type Asker, foreignAnswer } from './foreign-answer.ts';
 import { RecursorCheck, type RecursorCheckOptions } from './recursor-check.ts';

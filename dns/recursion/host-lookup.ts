@@ -4,7 +4,7 @@
 import { isIP } from 'node:net';
 import { lateLibraries } from '../../common/runtime/late-libraries.ts';
 import type { HostLookup } from '../../registry/resolve/host-addresses.ts';
-import { RecordType } from '../protocol.ts';
+import { RecordType } from '../wire/protocol.ts';
 import { type ForeignQuestion, ownQuestion, type Reply } from './upstream-query.ts';
 
 const addressTypes = [

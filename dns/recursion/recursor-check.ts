@@ -6,8 +6,8 @@
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { type Name, nameFromText } from '../name.ts';
-import { RecordType } from '../protocol.ts';
+import { type Name, nameFromText } from '../wire/name.ts';
+import { RecordType } from '../wire/protocol.ts';
 import type { Exchange } from './exchange.ts';
 import type { Recursor } from './recursor.ts';
 import { ownQuestion, readReply, upstreamQuery } from './upstream-query.ts';

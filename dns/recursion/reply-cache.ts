@@ -4,8 +4,8 @@
 // so a flood of random names does not evict what clients really use.
 
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { Name } from '../name.ts';
-import { Rcode } from '../protocol.ts';
+import type { Name } from '../wire/name.ts';
+import { Rcode } from '../wire/protocol.ts';
 import { isPositive, type Reply } from './upstream-query.ts';
 
 export interface ReplyCacheBounds {

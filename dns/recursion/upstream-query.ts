@@ -3,10 +3,10 @@
 // recursor.
 
 import { lateLibraries } from '../../common/runtime/late-libraries.ts';
-import { optRecord } from '../edns.ts';
-import { nameOctetsMax } from '../name.ts';
-import { classIn, headerOctets, Rcode, RecordType } from '../protocol.ts';
-import { skipName } from '../query-reader.ts';
+import { optRecord } from '../wire/edns.ts';
+import { nameOctetsMax } from '../wire/name.ts';
+import { classIn, headerOctets, Rcode, RecordType } from '../wire/protocol.ts';
+import { skipName } from '../wire/query-reader.ts';
 
 /** A question of a client that the registry cannot answer. */
 export interface ForeignQuestion {

@@ -4,7 +4,7 @@
 // what is asked and cached.
 
 import type { Timer } from '../../common/runtime/clock.ts';
-import { Rcode } from '../protocol.ts';
+import { Rcode } from '../wire/protocol.ts';
 import { GuessedReplies } from './exchange.ts';
 import type { Recursor } from './recursor.ts';
 import type { RecursorCheckOptions } from './recursor-check.ts';

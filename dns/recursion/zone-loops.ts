@@ -4,8 +4,8 @@
 // same zone, and which nobody else asks for.
 
 import type { Timer } from '../../common/runtime/clock.ts';
-import { labelsOf, type Name, nameOctetsMax, nameOf } from '../name.ts';
-import { classIn, RecordType } from '../protocol.ts';
+import { labelsOf, type Name, nameOctetsMax, nameOf } from '../wire/name.ts';
+import { classIn, RecordType } from '../wire/protocol.ts';
 import type { Recursor } from './recursor.ts';
 import type { RecursorCheckOptions } from './recursor-check.ts';
 import { readReply, upstreamQuery } from './upstream-query.ts';

@@ -8,12 +8,12 @@ import { assert } from '../../common/runtime/assert.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { TransientMap } from '../../common/runtime/transient-map.ts';
-import { loadDatagramBatches } from '../datagram-batches.ts';
-import { LocalClients } from '../local-clients.ts';
-import { type Client, type MainThread, Responder } from '../responder.ts';
-import { RotatingMessage } from '../rotation.ts';
+import { loadDatagramBatches } from '../listen/datagram-batches.ts';
+import { LocalClients } from '../listen/local-clients.ts';
+import { listenerFor } from '../listen/udp-everywhere.ts';
+import { type Client, type MainThread, Responder } from '../respond/responder.ts';
 import { createStats } from '../stats.ts';
-import { listenerFor } from '../udp-everywhere.ts';
+import { RotatingMessage } from '../wire/rotation.ts';
 import type { Ask, FromThread, SharedAnswer, ThreadData, ToThread } from './messages.ts';
 import { ReadVersions } from './shared-versions.ts';
 

@@ -3,9 +3,9 @@
 // copying an object or a typed array to another thread costs several times as much.
 
 import type { HostPort } from '../../common/config/host-port.ts';
-import type { Recipient } from '../answer-cache.ts';
-import type { Movable } from '../rotation.ts';
+import type { Recipient } from '../respond/answer-cache.ts';
 import type { DnsStats } from '../stats.ts';
+import type { Movable } from '../wire/rotation.ts';
 import type { Ticket } from './shared-versions.ts';
 
 /** What an answering thread needs to start. */

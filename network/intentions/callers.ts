@@ -5,9 +5,9 @@
 import { canonicalAddress, memberTest } from '../../common/host/network.ts';
 import { grouped } from '../../common/runtime/grouped.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import { labelOfService, quoted } from '../../registry/model/dns-label.ts';
-import { type DeclaredCaller, sightingKeptMs } from '../../registry/model/guard-records.ts';
-import type { Intention } from '../../registry/model/intention.ts';
+import { type DeclaredCaller, sightingKeptMs } from '../../registry/records/intentions/guard-records.ts';
+import type { Intention } from '../../registry/records/intentions/intention.ts';
+import { labelOfService, quoted } from '../../registry/records/names/dns-label.ts';
 import type { Offer } from './port-claims.ts';
 
 const settingsMax = 256;

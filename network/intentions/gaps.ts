@@ -1,7 +1,7 @@
 // The ways to the instances of one service that the guard of their machine does not close (rule 10 of DESIGN.md). Pure.
 
 import { grouped } from '../../common/runtime/grouped.ts';
-import { noNode, type Place } from '../../registry/model/guard-records.ts';
+import { noNode, type Place } from '../../registry/records/intentions/guard-records.ts';
 import { distinct, type Gap, type GuardedContainer } from './callers.ts';
 import type { KnownPlace, KnownService, MachineFacts } from './make-plan.ts';
 import { tokenOf } from './plan.ts';

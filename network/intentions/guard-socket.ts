@@ -5,7 +5,7 @@ import { existsSync, readlinkSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { attempt } from '../../common/runtime/attempt.ts';
-import { readBootId } from '../../common/runtime/boot-id.ts';
+import { readBootId } from '../../common/runtime/disk/boot-id.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 import { type GuardStatus, messageBytesMax, openMark, type Plan } from './plan.ts';
 

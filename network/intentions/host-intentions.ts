@@ -3,13 +3,13 @@
 // callers or an intention, it only looks for a guard.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import type { Changes } from '../../common/runtime/wait.ts';
 import type { Source } from '../../registry/catalog/source.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import type { Confirmation, GuardReport, Sighting } from '../../registry/model/guard-records.ts';
-import { guardPlacesPrefix } from '../../registry/model/key-kinds.ts';
-import type { ProblemList } from '../../registry/model/problem-list.ts';
+import type { Confirmation, GuardReport, Sighting } from '../../registry/records/intentions/guard-records.ts';
+import { guardPlacesPrefix } from '../../registry/records/key-kinds.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import type { ProblemList } from '../../registry/records/nodes/problem-list.ts';
 import { firstFooting, nextFooting } from './footing.ts';
 import { Gate, type Refused } from './gate.ts';
 import { type Applied, HostMemory, type Memory, type MemoryOptions } from './host-memory.ts';

@@ -3,9 +3,9 @@
 
 import { join } from 'node:path';
 import type { Logger } from '../../common/log.ts';
-import type { Disk } from '../../common/runtime/disk.ts';
+import type { Disk } from '../../common/runtime/disk/disk.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
-import type { Sighting } from '../../registry/model/guard-records.ts';
+import type { Sighting } from '../../registry/records/intentions/guard-records.ts';
 import type { SavedKnowledge } from './knowledge.ts';
 import type { Effects } from './make-plan.ts';
 import { digestOf } from './plan.ts';

@@ -1,10 +1,16 @@
 // What a host tells the cluster and its operators about intentions. Pure.
 
 import { memberTest } from '../../common/host/network.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
-import type { CallerObstacle, CallerRecord, Confirmation, GuardReport } from '../../registry/model/guard-records.ts';
-import { callerKey, standbyValue } from '../../registry/model/guard-records.ts';
-import type { Intention } from '../../registry/model/intention.ts';
+import {
+  type CallerObstacle,
+  type CallerRecord,
+  type Confirmation,
+  callerKey,
+  type GuardReport,
+  standbyValue,
+} from '../../registry/records/intentions/guard-records.ts';
+import type { Intention } from '../../registry/records/intentions/intention.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
 import { distinct, type GuardedContainer, programsOf, type ResolvedCaller } from './callers.ts';
 import type { Applied } from './host-memory.ts';
 import type { Gathered } from './knowledge.ts';

@@ -2,10 +2,10 @@
 // machine. Whatever cannot be read now keeps its last value, also from the last process.
 
 import { canonicalAddress } from '../../common/host/network.ts';
-import type { CallerObstacle } from '../../registry/model/guard-records.ts';
-import type { StoredIntention } from '../../registry/model/intention.ts';
-import { entriesOf, weakeningText } from '../../registry/model/intention-change.ts';
-import type { IntentionTable } from '../../registry/model/intention-table.ts';
+import type { CallerObstacle } from '../../registry/records/intentions/guard-records.ts';
+import type { StoredIntention } from '../../registry/records/intentions/intention.ts';
+import { entriesOf, weakeningText } from '../../registry/records/intentions/intention-change.ts';
+import type { IntentionTable } from '../../registry/records/intentions/intention-table.ts';
 import {
   type DepartedCaller,
   declaredCallers,

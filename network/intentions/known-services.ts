@@ -1,14 +1,19 @@
 // Follows the callers and places of the services that concern one machine. The knowledge of a service
 // changes only as a whole: until all that a new intention needs has been read, the last one counts.
 
-import { type FollowedKeys, type FollowKeysOptions, followKeys } from '../../common/client/follow-keys.ts';
-import { WatchStream } from '../../common/client/watch-stream.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { type FollowedKeys, type FollowKeysOptions, followKeys } from '../../common/client/watch/follow-keys.ts';
+import { WatchStream } from '../../common/client/watch/watch-stream.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { noNode, parseCallerRecord, parsePlaceName, standbyValue } from '../../registry/model/guard-records.ts';
-import type { StoredIntention } from '../../registry/model/intention.ts';
-import { guardCallersPrefix, guardPlacesPrefix } from '../../registry/model/key-kinds.ts';
+import {
+  noNode,
+  parseCallerRecord,
+  parsePlaceName,
+  standbyValue,
+} from '../../registry/records/intentions/guard-records.ts';
+import type { StoredIntention } from '../../registry/records/intentions/intention.ts';
+import { guardCallersPrefix, guardPlacesPrefix } from '../../registry/records/key-kinds.ts';
 import { allowedIn } from './callers.ts';
 import type { View } from './footing.ts';
 import { heldTest } from './gaps.ts';

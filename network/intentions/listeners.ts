@@ -1,6 +1,6 @@
 // What the sockets of a machine say about its guarded ports: whose they are, and whether they take UDP. Pure.
 
-import type { Place } from '../../registry/model/guard-records.ts';
+import type { Place } from '../../registry/records/intentions/guard-records.ts';
 
 export interface Listener extends Place {
   readonly user: number;

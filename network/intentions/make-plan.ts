@@ -1,8 +1,13 @@
 // Turns what a host knows into the plan for its kernel, and into what it may tell the cluster once the
 // kernel has that plan. DESIGN.md has the rules. Pure.
 
-import type { CallerRecord, Confirmation, DeclaredCaller, Place } from '../../registry/model/guard-records.ts';
-import type { StoredIntention } from '../../registry/model/intention.ts';
+import type {
+  CallerRecord,
+  Confirmation,
+  DeclaredCaller,
+  Place,
+} from '../../registry/records/intentions/guard-records.ts';
+import type { StoredIntention } from '../../registry/records/intentions/intention.ts';
 import { allowedIn, distinct, type Gap, programsOf } from './callers.ts';
 import { isTcpOnly, type Listener } from './listeners.ts';
 import { type Door, doorId, everybody, type Lead, type Plan, placesOf, placeText } from './plan.ts';

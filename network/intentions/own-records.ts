@@ -4,7 +4,7 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import {
   type KeyValue,
@@ -14,8 +14,13 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, isOlder, isUnchanged, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
-import { callerKey, type GuardReport, parseGuardReport, sightingStepMs } from '../../registry/model/guard-records.ts';
-import { guardPlacesPrefix, guardReportsPrefix, intentionsPrefix } from '../../registry/model/key-kinds.ts';
+import {
+  callerKey,
+  type GuardReport,
+  parseGuardReport,
+  sightingStepMs,
+} from '../../registry/records/intentions/guard-records.ts';
+import { guardPlacesPrefix, guardReportsPrefix, intentionsPrefix } from '../../registry/records/key-kinds.ts';
 import { distinct } from './callers.ts';
 
 const timeoutMs = 5_000;

@@ -5,8 +5,8 @@ import { createHash } from 'node:crypto';
 import { isIPv4 } from 'node:net';
 import { canonicalAddress, parseNetwork } from '../../common/host/network.ts';
 import { isWholeIn } from '../../common/runtime/json-in.ts';
-import type { Place } from '../../registry/model/guard-records.ts';
-import { fieldsOf } from '../../registry/model/stored-json.ts';
+import type { Place } from '../../registry/records/intentions/guard-records.ts';
+import { fieldsOf } from '../../registry/records/stored-json.ts';
 
 export const defaultGuardSocket = '/run/rollcall-guard/guard.sock';
 /** The file beside the socket that says that an operator has opened the machine. */

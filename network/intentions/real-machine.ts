@@ -11,7 +11,7 @@ import { canonicalAddress } from '../../common/host/network.ts';
 import { runTool } from '../../common/host/run-tool.ts';
 import { loadKernelTcp, peerUser } from '../../common/port/listener/kernel-tcp.ts';
 import { isMarkedHere, markName } from '../../common/port/listener/port-marks.ts';
-import type { Place } from '../../registry/model/guard-records.ts';
+import type { Place } from '../../registry/records/intentions/guard-records.ts';
 import { findAccount, userIdOf } from './accounts.ts';
 import { type CallerSetting, distinct, type ResolvedCaller } from './callers.ts';
 import { readKernelId } from './guard-socket.ts';

@@ -2,7 +2,7 @@
 
 import { memberTest } from '../../common/host/network.ts';
 import { grouped } from '../../common/runtime/grouped.ts';
-import { isAdmittedAt, type Place, placeKey } from '../../registry/model/guard-records.ts';
+import { isAdmittedAt, type Place, placeKey } from '../../registry/records/intentions/guard-records.ts';
 import { distinct, programsOf } from './callers.ts';
 import { gapsOf, heldTest } from './gaps.ts';
 import { ownerAt } from './listeners.ts';

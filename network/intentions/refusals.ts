@@ -2,8 +2,8 @@
 // hosts have seen of one caller is one refusal. The map and the commands share this. Pure.
 
 import { shellWord } from '../../common/shell-word.ts';
-import type { Intention } from '../../registry/model/intention.ts';
-import type { Node } from '../../registry/model/node.ts';
+import type { Intention } from '../../registry/records/intentions/intention.ts';
+import type { Node } from '../../registry/records/nodes/node.ts';
 import { callersOf, type GuardRecords, noReport, refusedCallers, type Visitor } from './review.ts';
 
 export const guardAdvice = '"systemctl enable --now rollcall-guard" or "sudo rollcall guard"';

@@ -2,7 +2,7 @@
 // plan trusts. So a proxy of such a user applies the guard's plan to its clients, who count as the whole
 // machine. Any other proxy is filtered by the kernel like every program.
 
-import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Source } from '../../registry/catalog/source.ts';
 import { Gate } from './gate.ts';
 import { type Door, doorId, doorKinds, type Plan } from './plan.ts';

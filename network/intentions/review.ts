@@ -3,25 +3,23 @@
 
 import { memberTest } from '../../common/host/network.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import type {
-  CallerRecord,
-  Confirmation,
-  DeclaredCaller,
-  GuardReport,
-  Place,
-  Sighting,
-} from '../../registry/model/guard-records.ts';
 import {
+  type CallerRecord,
+  type Confirmation,
+  type DeclaredCaller,
+  type GuardReport,
   isAdmittedAt,
   noNode,
+  type Place,
   parseCallerRecord,
   parseGuardReport,
   parsePlaceName,
+  type Sighting,
   sightingKeptMs,
   standbyValue,
-} from '../../registry/model/guard-records.ts';
-import type { Intention, StoredIntention } from '../../registry/model/intention.ts';
-import { guardCallersPrefix, guardPlacesPrefix, guardReportsPrefix } from '../../registry/model/key-kinds.ts';
+} from '../../registry/records/intentions/guard-records.ts';
+import type { Intention, StoredIntention } from '../../registry/records/intentions/intention.ts';
+import { guardCallersPrefix, guardPlacesPrefix, guardReportsPrefix } from '../../registry/records/key-kinds.ts';
 
 interface Stored {
   readonly node: string;

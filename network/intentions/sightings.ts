@@ -1,9 +1,9 @@
 // The refused callers that one host has seen within a day. A flood fills only the room of its own
 // service, and is then counted as one entry.
 
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
-import { type Sighting, sightingKeptMs } from '../../registry/model/guard-records.ts';
+import { type Sighting, sightingKeptMs } from '../../registry/records/intentions/guard-records.ts';
 import type { GuardedContainer } from './callers.ts';
 
 const perServiceMax = 100;

@@ -7,10 +7,10 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Logger } from '../../common/log.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isUnchanged, remove } from '../../common/wire/api/txn.ts';
-import { parseCallerRecord } from '../../registry/model/guard-records.ts';
-import { precedesIntentions } from '../../registry/model/intention.ts';
-import { guardCallersPrefix, leasesPrefix } from '../../registry/model/key-kinds.ts';
-import { agentHolder, leaseRecordsOf, parseLeaseRecord } from '../../registry/model/lease-record.ts';
+import { parseCallerRecord } from '../../registry/records/intentions/guard-records.ts';
+import { precedesIntentions } from '../../registry/records/intentions/intention.ts';
+import { guardCallersPrefix, leasesPrefix } from '../../registry/records/key-kinds.ts';
+import { agentHolder, leaseRecordsOf, parseLeaseRecord } from '../../registry/records/leases/lease-record.ts';
 
 export const staleCallersEveryMs = 2_000;
 

@@ -2,7 +2,7 @@
 // their one spelling. Pure.
 
 import { memberTest } from '../../common/host/network.ts';
-import type { Place } from '../../registry/model/guard-records.ts';
+import type { Place } from '../../registry/records/intentions/guard-records.ts';
 import { type Door, type Plan, placeText, type Sender } from './plan.ts';
 
 export class Verdicts {

@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process';
 import { type Command, runTool, toolEnvironment } from '../../common/host/run-tool.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 
 /** `nft monitor` does not say when it begins to listen. It first reads the whole firewall. */
 const listensAfterMs = [500, 5_000] as const;

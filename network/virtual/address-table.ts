@@ -3,12 +3,17 @@
 
 import { crc32 } from 'node:zlib';
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { DurableMap } from '../../common/runtime/durable-map.ts';
+import type { DurableMap } from '../../common/runtime/disk/durable-map.ts';
 import type { Standing } from './name-standing.ts';
-import type { VirtualRange } from './range.ts';
-import { addressText, numberOf } from './range.ts';
-import type { VirtualName } from './virtual-name.ts';
-import { dayMs, formatStoredAddress, keyOfName, nameOfKey, parseStoredAddress } from './virtual-name.ts';
+import { addressText, numberOf, type VirtualRange } from './range.ts';
+import {
+  dayMs,
+  formatStoredAddress,
+  keyOfName,
+  nameOfKey,
+  parseStoredAddress,
+  type VirtualName,
+} from './virtual-name.ts';
 
 export type AddressFile = Pick<DurableMap, 'entries' | 'set'>;
 

@@ -2,9 +2,9 @@
 // it follows no service and connects to no datacenter. A name that may exist where this host does not look counts as existing.
 
 import type { HostRegistry } from '../../registry/host-registry.ts';
-import { dnsLabel, labelOfService } from '../../registry/model/dns-label.ts';
-import { isTemplate } from '../../registry/model/prepared-query.ts';
 import { executionOf } from '../../registry/queries/execution.ts';
+import { dnsLabel, labelOfService } from '../../registry/records/names/dns-label.ts';
+import { isTemplate } from '../../registry/records/routing/prepared-query.ts';
 import { atPortNamed, byId, byTag, type Selector } from '../../registry/resolve/selector.ts';
 import type { VirtualName } from './virtual-name.ts';
 

@@ -5,14 +5,12 @@ import { chmod, lstat, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/p
 import { dirname, join } from 'node:path';
 import { virtualBridge } from '../../common/host/host-network.ts';
 import { runTool } from '../../common/host/run-tool.ts';
-import { DurableMap } from '../../common/runtime/durable-map.ts';
+import { DurableMap } from '../../common/runtime/disk/durable-map.ts';
+import { realDisk } from '../../common/runtime/disk/real-disk.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { realDisk } from '../../common/runtime/real-disk.ts';
-import type { IpRoute, Link, Setup } from './machine-setup.ts';
-import { ledgerPrefix, setupIn } from './machine-setup.ts';
-import type { StoredAddress } from './virtual-name.ts';
-import { parseStoredAddress } from './virtual-name.ts';
+import { type IpRoute, type Link, ledgerPrefix, type Setup, setupIn } from './machine-setup.ts';
+import { parseStoredAddress, type StoredAddress } from './virtual-name.ts';
 
 const ledgerFile = 'addresses.log';
 const claimBytesMax = 8 * 1024;

@@ -6,7 +6,7 @@
 import { isIPv4 } from 'node:net';
 import { addressOctets, unmappedAddress } from '../../common/host/address-octets.ts';
 import { parseNetwork } from '../../common/host/network.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
 
 const bitsMin = 8;
 const bitsMax = 30;

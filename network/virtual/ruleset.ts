@@ -2,7 +2,7 @@
 // `nft list ruleset`, so use only what every nft from 0.9.8 on can print and read again. Pure.
 
 import { createHash } from 'node:crypto';
-import type { Place } from '../../registry/model/guard-records.ts';
+import type { Place } from '../../registry/records/intentions/guard-records.ts';
 import { deleteTable } from '../nft/script.ts';
 import type { Setup } from './machine-setup.ts';
 

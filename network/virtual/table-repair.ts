@@ -1,7 +1,7 @@
 // Makes the nftables table agree with the set-up that the bridge describes, whatever a firewall does to
 // it. It has no settings and no copy of the rules. DESIGN.md has the rules, under "Repairs".
 
-import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { ListedTable } from '../nft/nft.ts';
 import type { Setup } from './machine-setup.ts';
 import { type Ruleset, rulesetOf, table, withoutTable } from './ruleset.ts';

@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { socketTablePlace } from '../../common/host/address-octets.ts';
 import { runTool, words } from '../../common/host/run-tool.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
-import type { Place } from '../../registry/model/guard-records.ts';
+import type { Place } from '../../registry/records/intentions/guard-records.ts';
 import { loadScript } from '../nft/nft.ts';
 import type { Setup } from './machine-setup.ts';
 import { type Ends, memoryScript, withoutMemory } from './ruleset.ts';

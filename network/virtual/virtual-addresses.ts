@@ -4,14 +4,14 @@
 import { join, resolve } from 'node:path';
 import { isLoopback } from '../../common/config/host-port.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
-import type { Disk } from '../../common/runtime/disk.ts';
-import { DurableMap } from '../../common/runtime/durable-map.ts';
+import type { Disk } from '../../common/runtime/disk/disk.ts';
+import { DurableMap } from '../../common/runtime/disk/durable-map.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { type RoleEnvironment, StartError } from '../../common/runtime/role.ts';
-import { Task } from '../../common/runtime/task.ts';
-import { TaskStatus } from '../../common/runtime/task-status.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
+import { TaskStatus } from '../../common/runtime/tasks/task-status.ts';
 import { AddressTable } from './address-table.ts';
 import { admission, type IpRoute, type Link, overlapsOf, overlapText, type Setup, setupIn } from './machine-setup.ts';
 import type { Standing } from './name-standing.ts';

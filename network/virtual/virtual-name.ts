@@ -4,7 +4,7 @@
 //   day of the last use, state, key     key: tag/id/port/datacenter/service, with ? before a query
 //   20816 served primary////db
 
-import { dnsLabel, labelOfService } from '../../registry/model/dns-label.ts';
+import { dnsLabel, labelOfService } from '../../registry/records/names/dns-label.ts';
 
 /** What a name asks for. */
 export interface VirtualName {

@@ -4,7 +4,7 @@
 
 import type { LinkState } from '../../common/port/listener/kernel-tcp.ts';
 import { codeOf, isShortage } from '../../common/runtime/error-text.ts';
-import type { FaultKind } from '../../registry/model/proxy-reports.ts';
+import type { FaultKind } from '../../registry/records/reports/proxy-reports.ts';
 import type { Attempt } from '../balance/attempt.ts';
 import type { Dialogue } from '../sockets/dialogue.ts';
 import type { Place } from '../sockets/open-instance.ts';

@@ -1,8 +1,8 @@
 // What the traffic settings mean for each way through the proxy, and which source of a setting wins:
 // a route, then the rules of the service, then the flags of the host. Pure.
 
-import { noRules } from '../../registry/model/service-rules.ts';
-import type { TrafficSettings } from '../../registry/model/traffic-settings.ts';
+import { noRules } from '../../registry/records/routing/service-rules.ts';
+import type { TrafficSettings } from '../../registry/records/routing/traffic-settings.ts';
 
 /** A connection of a route or virtual address; or a request, a tunnel or a gRPC call of an HTTP client. */
 export type Way = 'tcp' | 'request' | 'tunnel' | 'call';

@@ -3,14 +3,14 @@
 //
 // Worked example with 1,024 descriptors: one route gets 384 connections, which need 768 sockets.
 // Others share a reserve of 128, and 128 remain. Beside other roles, the route gets what they
-// leave in the pool of the process (common/runtime/descriptor-pool.ts).
+// leave in the pool of the process (common/runtime/limits/descriptor-pool.ts).
 
 import { peerNetwork } from '../../common/host/peer-network.ts';
 import { withinDescriptors } from '../../common/port/listener/descriptor-limit.ts';
-import { type DescriptorAccount, DescriptorPool } from '../../common/runtime/descriptor-pool.ts';
-import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
-import { heldRequestsLimit } from '../../common/runtime/held-requests.ts';
-import { shownName } from '../../common/runtime/holder-names.ts';
+import { type DescriptorAccount, DescriptorPool } from '../../common/runtime/limits/descriptor-pool.ts';
+import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
+import { heldRequestsLimit } from '../../common/runtime/limits/held-requests.ts';
+import { shownName } from '../../common/runtime/limits/holder-names.ts';
 import type { Destination } from '../balance/destination.ts';
 import type { Place } from '../sockets/open-instance.ts';
 

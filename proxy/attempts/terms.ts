@@ -1,8 +1,8 @@
 // What the registry says about one request or connection for as long as it lasts: its rules, the
 // limits that follow from them, and whether its service has room. It also counts the work as a use.
 
-import { noRules, type ServiceRules } from '../../registry/model/service-rules.ts';
-import { balanceHeader } from '../../registry/model/traffic-settings.ts';
+import { noRules, type ServiceRules } from '../../registry/records/routing/service-rules.ts';
+import { balanceHeader } from '../../registry/records/routing/traffic-settings.ts';
 import type { UseMark } from '../../registry/usage/use-mark.ts';
 import type { Balancer, Destination } from '../balance/balancer.ts';
 import { type Limits, underRules } from './limits.ts';

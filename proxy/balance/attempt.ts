@@ -4,12 +4,12 @@
 
 import { formatHostPort } from '../../common/config/host-port.ts';
 import type { LogFields } from '../../common/log.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { isAtPort } from '../../registry/model/named-ports.ts';
-import type { FaultKind } from '../../registry/model/proxy-reports.ts';
-import { isHiddenBy } from '../../registry/model/split.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { isAtPort } from '../../registry/records/instances/named-ports.ts';
+import type { FaultKind } from '../../registry/records/reports/proxy-reports.ts';
+import { isHiddenBy } from '../../registry/records/routing/split.ts';
 import type { Outcome } from '../../registry/usage/traffic-reporter.ts';
 import type { Dialogue } from '../sockets/dialogue.ts';
 import type { Place } from '../sockets/open-instance.ts';

@@ -2,8 +2,8 @@
 // of a split; rotation.ts decides who contends. No list is empty. Pure.
 
 import type { Random } from '../../common/runtime/random.ts';
-import { spreadBits } from '../../registry/model/dns-label.ts';
-import { weightOf } from '../../registry/model/instance.ts';
+import { weightOf } from '../../registry/records/instances/instance.ts';
+import { spreadBits } from '../../registry/records/names/dns-label.ts';
 import type { InstanceLoad } from './instance-load.ts';
 
 export interface Contender {

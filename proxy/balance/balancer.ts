@@ -3,13 +3,13 @@
 // decides whose turn it is, and the callers report to each `Attempt` what happened.
 
 import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
-import { dnsLabel, instanceLabel, labelOfService } from '../../registry/model/dns-label.ts';
-import type { Instance, InstanceStatus } from '../../registry/model/instance.ts';
-import { isAtPort } from '../../registry/model/named-ports.ts';
-import type { OpenTraffic } from '../../registry/model/reader-record.ts';
-import type { ServiceRules } from '../../registry/model/service-rules.ts';
-import { wrongTag } from '../../registry/model/usage-record.ts';
-import { isMaintenance } from '../../registry/model/verdict.ts';
+import type { Instance, InstanceStatus } from '../../registry/records/instances/instance.ts';
+import { isAtPort } from '../../registry/records/instances/named-ports.ts';
+import { isMaintenance } from '../../registry/records/instances/verdict.ts';
+import { dnsLabel, instanceLabel, labelOfService } from '../../registry/records/names/dns-label.ts';
+import type { OpenTraffic } from '../../registry/records/reports/reader-record.ts';
+import { wrongTag } from '../../registry/records/reports/usage-record.ts';
+import type { ServiceRules } from '../../registry/records/routing/service-rules.ts';
 import type { SelectedTier } from '../../registry/resolve/choice.ts';
 import { type Known, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';

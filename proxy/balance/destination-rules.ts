@@ -2,10 +2,10 @@
 // names, and the hash that keeps it with an instance. Nothing here remembers a value of a header.
 
 import { unmappedAddress } from '../../common/host/address-octets.ts';
-import { dnsLabel, labelOfService } from '../../registry/model/dns-label.ts';
-import { tagCharsMax } from '../../registry/model/instance.ts';
-import { noRules, type ServiceRules } from '../../registry/model/service-rules.ts';
-import { type Balance, balanceHeader } from '../../registry/model/traffic-settings.ts';
+import { tagCharsMax } from '../../registry/records/instances/instance.ts';
+import { dnsLabel, labelOfService } from '../../registry/records/names/dns-label.ts';
+import { noRules, type ServiceRules } from '../../registry/records/routing/service-rules.ts';
+import { type Balance, balanceHeader } from '../../registry/records/routing/traffic-settings.ts';
 import { clientMark, clientName } from '../../registry/resolve/client-mark.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { type Destination, locate } from './destination.ts';

@@ -4,8 +4,8 @@
 import type { VirtualName } from '../../network/virtual/virtual-name.ts';
 import type { Versioned } from '../../registry/catalog/selection.ts';
 import type { Obstacle } from '../../registry/catalog/source.ts';
-import { dnsLabel } from '../../registry/model/dns-label.ts';
 import { executionOf } from '../../registry/queries/execution.ts';
+import { dnsLabel } from '../../registry/records/names/dns-label.ts';
 import { atPortNumber } from '../../registry/resolve/port-number.ts';
 import type { Known, Query, Resolution, Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';

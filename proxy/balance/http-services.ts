@@ -2,7 +2,7 @@
 // and the rules decide that, never the first bytes of a client. Pure.
 
 import type { Selection } from '../../registry/catalog/selection.ts';
-import { namedProtocol } from '../../registry/model/named-ports.ts';
+import { namedProtocol } from '../../registry/records/instances/named-ports.ts';
 import type { Known, Unavailable } from '../../registry/resolve/resolution.ts';
 import { unhidden } from '../../registry/resolve/selector.ts';
 

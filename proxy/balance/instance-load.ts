@@ -5,7 +5,7 @@
 import { backoffMs } from '../../common/runtime/backoff.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { TransientSet } from '../../common/runtime/transient-map.ts';
-import type { Instance } from '../../registry/model/instance.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
 import type { Dialogue } from '../sockets/dialogue.ts';
 import { doubtMs, ProbeRation, type Wait } from './probe-ration.ts';
 

@@ -3,10 +3,10 @@
 // (balance-methods.ts) and a slow start never change the share of a tag. Pure.
 
 import type { Random } from '../../common/runtime/random.ts';
-import { slotMark } from '../../registry/model/dns-label.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { shownNodeOf } from '../../registry/model/node.ts';
-import { noSplit, type Split } from '../../registry/model/split.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { slotMark } from '../../registry/records/names/dns-label.ts';
+import { shownNodeOf } from '../../registry/records/nodes/node.ts';
+import { noSplit, type Split } from '../../registry/records/routing/split.ts';
 import { goldenRatio, sharesOf } from '../../registry/resolve/shares.ts';
 import { byAffinity, type Contender, type InstanceContender, inTurn, leastBusy } from './balance-methods.ts';
 import type { InstanceLoad } from './instance-load.ts';

@@ -1,7 +1,7 @@
 // The instance of an open connection, as the next process gets it: enough to recognize it in the
 // catalog and to name it in a drain. Later releases read this form, so fields may only be added.
 
-import type { Instance } from '../../registry/model/instance.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
 
 export type SavedInstance = Pick<Instance, 'address' | 'datacenter' | 'id' | 'node' | 'port' | 'service' | 'slot'>;
 

@@ -4,7 +4,7 @@
 
 import type { Random } from '../../common/runtime/random.ts';
 import type { Selection } from '../../registry/catalog/selection.ts';
-import type { Instance } from '../../registry/model/instance.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
 import { InstanceLoad } from './instance-load.ts';
 import { Rotation } from './rotation.ts';
 

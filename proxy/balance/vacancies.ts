@@ -4,7 +4,7 @@
 import { TransientListeners } from '../../common/runtime/transient-map.ts';
 import type { Changes } from '../../common/runtime/wait.ts';
 import type { Versioned } from '../../registry/catalog/selection.ts';
-import type { Instance } from '../../registry/model/instance.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { absenceOf, type Destination, locate } from './destination.ts';
 

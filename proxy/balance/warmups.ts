@@ -3,7 +3,7 @@
 
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Selection } from '../../registry/catalog/selection.ts';
-import type { Instance } from '../../registry/model/instance.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
 
 /** Above 0, so that instances that are all new share the traffic. */
 const warmthMin = 0.01;

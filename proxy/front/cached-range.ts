@@ -3,7 +3,7 @@
 // revoked, the watch may be silent because its connection is dead, and a client may have seen a
 // newer revision elsewhere.
 
-import { copyOfKeyValue } from '../../common/client/event-copy.ts';
+import { copyOfKeyValue } from '../../common/client/watch/event-copy.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import {
   type KeyValue,

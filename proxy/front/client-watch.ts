@@ -1,7 +1,7 @@
 // One watch of a client: which events it still needs, and in which form. It may move between a
 // shared upstream watch and one of its own; the client does not notice.
 
-import { copyOfEvent } from '../../common/client/event-copy.ts';
+import { copyOfEvent } from '../../common/client/watch/event-copy.ts';
 import {
   type Event,
   type ResponseHeader,

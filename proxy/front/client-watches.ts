@@ -2,8 +2,8 @@
 // have upstream watches of their own while they catch up. This file decides which, translates ids,
 // and sends nothing more to a client that does not read.
 
-import type { FairShare, Holder } from '../../common/runtime/fair-share.ts';
-import { hiddenName, shownName } from '../../common/runtime/holder-names.ts';
+import type { FairShare, Holder } from '../../common/runtime/limits/fair-share.ts';
+import { hiddenName, shownName } from '../../common/runtime/limits/holder-names.ts';
 import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
 import { addressOf } from '../../common/wire/api/caller-path.ts';
 import { apiError } from '../../common/wire/api/errors.ts';

@@ -3,7 +3,7 @@
 // server. Without it, a watch that joins an open shared watch would overtake one that waits for the
 // cluster.
 
-import { copyOfEvent } from '../../common/client/event-copy.ts';
+import { copyOfEvent } from '../../common/client/watch/event-copy.ts';
 import type { WatchResponse } from '../../common/wire/api/generated/messages.ts';
 import { sizeOf } from './recent-events.ts';
 

@@ -2,7 +2,7 @@
 // Followers get whole revisions. The watch never waits for one of them: a follower that cannot take
 // a batch asks for it later, while it is among the recent events.
 
-import { copyOfEvent } from '../../common/client/event-copy.ts';
+import { copyOfEvent } from '../../common/client/watch/event-copy.ts';
 import { assert } from '../../common/runtime/assert.ts';
 import type {
   Event,

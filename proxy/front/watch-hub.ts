@@ -1,6 +1,6 @@
 // The watches of all clients, grouped by credentials.
 
-import { FairShare } from '../../common/runtime/fair-share.ts';
+import { FairShare } from '../../common/runtime/limits/fair-share.ts';
 import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
 import type { WatchRequest, WatchResponse } from '../../common/wire/api/generated/messages.ts';
 import { forwardedMetadata } from '../forwarded-call.ts';

@@ -2,13 +2,13 @@
 // watches can be created again on a new stream, whichever ids the client uses. relayed-watch.ts
 // tracks what each watch has already delivered.
 
-import { callToken } from '../../common/client/call-token.ts';
-import { historyIsBroken, judgeHeader } from '../../common/client/history-check.ts';
+import { callToken } from '../../common/client/auth/call-token.ts';
+import { isTokenRefusal } from '../../common/client/auth/token-keeper.ts';
 import { createReopeningStream, type ReopeningStream } from '../../common/client/reopening-stream.ts';
 import { cancelReasonError, isLasting } from '../../common/client/stream-errors.ts';
-import { isTokenRefusal } from '../../common/client/token-keeper.ts';
-import { watchWithIds } from '../../common/client/watch-ids.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { historyIsBroken, judgeHeader } from '../../common/client/watch/history-check.ts';
+import { watchWithIds } from '../../common/client/watch/watch-ids.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import {

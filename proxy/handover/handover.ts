@@ -7,9 +7,9 @@ import { keepsSockets, openPassage, type Passage } from '../../common/port/liste
 import { loadKernelTcp, resetDescriptor } from '../../common/port/listener/kernel-tcp.ts';
 import type { Parcel } from '../../common/port/listener/parcel-queue.ts';
 import { assert } from '../../common/runtime/assert.ts';
-import { loadCLibrary } from '../../common/runtime/c-library.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { loadCLibrary } from '../../common/runtime/process/c-library.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { TransientSet } from '../../common/runtime/transient-map.ts';
 import { Attempts } from '../attempts/attempts.ts';

@@ -2,7 +2,7 @@
 // HTTP/1 and one for HTTP/2, with their connections to instances.
 
 import type { Socket } from 'node:net';
-import { lostTest } from '../../common/client/open-sockets.ts';
+import { lostTest } from '../../common/client/endpoints/open-sockets.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import { lossMsMax } from '../../common/port/listener/kernel-tcp.ts';
@@ -10,7 +10,7 @@ import type { Http2Acceptor, HttpAcceptor, Sides } from '../../common/port/serve
 import { RequestQueue, startsPerTurnMin } from '../../common/port/serve/request-queue.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { SharedTurns } from '../../common/runtime/shared-turns.ts';
+import { SharedTurns } from '../../common/runtime/tasks/shared-turns.ts';
 import { createGrpcServer } from '../../common/wire/grpc/server.ts';
 import { isGrpc } from '../../common/wire/grpc/server-connection.ts';
 import type { RequestHead } from '../../common/wire/http2/header-rules.ts';

@@ -1,7 +1,7 @@
 // The HTTP/2 connections to instances. Calls share one until the instance accepts no more streams
 // on it; then there is another.
 
-import type { LostTest } from '../../common/client/open-sockets.ts';
+import type { LostTest } from '../../common/client/endpoints/open-sockets.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { HeaderField } from '../../common/wire/http2/header-field.ts';
 import { unreadSweepMs } from '../../common/wire/unread-output.ts';

@@ -13,9 +13,9 @@
 // cannot use an idle connection, its new one replaces that.
 
 import type { Socket } from 'node:net';
-import type { LostTest } from '../../common/client/open-sockets.ts';
+import type { LostTest } from '../../common/client/endpoints/open-sockets.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import { TokenBucket } from '../../common/runtime/token-bucket.ts';
+import { TokenBucket } from '../../common/runtime/limits/token-bucket.ts';
 import type { BulkTurns } from '../sockets/bulk-turns.ts';
 import type { Place } from '../sockets/open-instance.ts';
 import { proxyHeaderFor } from '../sockets/proxy-protocol.ts';

@@ -3,10 +3,10 @@
 // fleet, it leaves out what enough other hosts have reported (registry/usage/well-known.ts).
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { TokenBucket } from '../../common/runtime/limits/token-bucket.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { TokenBucket } from '../../common/runtime/token-bucket.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { type Complaint, complaintsMax, reportedKey } from '../../registry/model/proxy-reports.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { type Complaint, complaintsMax, reportedKey } from '../../registry/records/reports/proxy-reports.ts';
 import type { Outcome } from '../../registry/usage/traffic-reporter.ts';
 import type { InstanceLoad } from '../balance/instance-load.ts';
 import { Suspect } from './suspect.ts';

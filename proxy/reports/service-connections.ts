@@ -1,9 +1,9 @@
 // The rule `max-connections` as a limit for metrics and `doctor`. It stands for the service that is
 // nearest to its own.
 
-import { shownName } from '../../common/runtime/holder-names.ts';
-import type { Limit } from '../../common/runtime/limit-list.ts';
-import { serviceLimitName } from '../../registry/model/traffic-settings.ts';
+import { shownName } from '../../common/runtime/limits/holder-names.ts';
+import type { Limit } from '../../common/runtime/limits/limit-list.ts';
+import { serviceLimitName } from '../../registry/records/routing/traffic-settings.ts';
 import type { Balancer } from '../balance/balancer.ts';
 
 export class ServiceConnections implements Limit {

@@ -3,9 +3,9 @@
 
 import type { Socket } from 'node:net';
 import { peerNetwork } from '../../common/host/peer-network.ts';
-import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
-import { shownName } from '../../common/runtime/holder-names.ts';
-import type { Limit } from '../../common/runtime/limit-list.ts';
+import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
+import { shownName } from '../../common/runtime/limits/holder-names.ts';
+import type { Limit } from '../../common/runtime/limits/limit-list.ts';
 import { TransientSet } from '../../common/runtime/transient-map.ts';
 import type { Route } from './route.ts';
 

@@ -8,13 +8,13 @@
 
 import { formatHostPort, type HostPort, parseListenAddress } from '../../common/config/host-port.ts';
 import { nearestName } from '../../common/config/nearest.ts';
-import { labelProblem, quoted } from '../../registry/model/dns-label.ts';
+import { labelProblem, quoted } from '../../registry/records/names/dns-label.ts';
 import {
   durationFrom,
   type SettingField,
   type TrafficSettings,
   trafficSettings,
-} from '../../registry/model/traffic-settings.ts';
+} from '../../registry/records/routing/traffic-settings.ts';
 import { type Limits, limitsFor } from '../attempts/limits.ts';
 import type { Destination } from '../balance/balancer.ts';
 

@@ -4,7 +4,7 @@
 import type { Socket } from 'node:net';
 import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
 import type { LogFields, Logger } from '../../common/log.ts';
-import type { LimitList } from '../../common/runtime/limit-list.ts';
+import type { LimitList } from '../../common/runtime/limits/limit-list.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { Limits } from '../attempts/limits.ts';
 import type { Failure } from '../attempts/work.ts';
@@ -13,8 +13,7 @@ import type { Vacancies } from '../balance/vacancies.ts';
 import { cutSocket, resetSocket } from '../sockets/endings.ts';
 import { hasUnjoined } from '../tunnel/joined-sockets.ts';
 import { Tunnel, type TunnelContext } from '../tunnel/tunnel.ts';
-import type { Route } from './route.ts';
-import { limitsOf } from './route.ts';
+import { limitsOf, type Route } from './route.ts';
 import { RouteConnections } from './route-connections.ts';
 import { RouteListener } from './route-listener.ts';
 

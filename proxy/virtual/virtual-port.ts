@@ -12,7 +12,7 @@ import { dialedPlace, keepAlive, saveSyns, stampedUser } from '../../common/port
 import { Sniffer } from '../../common/port/serve/client-port.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
 import { type RoleEnvironment, StartError } from '../../common/runtime/role.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import { TransientSet } from '../../common/runtime/transient-map.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { Sender } from '../../network/intentions/plan.ts';

@@ -2,7 +2,7 @@
 // first lookup; from then on it follows every change.
 
 import { addressOctets } from '../../common/host/address-octets.ts';
-import type { Node } from '../model/node.ts';
+import type { Node } from '../records/nodes/node.ts';
 import type { InstanceEntry } from './selection.ts';
 
 /** A node or an instance at an address. */

@@ -1,7 +1,7 @@
 // The rules that apply to one service, as commands and the dashboard list them. Pure.
 
-import type { AppliedRule } from '../model/applied-rule.ts';
-import { ruleTexts } from '../model/service-rules.ts';
+import type { AppliedRule } from '../records/routing/applied-rule.ts';
+import { ruleTexts } from '../records/routing/service-rules.ts';
 import type { RulesTable } from './rules-table.ts';
 
 export function appliedRules(table: RulesTable, label: string): AppliedRule[] {

@@ -7,7 +7,7 @@
 // Worked example: the catalog is at revision 12, and web has the index 9. A deletion of revision 11
 // arrives -> web has the index 13.
 
-import { dnsLabel } from '../model/dns-label.ts';
+import { dnsLabel } from '../records/names/dns-label.ts';
 import type { CatalogPart } from './catalog-parts.ts';
 import type { ServiceEntry } from './service-entry.ts';
 import { Subscribers } from './subscribers.ts';

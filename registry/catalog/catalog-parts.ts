@@ -1,8 +1,8 @@
 // The parts of the catalog that clients can wait for as a whole. A status that flaps changes
 // `instances` but not `definitions`, so it does not wake clients that wait for new services.
 
-import { consulDetails } from '../model/consul-details.ts';
-import type { Instance } from '../model/instance.ts';
+import { consulDetails } from '../records/instances/consul-details.ts';
+import type { Instance } from '../records/instances/instance.ts';
 
 /** `instances`: everything about them. `definitions`: the same without their health. */
 export type CatalogPart = 'definitions' | 'nodes' | 'instances';

@@ -4,12 +4,12 @@
 // or complete: follow/datacenter.ts knows that, and the resolver decides what clients get.
 
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { readCopiedNode } from '../model/copied-nodes.ts';
-import { dnsLabel, serviceOctetsMax } from '../model/dns-label.ts';
-import { DrainMarks } from '../model/drain-marks.ts';
-import type { Instance } from '../model/instance.ts';
-import { defaultPrefix } from '../model/key-kinds.ts';
-import type { KeyLayout, Reading } from '../model/key-layout.ts';
+import { DrainMarks } from '../records/drains/drain-marks.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { defaultPrefix } from '../records/key-kinds.ts';
+import type { KeyLayout, Reading } from '../records/layouts/key-layout.ts';
+import { dnsLabel, serviceOctetsMax } from '../records/names/dns-label.ts';
+import { readCopiedNode } from '../records/sync/copied-nodes.ts';
 import type { Occupant } from './address-index.ts';
 import { CatalogChanges } from './catalog-changes.ts';
 import { FailedHosts } from './failed-hosts.ts';

@@ -1,12 +1,12 @@
-// The hosts whose agents went silent, with their last instances (model/failed-records.ts). They are
+// The hosts whose agents went silent, with their last instances (registry/records/leases/failed-records.ts). They are
 // kept apart from the services, so only a listing that asks for them can show them. A record is
 // hidden while its node is registered, and that of an instance also while the instance is held.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import { failedPrefix, keyOfFailed } from '../model/failed-records.ts';
-import { failedNodesPrefix } from '../model/key-kinds.ts';
-import { hasPrefix, type KeyLayout, nodeKey, type Reading, rollcallLayout } from '../model/key-layout.ts';
+import { failedNodesPrefix } from '../records/key-kinds.ts';
+import { hasPrefix, type KeyLayout, nodeKey, type Reading, rollcallLayout } from '../records/layouts/key-layout.ts';
+import { failedPrefix, keyOfFailed } from '../records/leases/failed-records.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 import { type InstanceEntry, instanceEntry } from './selection.ts';
 import type { RecordedNode, StoredEntries } from './stored-entries.ts';
 

@@ -3,10 +3,10 @@
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import { quoted } from '../model/dns-label.ts';
-import { goZeroLayout, grpcNamingLayout, kratosLayout, skydnsLayout } from '../model/foreign-layouts.ts';
-import { defaultPrefix } from '../model/key-kinds.ts';
-import type { KeyLayout } from '../model/key-layout.ts';
+import { defaultPrefix } from '../records/key-kinds.ts';
+import { goZeroLayout, grpcNamingLayout, kratosLayout, skydnsLayout } from '../records/layouts/foreign-layouts.ts';
+import type { KeyLayout } from '../records/layouts/key-layout.ts';
+import { quoted } from '../records/names/dns-label.ts';
 
 const section = 'Registry';
 const key = { kind: 'string', default: '', placeholder: 'KEY', section } as const;

@@ -3,8 +3,8 @@
 // the facts. While it says yes, a reader returns the instance if it has it, and otherwise denies nothing. Pure.
 
 import { isHeld, viewsOf } from '../keeper/hold-rule.ts';
-import type { Instance } from '../model/instance.ts';
-import type { Split } from '../model/split.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import type { Split } from '../records/routing/split.ts';
 
 /**
  * The wait if no keeper is in sight. A decision takes milliseconds, or some seconds if the keeper has

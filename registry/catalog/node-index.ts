@@ -4,8 +4,8 @@
 // Worked example: with the nodes `db1.east` and `db1-east`, each name finds its own node. Without
 // the second one, the DNS name `db1-east` finds the first.
 
-import { dnsLabel, namesBelow } from '../model/dns-label.ts';
-import type { Node } from '../model/node.ts';
+import { dnsLabel, namesBelow } from '../records/names/dns-label.ts';
+import type { Node } from '../records/nodes/node.ts';
 
 /** As many as a DNS name can have (RFC 1035 section 2.3.4). */
 const labelsMax = 127;

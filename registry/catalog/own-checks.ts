@@ -2,7 +2,7 @@
 // own instances. An entry stays after the cluster is back, until the agent's write has arrived, so
 // that a dead instance does not return in between. Pure.
 
-import type { Instance } from '../model/instance.ts';
+import type { Instance } from '../records/instances/instance.ts';
 
 type Health = Pick<Instance, 'status' | 'checks' | 'since'>;
 

@@ -3,7 +3,13 @@
 //     /rollcall/routing/queries/ID               one of our own
 //     /rollcall/routing/queries/consul.sync~ID   a bridge's copy; ours with the same id or name hides it
 
-import { isTemplate, isUnnamed, type PreparedQuery, parseQuery, queryNameCharsMax } from '../model/prepared-query.ts';
+import {
+  isTemplate,
+  isUnnamed,
+  type PreparedQuery,
+  parseQuery,
+  queryNameCharsMax,
+} from '../records/routing/prepared-query.ts';
 import type { Revisions } from './selection.ts';
 
 export interface StoredQuery extends PreparedQuery, Revisions {

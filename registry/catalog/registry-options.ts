@@ -6,7 +6,7 @@ import { defaultValues } from '../../common/config/load-options.ts';
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { rowsIn } from '../../common/config/option-rows.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import { type KeyLayout, rollcallLayout } from '../model/key-layout.ts';
+import { type KeyLayout, rollcallLayout } from '../records/layouts/key-layout.ts';
 import { siteOptions } from '../sites/site-options.ts';
 import { type ForeignValues, foreignLayoutsOf, foreignOptions, withSlash } from './foreign-options.ts';
 

@@ -2,13 +2,19 @@
 // catalog has read them. Pure.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { type DatacenterRecord, parseDatacenter } from '../model/datacenter-record.ts';
-import { quoted } from '../model/dns-label.ts';
-import { IntentionTable } from '../model/intention-table.ts';
-import { datacentersPrefix, intentionsPrefix, policiesPrefix, queriesPrefix, rulesPrefix } from '../model/key-kinds.ts';
-import { hasPrefix, type Reading } from '../model/key-layout.ts';
-import { everyService, policyName, routingPrefix } from '../model/routing-keys.ts';
-import { parsePolicy, type ServicePolicy } from '../model/service-policy.ts';
+import { IntentionTable } from '../records/intentions/intention-table.ts';
+import {
+  datacentersPrefix,
+  intentionsPrefix,
+  policiesPrefix,
+  queriesPrefix,
+  rulesPrefix,
+} from '../records/key-kinds.ts';
+import { hasPrefix, type Reading } from '../records/layouts/key-layout.ts';
+import { quoted } from '../records/names/dns-label.ts';
+import { type DatacenterRecord, parseDatacenter } from '../records/routing/datacenter-record.ts';
+import { everyService, policyName, routingPrefix } from '../records/routing/routing-keys.ts';
+import { parsePolicy, type ServicePolicy } from '../records/routing/service-policy.ts';
 import { QueryTable } from './query-table.ts';
 import { RulesTable } from './rules-table.ts';
 import type { Revisions } from './selection.ts';

@@ -1,9 +1,9 @@
 // The traffic rules of all services, and which of them apply to one. Pure.
 
-import { quoted } from '../model/dns-label.ts';
-import { everyService, policyName } from '../model/routing-keys.ts';
-import { noRules, parseRules, type ServiceRules } from '../model/service-rules.ts';
-import { noSplit, type Split } from '../model/split.ts';
+import { quoted } from '../records/names/dns-label.ts';
+import { everyService, policyName } from '../records/routing/routing-keys.ts';
+import { noRules, parseRules, type ServiceRules } from '../records/routing/service-rules.ts';
+import { noSplit, type Split } from '../records/routing/split.ts';
 
 export class RulesTable {
   /** Increases with every change. */

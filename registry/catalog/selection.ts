@@ -3,10 +3,10 @@
 // change must not depend on its size.
 
 import { isIP } from 'node:net';
-import { slotMark } from '../model/dns-label.ts';
-import { type Instance, isServing } from '../model/instance.ts';
-import { secondAddress } from '../model/second-address.ts';
-import type { Split } from '../model/split.ts';
+import { type Instance, isServing } from '../records/instances/instance.ts';
+import { slotMark } from '../records/names/dns-label.ts';
+import { secondAddress } from '../records/nodes/second-address.ts';
+import type { Split } from '../records/routing/split.ts';
 
 /**
  * Content that may change; equal versions mean equal content, so answers built from it can be

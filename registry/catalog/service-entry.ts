@@ -3,9 +3,9 @@
 // then follows every change.
 
 import { cached } from '../../common/runtime/cached.ts';
-import { dnsLabel, instanceLabel, namesBelow } from '../model/dns-label.ts';
-import type { Instance } from '../model/instance.ts';
-import { portViews } from '../model/named-ports.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { portViews } from '../records/instances/named-ports.ts';
+import { dnsLabel, instanceLabel, namesBelow } from '../records/names/dns-label.ts';
 import {
   emptySelection,
   Group,

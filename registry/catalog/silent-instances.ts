@@ -10,10 +10,9 @@
 
 import { grouped } from '../../common/runtime/grouped.ts';
 import { Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import { heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';
-import type { Hold, Instance } from '../model/instance.ts';
-import { isCatchingUp, leaseCountOf, progressOf, registryPrefix } from '../model/keeper-keys.ts';
+import type { Hold, Instance } from '../records/instances/instance.ts';
+import { expiries } from '../records/journal/registry-change.ts';
+import { isCatchingUp, leaseCountOf, progressOf, registryPrefix } from '../records/keeper/keeper-keys.ts';
 import {
   failedNodesPrefix,
   keeperKey,
@@ -22,9 +21,10 @@ import {
   namesPrefix,
   progressKey,
   servicesPrefix,
-} from '../model/key-kinds.ts';
-import { hasPrefix } from '../model/key-layout.ts';
-import { expiries } from '../model/registry-change.ts';
+} from '../records/key-kinds.ts';
+import { hasPrefix } from '../records/layouts/key-layout.ts';
+import { heldPrefix, keyOfHeld, parseHeldRecord } from '../records/leases/held-record.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 import {
   type FullStore,
   type KeeperFacts,

@@ -2,13 +2,13 @@
 // which they are found: by service, by node name and by address. It tells `CatalogChanges` which
 // answers each change concerns. Keys are bytes, so they are in latin1 here, which is exact.
 
-import { labelOfService } from '../model/dns-label.ts';
-import type { Target } from '../model/drain-marks.ts';
-import { processOf } from '../model/drained-instances.ts';
-import type { Instance } from '../model/instance.ts';
-import type { KeyLayout, Reading } from '../model/key-layout.ts';
-import { formatNode, type Node, nodeNameOf, shownNodeOf } from '../model/node.ts';
-import { isSyncNode } from '../model/node-name.ts';
+import type { Target } from '../records/drains/drain-marks.ts';
+import { processOf } from '../records/drains/drained-instances.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import type { KeyLayout, Reading } from '../records/layouts/key-layout.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
+import { isSyncNode } from '../records/names/node-name.ts';
+import { formatNode, type Node, nodeNameOf, shownNodeOf } from '../records/nodes/node.ts';
 import { AddressIndex, type Occupant } from './address-index.ts';
 import type { CatalogChanges } from './catalog-changes.ts';
 import { hasSameDefinition } from './catalog-parts.ts';

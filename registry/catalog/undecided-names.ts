@@ -1,11 +1,11 @@
 // The services that may be about to be held although the catalog has not seen their leases expire,
-// because that happened before it read them. The directory of names (registry/model/service-labels.ts) shows
+// because that happened before it read them. The directory of names (registry/records/keeper/service-labels.ts) shows
 // this in two ways, which may-be-held.ts calls an empty name and an unkept name. Pure.
 //
 // Worked example: a snapshot has `names/` and `names/web`, but no keeper -> all services are in
 // doubt. A keeper has caught up, and has held web-1 on the way -> none is.
 
-import { labelOfService } from '../model/dns-label.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 import { type KeeperFacts, mayBeHeld, patienceMs } from './may-be-held.ts';
 
 /** In the place of a label: the key that stands for the whole directory. */

@@ -1,18 +1,18 @@
 // Finds what is registered at an IP address, for a reader that follows only a part of the registry:
-// it reads the keeper's hints (registry/model/service-labels.ts), and then their records. Nothing is followed
+// it reads the keeper's hints (registry/records/keeper/service-labels.ts), and then their records. Nothing is followed
 // afterwards, so a program that looks up many addresses costs only reads, and those have a budget.
 
-import { copyOfKeyValue } from '../../common/client/event-copy.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { copyOfKeyValue } from '../../common/client/watch/event-copy.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { TokenBucket } from '../../common/runtime/token-bucket.ts';
+import { TokenBucket } from '../../common/runtime/limits/token-bucket.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import { Catalog } from '../catalog/catalog.ts';
-import { rollcallLayout } from '../model/key-layout.ts';
-import { hintsPrefix } from '../model/service-labels.ts';
+import { hintsPrefix } from '../records/keeper/service-labels.ts';
+import { rollcallLayout } from '../records/layouts/key-layout.ts';
 
 const lookups = { burst: 200, perSecond: 20 } as const;
 const validMs = 2_000;

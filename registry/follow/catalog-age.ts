@@ -3,16 +3,16 @@
 // its slot keeps it back. layout-age.ts has the coarser question of whether the cluster is known to be away.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { ViewAge } from '../../common/client/view-age.ts';
-import { outageMs } from '../../common/client/watch-stream.ts';
+import { ViewAge } from '../../common/client/watch/view-age.ts';
+import { outageMs } from '../../common/client/watch/watch-stream.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { polled, waitUntil } from '../../common/runtime/wait.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Source } from '../catalog/source.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import { formatKey } from '../model/key-kinds.ts';
-import type { KeyLayout } from '../model/key-layout.ts';
+import { formatKey } from '../records/key-kinds.ts';
+import type { KeyLayout } from '../records/layouts/key-layout.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 import type { Feed } from './feed.ts';
 import type { FollowedService } from './followed-service.ts';
 import type { LayoutAge } from './layout-age.ts';

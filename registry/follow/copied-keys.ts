@@ -1,8 +1,8 @@
 // Ranges of keys that a partial mirror passes on as they are, each for one topic: nodes, failed
 // instances, policies. It keeps their contents, to tell what a new snapshot has deleted.
 
-import type { Mirror } from '../../common/client/mirror.ts';
 import type { KeyRange } from '../../common/client/prefix-range.ts';
+import type { Mirror } from '../../common/client/watch/mirror.ts';
 import { Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { deletion } from '../catalog/silent-instances.ts';
 import type { OpenMirror } from './followed-service.ts';

@@ -4,12 +4,12 @@
 //
 //     {"key":"/rollcall/services/web/web-1","created":5,"modified":9,…}<tab>{"service":"web",…}
 
-import type { SavedTime } from '../../common/runtime/data-home.ts';
+import type { SavedTime } from '../../common/runtime/disk/data-home.ts';
 import type { RoutingRow } from '../catalog/routing-table.ts';
 import type { CatalogEntry } from '../catalog/stored-entries.ts';
-import { formatInstance, type Hold } from '../model/instance.ts';
-import { parseInstanceValue } from '../model/instance-value.ts';
-import { formatNode, parseNodeValue } from '../model/node.ts';
+import { formatInstance, type Hold } from '../records/instances/instance.ts';
+import { parseInstanceValue } from '../records/instances/instance-value.ts';
+import { formatNode, parseNodeValue } from '../records/nodes/node.ts';
 
 /** Increases when older versions could misread a copy. They would take a part for the whole. */
 export const copyFormats = { whole: 1, part: 2 } as const;

@@ -3,16 +3,16 @@
 // file alone says whether the catalog can be trusted for a question.
 
 import { isDenied } from '../../common/client/is-denied.ts';
-import type { MirrorState } from '../../common/client/mirror.ts';
+import type { MirrorState } from '../../common/client/watch/mirror.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { Catalog, type CatalogOptions } from '../catalog/catalog.ts';
 import type { RestoredRegistry } from '../catalog/restored-registry.ts';
 import type { Freshness, Need, Obstacle, ServiceNeed, Source, Topic } from '../catalog/source.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import type { KeyLayout } from '../model/key-layout.ts';
-import type { ReadPosition } from '../model/reader-record.ts';
+import type { KeyLayout } from '../records/layouts/key-layout.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
+import type { ReadPosition } from '../records/reports/reader-record.ts';
 import { CatalogAge } from './catalog-age.ts';
 import { CopyUse } from './copy-use.ts';
 import { Coverage, wholeKey } from './coverage.ts';

@@ -1,18 +1,18 @@
 // One connection's reading of a cluster into a catalog: a mirror for each key layout, or a partial
 // feed for our own. What must outlast the connection belongs to datacenter.ts.
 
-import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
 import { Pace } from '../../common/client/pace.ts';
-import type { WatchedView } from '../../common/client/view-age.ts';
+import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/watch/mirror.ts';
+import type { WatchedView } from '../../common/client/watch/view-age.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { FullStore } from '../catalog/may-be-held.ts';
-import { formatRefusal } from '../model/format-guard.ts';
-import { parseJitterMs } from '../model/keeper-keys.ts';
-import { formatKey, jitterKey } from '../model/key-kinds.ts';
-import type { KeyLayout } from '../model/key-layout.ts';
+import { formatRefusal } from '../records/format-guard.ts';
+import { parseJitterMs } from '../records/keeper/keeper-keys.ts';
+import { formatKey, jitterKey } from '../records/key-kinds.ts';
+import type { KeyLayout } from '../records/layouts/key-layout.ts';
 import { type Coverage, wholeKey } from './coverage.ts';
 import { PartialFeed } from './partial-feed.ts';
 import type { SlicedLoads } from './sliced-loads.ts';

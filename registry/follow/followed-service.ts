@@ -7,13 +7,13 @@
 // Worked example: revision 9 deletes web-1 -> web-1 stays. The label says `decided` = 9 -> web-1 is
 // deleted. Or a held record arrives -> the slot is read, and web-1 is held.
 
-import type { Mirror, MirrorOptions } from '../../common/client/mirror.ts';
+import type { Mirror, MirrorOptions } from '../../common/client/watch/mirror.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { hasMarkHint, processOfSlot } from '../model/drained-instances.ts';
-import { parseInstance } from '../model/key-layout.ts';
-import { leaseRecordKey } from '../model/lease-record.ts';
-import { isSyncNode } from '../model/node-name.ts';
-import type { LabelRecord } from '../model/service-labels.ts';
+import { hasMarkHint, processOfSlot } from '../records/drains/drained-instances.ts';
+import type { LabelRecord } from '../records/keeper/service-labels.ts';
+import { parseInstance } from '../records/layouts/key-layout.ts';
+import { leaseRecordKey } from '../records/leases/lease-record.ts';
+import { isSyncNode } from '../records/names/node-name.ts';
 import { ShownSlots, type Slot } from './shown-slots.ts';
 import { SlotDoubts, type SlotDoubtsOptions } from './slot-doubts.ts';
 

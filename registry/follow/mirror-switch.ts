@@ -1,7 +1,7 @@
 // Changes from one mirror to another without a gap and without going back in time: the receiver gets
 // the changes of the old one until the new one has caught up, and then the new one's snapshot.
 
-import type { Mirror, MirrorOptions } from '../../common/client/mirror.ts';
+import type { Mirror, MirrorOptions } from '../../common/client/watch/mirror.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Event, KeyValue } from '../../common/wire/api/generated/messages.ts';
 

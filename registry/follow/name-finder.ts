@@ -3,18 +3,18 @@
 // nobody keeps such records, the keys of all services are searched. Random names must not become a read each, so
 // beyond a budget only those are looked up that the keeper's lists may have (service-directory.ts).
 
-import type { MirrorReads } from '../../common/client/mirror-reads.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { TokenBucket } from '../../common/runtime/token-bucket.ts';
+import type { MirrorReads } from '../../common/client/watch/mirror-reads.ts';
+import { TokenBucket } from '../../common/runtime/limits/token-bucket.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import { drainedPrefix } from '../model/drained-instances.ts';
-import { failedPrefix } from '../model/failed-records.ts';
-import { heldPrefix } from '../model/held-record.ts';
-import { labelsPrefix, servicesPrefix } from '../model/key-kinds.ts';
-import { parseKey, servicePrefix } from '../model/key-layout.ts';
-import { parseLabelRecord } from '../model/service-labels.ts';
+import { drainedPrefix } from '../records/drains/drained-instances.ts';
+import { parseLabelRecord } from '../records/keeper/service-labels.ts';
+import { labelsPrefix, servicesPrefix } from '../records/key-kinds.ts';
+import { parseKey, servicePrefix } from '../records/layouts/key-layout.ts';
+import { failedPrefix } from '../records/leases/failed-records.ts';
+import { heldPrefix } from '../records/leases/held-record.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 import type { AddressFinderOptions } from './address-finder.ts';
 import { oneKey } from './copied-keys.ts';
 import { type ServiceDirectory, setName } from './service-directory.ts';

@@ -2,8 +2,8 @@
 // health overrides what it has (catalog/own-checks.ts): the agent still checks its instances, and
 // the clients of this host must not get one that it knows to be dead.
 
-import type { Instance } from '../model/instance.ts';
-import { parseInstance, parseKey } from '../model/key-layout.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { parseInstance, parseKey } from '../records/layouts/key-layout.ts';
 import type { Datacenter } from './datacenter.ts';
 
 /** Values by key; undefined for a key that is no longer wanted. */

@@ -2,7 +2,7 @@
 // one mirror of `--follow all`, and changes between a partial mirror and one of the whole as they
 // demand. DESIGN.md has the reasons.
 
-import { createMirror, type Mirror, type MirrorOptions } from '../../common/client/mirror.ts';
+import { createMirror, type Mirror, type MirrorOptions } from '../../common/client/watch/mirror.ts';
 import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
@@ -17,7 +17,7 @@ import {
   singleNodesMax,
   type Topic,
 } from '../catalog/source.ts';
-import { labelOfService } from '../model/dns-label.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 import { type Coverage, wholeKey } from './coverage.ts';
 import type { FollowedService } from './followed-service.ts';
 import { MirrorSwitch, type Receiver } from './mirror-switch.ts';

@@ -2,19 +2,17 @@
 // snapshot, then changes. It always follows the keeper's key, the format, drained nodes, and
 // datacenters and policies; services and nodes are added on demand.
 
-import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
-import { MirrorReads } from '../../common/client/mirror-reads.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { WatchStream } from '../../common/client/watch-stream.ts';
+import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/watch/mirror.ts';
+import { MirrorReads } from '../../common/client/watch/mirror-reads.ts';
+import { WatchStream } from '../../common/client/watch/watch-stream.ts';
 import { silentLogger } from '../../common/log.ts';
-import { TokenBucket } from '../../common/runtime/token-bucket.ts';
+import { TokenBucket } from '../../common/runtime/limits/token-bucket.ts';
 import { type Event, KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { FullStore, KeeperState } from '../catalog/may-be-held.ts';
 import { deletion } from '../catalog/silent-instances.ts';
 import type { NodeTopic, ServiceTopic, Topic } from '../catalog/source.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import { failedPrefix } from '../model/failed-records.ts';
 import {
   drainedNodesPrefix,
   failedNodesPrefix,
@@ -24,9 +22,11 @@ import {
   namesPrefix,
   nodesPrefix,
   syncsPrefix,
-} from '../model/key-kinds.ts';
-import { nodeKey } from '../model/key-layout.ts';
-import { routingPrefix } from '../model/routing-keys.ts';
+} from '../records/key-kinds.ts';
+import { nodeKey } from '../records/layouts/key-layout.ts';
+import { failedPrefix } from '../records/leases/failed-records.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
+import { routingPrefix } from '../records/routing/routing-keys.ts';
 import { AddressFinder } from './address-finder.ts';
 import { CopiedKeys, oneKey, putEvent } from './copied-keys.ts';
 import { FollowedService, type OpenMirror } from './followed-service.ts';

@@ -6,7 +6,7 @@ import type { Pace } from '../../common/client/pace.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type Event, EventEventType, type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { servicesPrefix } from '../model/key-kinds.ts';
+import { servicesPrefix } from '../records/key-kinds.ts';
 
 const instancesMax = { atStart: 20_000, whileSmall: 22_000, whileLarge: 18_000 } as const;
 const mebibyte = 1024 * 1024;

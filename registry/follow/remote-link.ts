@@ -4,9 +4,9 @@
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { DatacenterRecord } from '../model/datacenter-record.ts';
-import type { KeyLayout } from '../model/key-layout.ts';
-import { remoteReading } from '../model/remote-reading.ts';
+import type { KeyLayout } from '../records/layouts/key-layout.ts';
+import type { DatacenterRecord } from '../records/routing/datacenter-record.ts';
+import { remoteReading } from '../records/routing/remote-reading.ts';
 import type { RemoteAccess } from '../sites/site-access.ts';
 import { Datacenter, remoteDistanceMsMax } from './datacenter.ts';
 import { type CopyMedium, type CopySource, openRegistryCopy } from './registry-copy.ts';

@@ -1,17 +1,17 @@
 // What the keeper says about services, as far as a partial reader needs it. It watches the keeper's
-// key, and the record of each label in use (model/service-labels.ts). It reads the hashes of all labels
+// key, and the record of each label in use (registry/records/keeper/service-labels.ts). It reads the hashes of all labels
 // only while unknown names are too many to look up, or if it serves as a fallback. It follows the list
 // of all names only if nobody writes labels: under a keeper of version 0.2, or before the first keeper.
 
-import type { Mirror } from '../../common/client/mirror.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { Mirror } from '../../common/client/watch/mirror.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { decisionMaxMs } from '../catalog/may-be-held.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import { indexedKey, isCatchingUp, keepsIndexes } from '../model/keeper-keys.ts';
-import { keeperKey, labelHashesPrefix, labelsPrefix, namesPrefix } from '../model/key-kinds.ts';
-import { bucketHas, hashOfLabel, type LabelRecord, parseLabelRecord } from '../model/service-labels.ts';
+import { indexedKey, isCatchingUp, keepsIndexes } from '../records/keeper/keeper-keys.ts';
+import { bucketHas, hashOfLabel, type LabelRecord, parseLabelRecord } from '../records/keeper/service-labels.ts';
+import { keeperKey, labelHashesPrefix, labelsPrefix, namesPrefix } from '../records/key-kinds.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 import { oneKey } from './copied-keys.ts';
 import type { OpenMirror } from './followed-service.ts';
 

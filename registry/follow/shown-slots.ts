@@ -3,9 +3,9 @@
 
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { deletion } from '../catalog/silent-instances.ts';
-import { drainedPrefix } from '../model/drained-instances.ts';
-import { heldPrefix } from '../model/held-record.ts';
-import { servicePrefix } from '../model/key-layout.ts';
+import { drainedPrefix } from '../records/drains/drained-instances.ts';
+import { servicePrefix } from '../records/layouts/key-layout.ts';
+import { heldPrefix } from '../records/leases/held-record.ts';
 
 /** The end of a key, as bytes in latin1. */
 export type Slot = string;

@@ -9,9 +9,9 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import type * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type FullStore, type KeeperState, mayBeHeld, patienceMs, wouldBeHeld } from '../catalog/may-be-held.ts';
-import type { Instance } from '../model/instance.ts';
-import { parseInstance } from '../model/key-layout.ts';
-import type { LabelRecord } from '../model/service-labels.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import type { LabelRecord } from '../records/keeper/service-labels.ts';
+import { parseInstance } from '../records/layouts/key-layout.ts';
 import { keyOf, type ShownSlots, type Slot } from './shown-slots.ts';
 import { readSlots, type SlotQuestion, type SlotState, type SlotStates, slotsPerCall } from './slot-reads.ts';
 

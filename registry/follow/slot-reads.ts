@@ -1,14 +1,13 @@
 // Reads everything about some slots of a service at one revision: the instance, its held record, its
 // mark, and whether its lease has expired. slot-doubts.ts decides when, and what follows from it.
 
-import { copyOfKeyValue } from '../../common/client/event-copy.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { requireLeader } from '../../common/client/watcher.ts';
+import { outgoingCall, requireLeader } from '../../common/client/outgoing-call.ts';
+import { copyOfKeyValue } from '../../common/client/watch/event-copy.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
-import { progressOf } from '../model/keeper-keys.ts';
-import { progressKey } from '../model/key-kinds.ts';
+import { progressOf } from '../records/keeper/keeper-keys.ts';
+import { progressKey } from '../records/key-kinds.ts';
 
 /** Five reads for each, within etcd's 128 operations. */
 export const slotsPerCall = 25;

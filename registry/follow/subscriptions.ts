@@ -4,7 +4,7 @@
 
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { ServiceTopic, Topic } from '../catalog/source.ts';
-import { labelOfService } from '../model/dns-label.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 
 const lingerMs = 86_400_000;
 /** The whole registry is costly. This is longer than a blocking query may wait. */

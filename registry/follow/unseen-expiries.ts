@@ -2,18 +2,17 @@
 // moment. That matters only if it has no usable one, so a partial reader asks only then. A reader of the whole
 // has the facts in its snapshot (catalog/silent-instances.ts).
 
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { outgoingCall, requireLeader } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { requireLeader } from '../../common/client/watcher.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
-import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import { mayBeHeld, patienceMs } from '../catalog/may-be-held.ts';
-import { heldPrefix } from '../model/held-record.ts';
-import { leaseCountOf, progressOf } from '../model/keeper-keys.ts';
-import { leaseCountKey, leasesPrefix, progressKey } from '../model/key-kinds.ts';
+import { leaseCountOf, progressOf } from '../records/keeper/keeper-keys.ts';
+import { leaseCountKey, leasesPrefix, progressKey } from '../records/key-kinds.ts';
+import { heldPrefix } from '../records/leases/held-record.ts';
 import type { FollowedService } from './followed-service.ts';
 
 /** The reader asks the cluster itself, so it counts on a keeper. */

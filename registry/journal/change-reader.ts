@@ -5,13 +5,11 @@
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import { grouped } from '../../common/runtime/grouped.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { type ChangeNote, clusterActor, noteKey, parseNote } from '../model/change-note.ts';
-import { drainedTtlSeconds, keyOfDrained } from '../model/drained-instances.ts';
-import { failedPrefix } from '../model/failed-records.ts';
-import { type HeldRecord, heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';
-import type { Instance } from '../model/instance.ts';
-import { idOfSlot, nodeOfSlot } from '../model/instance-slot.ts';
-import { parseInstanceValue } from '../model/instance-value.ts';
+import { drainedTtlSeconds, keyOfDrained } from '../records/drains/drained-instances.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { parseInstanceValue } from '../records/instances/instance-value.ts';
+import { hasNoResult, problemOf, verdictOf } from '../records/instances/verdict.ts';
+import { type ChangeNote, clusterActor, noteKey, parseNote } from '../records/journal/change-note.ts';
 import {
   type JournalEntry,
   journalEntry,
@@ -19,7 +17,8 @@ import {
   type RecordedState,
   recordedState,
   stateWord,
-} from '../model/journal-entry.ts';
+} from '../records/journal/journal-entry.ts';
+import { changesOf, type RegistryChange } from '../records/journal/registry-change.ts';
 import {
   addressesPrefix,
   defaultPrefix,
@@ -30,12 +29,13 @@ import {
   leasesPrefix,
   namesPrefix,
   notesPrefix,
-} from '../model/key-kinds.ts';
-import { instanceKey, parseKey } from '../model/key-layout.ts';
-import { holderText, type LeaseRecord, parseLeaseRecord } from '../model/lease-record.ts';
-import { changesOf, type RegistryChange } from '../model/registry-change.ts';
-import { countOf, parseFields } from '../model/stored-json.ts';
-import { hasNoResult, problemOf, verdictOf } from '../model/verdict.ts';
+} from '../records/key-kinds.ts';
+import { idOfSlot, nodeOfSlot } from '../records/layouts/instance-slot.ts';
+import { instanceKey, parseKey } from '../records/layouts/key-layout.ts';
+import { failedPrefix } from '../records/leases/failed-records.ts';
+import { type HeldRecord, heldPrefix, keyOfHeld, parseHeldRecord } from '../records/leases/held-record.ts';
+import { holderText, type LeaseRecord, parseLeaseRecord } from '../records/leases/lease-record.ts';
+import { countOf, parseFields } from '../records/stored-json.ts';
 import { narrowed } from './change-times.ts';
 import { rulesFacts } from './rules-entry.ts';
 

@@ -1,8 +1,8 @@
 // Selects entries by words that users know: an event (`expired`) or the new status of an instance
 // (`critical`).
 
-import { instanceStatuses } from '../model/instance.ts';
-import { changeWords, type JournalEntry, journalEvents } from '../model/journal-entry.ts';
+import { instanceStatuses } from '../records/instances/instance.ts';
+import { changeWords, type JournalEntry, journalEvents } from '../records/journal/journal-entry.ts';
 
 export const entryWords: readonly string[] = [
   ...journalEvents,

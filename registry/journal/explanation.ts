@@ -3,11 +3,11 @@
 // it; agent and core node serve it as JSON.
 
 import { nearestNames } from '../../common/config/nearest.ts';
-import { type Instance, isServing } from '../model/instance.ts';
-import type { JournalEntry } from '../model/journal-entry.ts';
-import { nodeNameOf } from '../model/node.ts';
-import { noSplit, type Split, tagShareOf } from '../model/split.ts';
-import { type Circumstances, type Verdict, verdictOf } from '../model/verdict.ts';
+import { type Instance, isServing } from '../records/instances/instance.ts';
+import { type Circumstances, type Verdict, verdictOf } from '../records/instances/verdict.ts';
+import type { JournalEntry } from '../records/journal/journal-entry.ts';
+import { nodeNameOf } from '../records/nodes/node.ts';
+import { noSplit, type Split, tagShareOf } from '../records/routing/split.ts';
 import { type GoneInstance, goneInstances, lastEntries } from './journal-queries.ts';
 
 /** How long instances and hosts that disappeared are listed, unless the API lists them as failed. */

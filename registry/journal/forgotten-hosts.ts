@@ -1,8 +1,8 @@
 // The hosts that an operator or the cluster has removed for good. The journal keeps their past, but no
 // report of what is wrong now may show it. Pure.
 
-import { clusterActor } from '../model/change-note.ts';
-import type { JournalEntry } from '../model/journal-entry.ts';
+import { clusterActor } from '../records/journal/change-note.ts';
+import type { JournalEntry } from '../records/journal/journal-entry.ts';
 
 export class ForgottenHosts {
   /** By node: the revision of its key below `forgottenNodesPrefix`, which `node forget` writes. */

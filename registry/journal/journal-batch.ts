@@ -3,10 +3,9 @@
 //
 //     /rollcall/journal/01766491500123  {"through":817,"entries":[…]}
 
-import type { KeyRange } from '../../common/client/prefix-range.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
-import { type JournalEntry, packEntry, unpackEntry } from '../model/journal-entry.ts';
-import { journalPrefix } from '../model/key-kinds.ts';
+import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
+import { type JournalEntry, packEntry, unpackEntry } from '../records/journal/journal-entry.ts';
+import { journalPrefix } from '../records/key-kinds.ts';
 import { type KnownMembers, parseKnownMembers } from './member-changes.ts';
 
 export interface JournalBatch {

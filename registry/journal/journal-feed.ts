@@ -2,12 +2,11 @@
 // new entries. It has the size of the stored journal (journal-retention.ts), a few megabytes at
 // most, so open it only while somebody needs it.
 
-import type { FollowedKeys } from '../../common/client/follow-keys.ts';
-import { followKeys } from '../../common/client/follow-keys.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { JournalEntry } from '../model/journal-entry.ts';
-import { defaultPrefix, journalPrefix } from '../model/key-kinds.ts';
+import type { JournalEntry } from '../records/journal/journal-entry.ts';
+import { defaultPrefix, journalPrefix } from '../records/key-kinds.ts';
 import { batchTime, parseBatch } from './journal-batch.ts';
 
 export interface JournalFeedOptions extends TaskEnvironment {

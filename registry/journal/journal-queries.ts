@@ -3,8 +3,7 @@
 // of now, so that client commands, agent and core node give the same answers.
 
 import { compareText } from '../../common/runtime/compare-text.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import type { Instance } from '../model/instance.ts';
+import type { Instance } from '../records/instances/instance.ts';
 import {
   hasEnded,
   isLost,
@@ -13,9 +12,10 @@ import {
   type RecordedState,
   recordedState,
   subjectOf,
-} from '../model/journal-entry.ts';
-import { nodeNameOf } from '../model/node.ts';
-import { everyService } from '../model/routing-keys.ts';
+} from '../records/journal/journal-entry.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
+import { nodeNameOf } from '../records/nodes/node.ts';
+import { everyService } from '../records/routing/routing-keys.ts';
 
 export interface EntryFilter {
   readonly service?: string | undefined;

@@ -3,10 +3,10 @@
 // become one entry with a count. So instances that flap for hours do not push out the entry that
 // says who deregistered another one. Only if that is not enough, the oldest window is dropped.
 
-import { isMergeable, isReported, type JournalEntry, subjectOf } from '../model/journal-entry.ts';
+import { isMergeable, isReported, type JournalEntry, subjectOf } from '../records/journal/journal-entry.ts';
 import { mergedEntry } from './pending-entries.ts';
 
-export { journalAgeMaxMs } from '../model/key-kinds.ts';
+export { journalAgeMaxMs } from '../records/key-kinds.ts';
 
 export const journalEntriesMax = 20_000;
 /** A window is rewritten in one transaction, which etcd limits to 1.5 MiB: about 1 KiB an entry. */

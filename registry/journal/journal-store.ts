@@ -9,9 +9,9 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
 import type { Term } from '../keeper/election.ts';
 import { keeperCall } from '../keeper/keeper-calls.ts';
-import { keyOfDrained } from '../model/drained-instances.ts';
-import type { JournalEntry } from '../model/journal-entry.ts';
-import { registryPrefix } from '../model/keeper-keys.ts';
+import { keyOfDrained } from '../records/drains/drained-instances.ts';
+import type { JournalEntry } from '../records/journal/journal-entry.ts';
+import { registryPrefix } from '../records/keeper/keeper-keys.ts';
 import { withoutLists } from './change-reader.ts';
 import {
   batchesBetween,

@@ -3,13 +3,13 @@
 // delays no other duty. It waits between two batches, longer after a large one: if a thousand
 // instances flap, the cluster gets a few more writes a minute.
 
-import { watchUntilEnd } from '../../common/client/watch-task.ts';
+import { watchUntilEnd } from '../../common/client/watch/watch-task.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import type { Duty } from '../keeper/duty.ts';
 import type { TermContext } from '../keeper/keeper-calls.ts';
-import { type JournalEntry, subjectOf } from '../model/journal-entry.ts';
-import { registryRange } from '../model/key-layout.ts';
+import { type JournalEntry, subjectOf } from '../records/journal/journal-entry.ts';
+import { registryRange } from '../records/layouts/key-layout.ts';
 import { ChangeReader } from './change-reader.ts';
 import { ChangeTimes } from './change-times.ts';
 import { journalAgeMaxMs } from './journal-retention.ts';

@@ -1,7 +1,7 @@
 // What happened to the members of the cluster: added, removed, silent, back, elected. Pure: what
 // was known and what is seen in, entries out.
 
-import { keeperName as actor, type JournalEntry, journalEntry } from '../model/journal-entry.ts';
+import { keeperName as actor, type JournalEntry, journalEntry } from '../records/journal/journal-entry.ts';
 
 /** Written with each batch, so that the next keeper continues with it. */
 export interface KnownMembers {

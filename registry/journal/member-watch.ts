@@ -1,15 +1,15 @@
 // Looks after the members of the cluster for the journal: reads the list, and tries the client port
 // of each. It costs two cheap reads every few seconds, from one process.
 
-import { parseEndpoint } from '../../common/client/endpoint-address.ts';
+import { parseEndpoint } from '../../common/client/endpoints/endpoint-address.ts';
+import { MemberFollower } from '../../common/client/endpoints/member-follower.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
-import { MemberFollower } from '../../common/client/member-follower.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { type Member, StatusRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Reach } from '../keeper/tcp-reach.ts';
-import type { JournalEntry } from '../model/journal-entry.ts';
+import type { JournalEntry } from '../records/journal/journal-entry.ts';
 import { type KnownMembers, memberChanges } from './member-changes.ts';
 
 const periodMs = 10_000;

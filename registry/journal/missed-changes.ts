@@ -3,14 +3,14 @@
 // the changes is known, and rarely when they happened.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { drained, keyOfDrained } from '../model/drained-instances.ts';
-import { keyOfHeld } from '../model/held-record.ts';
-import type { Instance } from '../model/instance.ts';
-import { type JournalEntry, journalEntry, recordedState, subjectOf } from '../model/journal-entry.ts';
-import { defaultPrefix } from '../model/key-kinds.ts';
-import { parseKey, rollcallLayout } from '../model/key-layout.ts';
-import type { Node } from '../model/node.ts';
-import { problemOf, verdictOf } from '../model/verdict.ts';
+import { drained, keyOfDrained } from '../records/drains/drained-instances.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { problemOf, verdictOf } from '../records/instances/verdict.ts';
+import { type JournalEntry, journalEntry, recordedState, subjectOf } from '../records/journal/journal-entry.ts';
+import { defaultPrefix } from '../records/key-kinds.ts';
+import { parseKey, rollcallLayout } from '../records/layouts/key-layout.ts';
+import { keyOfHeld } from '../records/leases/held-record.ts';
+import type { Node } from '../records/nodes/node.ts';
 import type { ChangeTime } from './change-reader.ts';
 import { narrowed } from './change-times.ts';
 import { lastEntries } from './journal-queries.ts';

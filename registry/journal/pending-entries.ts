@@ -1,7 +1,7 @@
 // The entries that wait to be written. Changes of one instance are merged into one entry with a
 // count, so that the size of a batch depends on how many instances change, not on how often.
 
-import { isLost, isMergeable, type JournalEntry, subjectOf } from '../model/journal-entry.ts';
+import { isLost, isMergeable, type JournalEntry, subjectOf } from '../records/journal/journal-entry.ts';
 
 /**
  * Later entries about the same subject are merged, whatever they say: it starts and ends in a loop.

@@ -2,12 +2,12 @@
 // it is also right for a change that was made with `put` or by a restore. Pure.
 
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
-import type { ChangeNote } from '../model/change-note.ts';
-import { parseIntention } from '../model/intention.ts';
-import { intentionChangeText } from '../model/intention-change.ts';
-import type { JournalEntry } from '../model/journal-entry.ts';
-import { intentionsPrefix, rulesPrefix } from '../model/key-kinds.ts';
-import { noRules, parseRules, rulesChangeText } from '../model/service-rules.ts';
+import { parseIntention } from '../records/intentions/intention.ts';
+import { intentionChangeText } from '../records/intentions/intention-change.ts';
+import type { ChangeNote } from '../records/journal/change-note.ts';
+import type { JournalEntry } from '../records/journal/journal-entry.ts';
+import { intentionsPrefix, rulesPrefix } from '../records/key-kinds.ts';
+import { noRules, parseRules, rulesChangeText } from '../records/routing/service-rules.ts';
 
 type RulesFacts = Pick<JournalEntry, 'actor' | 'cause' | 'event' | 'kind' | 'name' | 'service'>;
 

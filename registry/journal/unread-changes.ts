@@ -2,7 +2,7 @@
 // it to a host, so it gets only a share of the time, and the journal falls behind before discovery does.
 // Each change keeps the time of its arrival. journal-writer.ts ends its watch while this is full.
 
-import { copyOfEvent } from '../../common/client/event-copy.ts';
+import { copyOfEvent } from '../../common/client/watch/event-copy.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { Fifo } from '../../common/runtime/fifo.ts';
 import type { Event } from '../../common/wire/api/generated/messages.ts';

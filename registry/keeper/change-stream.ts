@@ -3,19 +3,19 @@
 // one beyond that; its successor reads the changes after it from the store's history. Duties that
 // readers do not wait for get each batch afterwards (follow-up.ts).
 
-import { copyOfEvent } from '../../common/client/event-copy.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { watchUntilEnd } from '../../common/client/watch-task.ts';
+import { copyOfEvent } from '../../common/client/watch/event-copy.ts';
+import { watchUntilEnd } from '../../common/client/watch/watch-task.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { get, put, remove } from '../../common/wire/api/txn.ts';
-import { formatLeaseCount, formatProgress, jitterMsFor, progressOf } from '../model/keeper-keys.ts';
-import { backlogKey, jitterKey, keeperKey, leaseCountKey, leasesPrefix, progressKey } from '../model/key-kinds.ts';
-import { hasPrefix, registryRange } from '../model/key-layout.ts';
-import { changesOf, expiries, type RegistryChange } from '../model/registry-change.ts';
+import { changesOf, expiries, type RegistryChange } from '../records/journal/registry-change.ts';
+import { formatLeaseCount, formatProgress, jitterMsFor, progressOf } from '../records/keeper/keeper-keys.ts';
+import { backlogKey, jitterKey, keeperKey, leaseCountKey, leasesPrefix, progressKey } from '../records/key-kinds.ts';
+import { hasPrefix, registryRange } from '../records/layouts/key-layout.ts';
 import type { ChangeBatch, Decisions, Duty } from './duty.ts';
 import { FollowUp } from './follow-up.ts';
 import { duringTerm, keeperCall, keeperTask, type TermContext } from './keeper-calls.ts';

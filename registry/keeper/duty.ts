@@ -2,7 +2,7 @@
 // see changes again that an earlier keeper has dealt with, and must change nothing that is newer.
 
 import type { Event } from '../../common/wire/api/generated/messages.ts';
-import type { RegistryChange } from '../model/registry-change.ts';
+import type { RegistryChange } from '../records/journal/registry-change.ts';
 import type { Term } from './election.ts';
 import type { NewestEvents } from './newest-events.ts';
 

@@ -6,19 +6,18 @@
 
 import { isDenied } from '../../common/client/is-denied.ts';
 import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { requireLeader } from '../../common/client/watcher.ts';
+import { outgoingCall, requireLeader } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import type { TaskStatus } from '../../common/runtime/task-status.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
+import type { TaskStatus } from '../../common/runtime/tasks/task-status.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { createdAt, put } from '../../common/wire/api/txn.ts';
-import { defaultPrefix, keeperKey } from '../model/key-kinds.ts';
+import { defaultPrefix, keeperKey } from '../records/key-kinds.ts';
 
 const lookPeriodMs = 60_000;
 /** How long candidates wait at most, so that a thousand do not write at once. */

@@ -2,18 +2,18 @@
 // (failed-records.ts). All records of a host belong to one lease, so revoking that removes them,
 // and no write that comes late can bring them back.
 
-import { runBounded } from '../../common/runtime/run-bounded.ts';
+import { runBounded } from '../../common/runtime/tasks/run-bounded.ts';
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { get, isAbsent, onlyIf, put } from '../../common/wire/api/txn.ts';
-import { callsOf } from '../model/call-limits.ts';
-import { failedPrefix, failedTtlSeconds } from '../model/failed-records.ts';
-import { failedNodesPrefix } from '../model/key-kinds.ts';
-import { nodeKey } from '../model/key-layout.ts';
-import { agentHolder } from '../model/lease-record.ts';
-import type { RegistryChange } from '../model/registry-change.ts';
-import { hasKey } from '../model/service-labels.ts';
+import { callsOf } from '../records/call-limits.ts';
+import type { RegistryChange } from '../records/journal/registry-change.ts';
+import { hasKey } from '../records/keeper/service-labels.ts';
+import { failedNodesPrefix } from '../records/key-kinds.ts';
+import { nodeKey } from '../records/layouts/key-layout.ts';
+import { failedPrefix, failedTtlSeconds } from '../records/leases/failed-records.ts';
+import { agentHolder } from '../records/leases/lease-record.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { duringTerm, eachBelow, keeperCall, type TermContext } from './keeper-calls.ts';
 

@@ -1,10 +1,9 @@
 // Feeds one duty that readers do not wait for. Its batches queue up here, so a duty that is slow or
 // fails delays neither the keeper's decisions nor another duty.
 
-import type { Task } from '../../common/runtime/task.ts';
+import type { Task } from '../../common/runtime/tasks/task.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
-import type { TermContext } from './keeper-calls.ts';
-import { keeperTask } from './keeper-calls.ts';
+import { keeperTask, type TermContext } from './keeper-calls.ts';
 
 /** A duty that lags by more events misses them. */
 const queuedEventsMax = 100_000;

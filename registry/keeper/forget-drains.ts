@@ -7,7 +7,7 @@ import { isApiError, unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, isOlder, onlyIf, remove } from '../../common/wire/api/txn.ts';
-import { callsOf } from '../model/call-limits.ts';
+import { callsOf } from '../records/call-limits.ts';
 import {
   covers,
   type DrainMark,
@@ -17,10 +17,10 @@ import {
   parseMark,
   processOf,
   processOfSlot,
-} from '../model/drained-instances.ts';
-import type { Instance } from '../model/instance.ts';
-import { parseInstance, servicePrefix } from '../model/key-layout.ts';
-import { isSyncNode } from '../model/node-name.ts';
+} from '../records/drains/drained-instances.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { parseInstance, servicePrefix } from '../records/layouts/key-layout.ts';
+import { isSyncNode } from '../records/names/node-name.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import type { Term } from './election.ts';
 import { eachBelow, keeperCall } from './keeper-calls.ts';

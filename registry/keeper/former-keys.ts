@@ -4,9 +4,9 @@
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
-import type { Instance } from '../model/instance.ts';
-import { identityOfKey } from '../model/instance-slot.ts';
-import { parseInstance } from '../model/key-layout.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { identityOfKey } from '../records/layouts/instance-slot.ts';
+import { parseInstance } from '../records/layouts/key-layout.ts';
 import { Evidence } from './evidence.ts';
 import { keeperCall, type TermContext } from './keeper-calls.ts';
 import type { NewKey, Succession } from './succession.ts';

@@ -6,9 +6,9 @@
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { grouped } from '../../common/runtime/grouped.ts';
-import { hasMarkHint } from '../model/drained-instances.ts';
-import type { Instance } from '../model/instance.ts';
-import { parseInstance, servicePrefix } from '../model/key-layout.ts';
+import { hasMarkHint } from '../records/drains/drained-instances.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { parseInstance, servicePrefix } from '../records/layouts/key-layout.ts';
 import { Evidence } from './evidence.ts';
 import { isHeld, type View, viewsOf } from './hold-rule.ts';
 import { keeperCall, type TermContext } from './keeper-calls.ts';

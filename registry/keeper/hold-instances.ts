@@ -6,11 +6,11 @@
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { dropsExpired } from '../model/hold-terms.ts';
-import type { Instance } from '../model/instance.ts';
-import { servicesPrefix } from '../model/key-kinds.ts';
-import { parseInstance } from '../model/key-layout.ts';
-import { expiries, type RegistryChange } from '../model/registry-change.ts';
+import { dropsExpired } from '../records/instances/hold-terms.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { expiries, type RegistryChange } from '../records/journal/registry-change.ts';
+import { servicesPrefix } from '../records/key-kinds.ts';
+import { parseInstance } from '../records/layouts/key-layout.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { Evidence } from './evidence.ts';
 import { readFormerKeys } from './former-keys.ts';

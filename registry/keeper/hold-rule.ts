@@ -2,8 +2,8 @@
 // most likely a dead host, so its instances are dropped, as long as others remain. If most of a
 // service vanishes at once, or its last instance, the network is the more likely cause.
 
-import type { Instance } from '../model/instance.ts';
-import { isHiddenBy, type Split } from '../model/split.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { isHiddenBy, type Split } from '../records/routing/split.ts';
 
 /** Selects the instances that some clients of a service can reach. */
 export type View = (instance: Instance) => boolean;

@@ -7,8 +7,11 @@ import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { hasLease, isAbsent, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
-import { callsOf } from '../model/call-limits.ts';
-import { noteOperation, withOptionalNote } from '../model/change-note.ts';
+import { callsOf } from '../records/call-limits.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { noteOperation, withOptionalNote } from '../records/journal/change-note.ts';
+import { keeperName } from '../records/journal/journal-entry.ts';
+import { parseInstance } from '../records/layouts/key-layout.ts';
 import {
   formatHeldRecord,
   type HeldRecord,
@@ -17,10 +20,7 @@ import {
   keyOfHeld,
   parseHeldRecord,
   type SilentAgent,
-} from '../model/held-record.ts';
-import type { Instance } from '../model/instance.ts';
-import { keeperName } from '../model/journal-entry.ts';
-import { parseInstance } from '../model/key-layout.ts';
+} from '../records/leases/held-record.ts';
 import type { ChangeBatch } from './duty.ts';
 import { duringTerm, eachBelow, keeperCall, type TermContext } from './keeper-calls.ts';
 import { isProbeable, type Loss } from './losses.ts';

@@ -1,13 +1,11 @@
 // How the keeper's duties call the cluster. The client repeats no write, and no read that a busy
 // cluster has refused, so the keeper repeats each step until it is done or the term is over.
 
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { outgoingCall, requireLeader } from '../../common/client/outgoing-call.ts';
 import { eachKey, type PagedRange } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { requireLeader } from '../../common/client/watcher.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
-import type { TaskEnvironment, TaskOptions } from '../../common/runtime/task.ts';
-import { Task, untilDone } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment, type TaskOptions, untilDone } from '../../common/runtime/tasks/task.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';

@@ -5,11 +5,11 @@
 import { addressOctets } from '../../common/host/address-octets.ts';
 import type { KeyValue, RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
-import { callsOf } from '../model/call-limits.ts';
-import { indexedKey, keepsIndexes } from '../model/keeper-keys.ts';
-import { addressesPrefix, keeperKey, nodesPrefix, servicesPrefix } from '../model/key-kinds.ts';
-import { type KeyLayout, rollcallLayout } from '../model/key-layout.ts';
-import { hintsPrefix } from '../model/service-labels.ts';
+import { callsOf } from '../records/call-limits.ts';
+import { indexedKey, keepsIndexes } from '../records/keeper/keeper-keys.ts';
+import { hintsPrefix } from '../records/keeper/service-labels.ts';
+import { addressesPrefix, keeperKey, nodesPrefix, servicesPrefix } from '../records/key-kinds.ts';
+import { type KeyLayout, rollcallLayout } from '../records/layouts/key-layout.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { duringTerm, eachBelow, type TermContext } from './keeper-calls.ts';
 

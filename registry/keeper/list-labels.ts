@@ -3,16 +3,16 @@
 // spares every reader of the service a read.
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import type { Task } from '../../common/runtime/task.ts';
+import type { Task } from '../../common/runtime/tasks/task.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { eitherOr, isAbsent, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
-import { callsOf } from '../model/call-limits.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import { drainedPrefix } from '../model/drained-instances.ts';
-import { heldPrefix } from '../model/held-record.ts';
-import { indexedKey } from '../model/keeper-keys.ts';
-import { labelHashesPrefix, labelsPrefix, namesPrefix } from '../model/key-kinds.ts';
-import { formatBucket, formatLabelRecord, hashOfLabel, parseLabelRecord } from '../model/service-labels.ts';
+import { callsOf } from '../records/call-limits.ts';
+import { drainedPrefix } from '../records/drains/drained-instances.ts';
+import { indexedKey } from '../records/keeper/keeper-keys.ts';
+import { formatBucket, formatLabelRecord, hashOfLabel, parseLabelRecord } from '../records/keeper/service-labels.ts';
+import { labelHashesPrefix, labelsPrefix, namesPrefix } from '../records/key-kinds.ts';
+import { heldPrefix } from '../records/leases/held-record.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { eachBelow, keeperTask, type TermContext } from './keeper-calls.ts';
 

@@ -5,12 +5,12 @@
 
 import { isDenied } from '../../common/client/is-denied.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { get, isAbsent, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
-import { heldPrefix } from '../model/held-record.ts';
-import { namesPrefix, servicesPrefix } from '../model/key-kinds.ts';
-import { anyKeyBelow, hasKey } from '../model/service-labels.ts';
+import { anyKeyBelow, hasKey } from '../records/keeper/service-labels.ts';
+import { namesPrefix, servicesPrefix } from '../records/key-kinds.ts';
+import { heldPrefix } from '../records/leases/held-record.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { eachBelow, keeperCall, type TermContext } from './keeper-calls.ts';
 

@@ -2,9 +2,9 @@
 // most of a service vanishes one by one.
 
 import { grouped } from '../../common/runtime/grouped.ts';
-import type { SilentAgent } from '../model/held-record.ts';
-import type { Instance } from '../model/instance.ts';
-import type { LeaseRecord } from '../model/lease-record.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import type { SilentAgent } from '../records/leases/held-record.ts';
+import type { LeaseRecord } from '../records/leases/lease-record.ts';
 import type { Silent } from './succession.ts';
 
 const lossesMax = 50_000;

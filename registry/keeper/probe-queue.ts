@@ -2,8 +2,8 @@
 // longer accept connections, or that fail their checks. Hundreds of them are reported in groups.
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import type { HoldCheck } from '../model/hold-terms.ts';
-import type { Instance } from '../model/instance.ts';
+import type { HoldCheck } from '../records/instances/hold-terms.ts';
+import type { Instance } from '../records/instances/instance.ts';
 import type { Reach } from './tcp-reach.ts';
 
 /** More wait for their turn. */

@@ -5,8 +5,8 @@
 import { constants } from 'node:os';
 import { getSystemErrorName } from 'node:util';
 import { socketCalls, socketLevel, socketName, streamLikeNode } from '../../common/port/listener/socket-calls.ts';
-import type { CLibrary } from '../../common/runtime/c-library.ts';
-import { probeSegmentBytes } from '../model/guard-records.ts';
+import type { CLibrary } from '../../common/runtime/process/c-library.ts';
+import { probeSegmentBytes } from '../records/intentions/guard-records.ts';
 
 export interface QuietSocket {
   /** Whether the server has yet to answer the SYN. */

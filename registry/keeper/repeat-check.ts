@@ -8,7 +8,7 @@ import { askHttp } from '../../common/http/ask-http.ts';
 import { healthMethods, servingStatus } from '../../common/port/operations/grpc-health.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { createGrpcClient } from '../../common/wire/grpc/client.ts';
-import { type HoldCheck, type HttpHoldCheck, holdCheckTimeoutMs } from '../model/hold-terms.ts';
+import { type HoldCheck, type HttpHoldCheck, holdCheckTimeoutMs } from '../records/instances/hold-terms.ts';
 import { reachTimeoutMs } from './tcp-reach.ts';
 
 /** Refusals that may be meant for the keeper alone. */

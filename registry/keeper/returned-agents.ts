@@ -3,10 +3,10 @@
 // more, so it is not held. Namesakes have another address, or another host name.
 
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
-import type { HeldRecord, SilentAgent } from '../model/held-record.ts';
-import type { Instance } from '../model/instance.ts';
-import { leasesPrefix } from '../model/key-kinds.ts';
-import { agentHolder, type LeaseRecord, parseLeaseRecord } from '../model/lease-record.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { leasesPrefix } from '../records/key-kinds.ts';
+import type { HeldRecord, SilentAgent } from '../records/leases/held-record.ts';
+import { agentHolder, type LeaseRecord, parseLeaseRecord } from '../records/leases/lease-record.ts';
 import { eachBelow, type TermContext } from './keeper-calls.ts';
 
 /** More are forgotten, the oldest first. */

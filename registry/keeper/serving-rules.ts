@@ -2,18 +2,18 @@
 // instances and nodes, by the policies for warnings, by splits and by intentions. It reads them once in
 // a term and then follows the changes, so a decision about holds needs no reads for them.
 
-import { copyOfKeyValue } from '../../common/client/event-copy.ts';
+import { copyOfKeyValue } from '../../common/client/watch/event-copy.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { DrainMarks } from '../model/drain-marks.ts';
-import { drainedPrefix } from '../model/drained-instances.ts';
-import type { Instance } from '../model/instance.ts';
-import { IntentionTable } from '../model/intention-table.ts';
-import { drainedNodesPrefix, intentionsPrefix, policiesPrefix, rulesPrefix } from '../model/key-kinds.ts';
-import { instanceKey } from '../model/key-layout.ts';
-import { everyService, policyName, routingPrefix } from '../model/routing-keys.ts';
-import { parsePolicy, policyDefaults, type WarningRule } from '../model/service-policy.ts';
-import { noRules, parseRules, type ServiceRules } from '../model/service-rules.ts';
-import { isHiddenBy, noSplit, type Split } from '../model/split.ts';
+import { DrainMarks } from '../records/drains/drain-marks.ts';
+import { drainedPrefix } from '../records/drains/drained-instances.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { IntentionTable } from '../records/intentions/intention-table.ts';
+import { drainedNodesPrefix, intentionsPrefix, policiesPrefix, rulesPrefix } from '../records/key-kinds.ts';
+import { instanceKey } from '../records/layouts/key-layout.ts';
+import { everyService, policyName, routingPrefix } from '../records/routing/routing-keys.ts';
+import { parsePolicy, policyDefaults, type WarningRule } from '../records/routing/service-policy.ts';
+import { noRules, parseRules, type ServiceRules } from '../records/routing/service-rules.ts';
+import { isHiddenBy, noSplit, type Split } from '../records/routing/split.ts';
 import { eachBelow, type TermContext } from './keeper-calls.ts';
 import { revisionOf } from './newest-events.ts';
 import type { Replacement } from './succession.ts';

@@ -7,8 +7,8 @@
 // to serve -> nothing says which of the two it replaces. web-5 begins to serve -> both holds end.
 
 import { addressOctets } from '../../common/host/address-octets.ts';
-import type { Instance } from '../model/instance.ts';
-import { identityOfKey } from '../model/instance-slot.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { identityOfKey } from '../records/layouts/instance-slot.ts';
 
 /** More are forgotten, the oldest first, or not counted. */
 const rememberedMax = 50_000;
@@ -67,7 +67,7 @@ interface HeldService {
   /** By the key of the instance. */
   readonly holds: Map<string, Silent>;
   readonly arrivals: Map<string, Arrival>;
-  /** By identity (model/instance-slot.ts): the role that it had under an earlier key. */
+  /** By identity (registry/records/layouts/instance-slot.ts): the role that it had under an earlier key. */
   readonly formerRoles: Map<string, Role>;
 }
 

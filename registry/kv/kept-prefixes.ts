@@ -1,6 +1,6 @@
 // The prefixes of Consul's KV whose earlier values hosts keep: `{"prefixes":["config/"]}`, in latin1. Pure.
 
-import { parseFields } from '../model/stored-json.ts';
+import { parseFields } from '../records/stored-json.ts';
 
 /** Hosts read the record with every change. */
 export const keptPrefixesBytesMax = 4_096;

@@ -5,7 +5,7 @@
 //     /rollcall-kv/versions/6462/1767225500000-purged
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { dataPrefix, entryVersionsPrefix, keptAgeMaxMs, plainVersionsPrefix } from '../model/key-kinds.ts';
+import { dataPrefix, entryVersionsPrefix, keptAgeMaxMs, plainVersionsPrefix } from '../records/key-kinds.ts';
 
 const mebibyte = 1024 * 1024;
 

@@ -12,8 +12,8 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
-import { type KvEntry, readStoredValue } from '../../registry/model/kv-entry.ts';
-import { dataPrefix } from '../model/key-kinds.ts';
+import { dataPrefix } from '../records/key-kinds.ts';
+import { type KvEntry, readStoredValue } from '../records/kv/kv-entry.ts';
 
 export const callTimeoutMs = 5000;
 /** Options for a write that may go to a second member if the first does not answer. */

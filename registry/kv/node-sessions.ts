@@ -8,8 +8,8 @@ import { unless } from '../../common/wire/api/errors.ts';
 import { type KeyValue, LeaseGrantRequest, LeaseRevokeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { hasLease, onlyIf, put } from '../../common/wire/api/txn.ts';
-import { keyBytes, nodeSessionsPrefix, sessionKey, sessionLocksPrefix } from '../model/kv-layout.ts';
-import { listOf, parseFields } from '../model/stored-json.ts';
+import { keyBytes, nodeSessionsPrefix, sessionKey, sessionLocksPrefix } from '../records/kv/kv-layout.ts';
+import { listOf, parseFields } from '../records/stored-json.ts';
 import { sendAll } from './kept-store.ts';
 
 /** A session whose owner is the agent of its node outlives a restart of that agent. */

@@ -4,7 +4,7 @@
 // transaction of one.
 
 import { compareText } from '../../common/runtime/compare-text.ts';
-import { isSameContent, type KvContent, type KvEntry, type LockHolder } from '../model/kv-entry.ts';
+import { isSameContent, type KvContent, type KvEntry, type LockHolder } from '../records/kv/kv-entry.ts';
 
 export const kvVerbs = [
   ...(['set', 'cas', 'lock', 'unlock', 'delete', 'delete-cas', 'delete-tree'] as const),

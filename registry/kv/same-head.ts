@@ -1,5 +1,5 @@
 // Conditions for a write that replaces the value of an entry and depends only on its flags and lock.
-// Both are in the first line of the stored value (../model/kv-entry.ts), and etcd compares values in
+// Both are in the first line of the stored value (../records/kv/kv-entry.ts), and etcd compares values in
 // byte order, so two bounds pin that line and leave the rest free.
 
 import {
@@ -9,7 +9,7 @@ import {
   type KeyValue,
 } from '../../common/wire/api/generated/messages.ts';
 import { createdAt, isUnchanged } from '../../common/wire/api/txn.ts';
-import { mark, readStoredValue } from '../model/kv-entry.ts';
+import { mark, readStoredValue } from '../records/kv/kv-entry.ts';
 
 const { GREATER, LESS } = CompareCompareResult;
 

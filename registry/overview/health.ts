@@ -3,10 +3,10 @@
 
 import type { Catalog } from '../catalog/catalog.ts';
 import { goneForMs } from '../journal/explanation.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import type { Instance } from '../model/instance.ts';
-import type { JournalEntry } from '../model/journal-entry.ts';
-import type { Node } from '../model/node.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import type { JournalEntry } from '../records/journal/journal-entry.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
+import type { Node } from '../records/nodes/node.ts';
 import { asAnswered } from '../resolve/selector.ts';
 import { type Condition, conditionRank } from './condition.ts';
 import type { History } from './history.ts';

@@ -4,12 +4,12 @@
 import { goneForMs } from '../journal/explanation.ts';
 import { ForgottenHosts } from '../journal/forgotten-hosts.ts';
 import { goneInstances } from '../journal/journal-queries.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import { failedTtlSeconds } from '../model/failed-records.ts';
-import type { Instance } from '../model/instance.ts';
-import { isLost, type JournalEntry, type RecordedState, recordedState } from '../model/journal-entry.ts';
-import { isSyncNode } from '../model/node-name.ts';
-import { hasNoResult } from '../model/verdict.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { hasNoResult } from '../records/instances/verdict.ts';
+import { isLost, type JournalEntry, type RecordedState, recordedState } from '../records/journal/journal-entry.ts';
+import { failedTtlSeconds } from '../records/leases/failed-records.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
+import { isSyncNode } from '../records/names/node-name.ts';
 import { type Condition, conditionOf } from './condition.ts';
 import { letterOf, stateOf } from './instance-state.ts';
 import type { ConditionChange } from './rows.ts';

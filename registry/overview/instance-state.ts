@@ -1,8 +1,8 @@
 // The state of an instance as people see it: its status, and whether somebody wanted that. Server
 // and page use it.
 
-import type { Instance } from '../model/instance.ts';
-import { hasNoResult, isInMaintenance } from '../model/verdict.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { hasNoResult, isInMaintenance } from '../records/instances/verdict.ts';
 
 /**
  * From best to worst. `unchecked`: just registered, and its checks have no result yet. `draining`

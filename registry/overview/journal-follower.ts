@@ -1,12 +1,12 @@
 // The journal and the forgotten hosts, in memory while the dashboard or the metrics need them. Without
 // the permission to read them, the history stays empty.
 
-import { type FollowedKeys, followKeys } from '../../common/client/follow-keys.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { JournalFeed } from '../journal/journal-feed.ts';
-import type { JournalEntry } from '../model/journal-entry.ts';
-import { forgottenNodesPrefix } from '../model/key-kinds.ts';
+import type { JournalEntry } from '../records/journal/journal-entry.ts';
+import { forgottenNodesPrefix } from '../records/key-kinds.ts';
 import { History } from './history.ts';
 
 const silenceMs = 60_000;

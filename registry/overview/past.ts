@@ -2,9 +2,9 @@
 
 import { goneForMs } from '../journal/explanation.ts';
 import { goneInstances, instancesAt, type PastInstance } from '../journal/journal-queries.ts';
-import { dnsLabel, serviceOctetsMax } from '../model/dns-label.ts';
-import type { Instance } from '../model/instance.ts';
-import { isLost, type JournalEntry, type RecordedState } from '../model/journal-entry.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { isLost, type JournalEntry, type RecordedState } from '../records/journal/journal-entry.ts';
+import { dnsLabel, serviceOctetsMax } from '../records/names/dns-label.ts';
 import type { InstanceState } from './instance-state.ts';
 import type { ProxyErrors, ServiceRow, Timeline } from './rows.ts';
 import { type Judged, judgedEntry, judgedRow } from './service-row.ts';

@@ -1,10 +1,10 @@
 // One line of the overview: a service with its instances in the catalog, and those that expired.
 
-import { type Instance, isServing } from '../model/instance.ts';
-import type { JournalEntry } from '../model/journal-entry.ts';
-import { nodeNameOf } from '../model/node.ts';
-import { isHiddenBy, noSplit, type Split } from '../model/split.ts';
-import { problemOf, verdictOf } from '../model/verdict.ts';
+import { type Instance, isServing } from '../records/instances/instance.ts';
+import { problemOf, verdictOf } from '../records/instances/verdict.ts';
+import type { JournalEntry } from '../records/journal/journal-entry.ts';
+import { nodeNameOf } from '../records/nodes/node.ts';
+import { isHiddenBy, noSplit, type Split } from '../records/routing/split.ts';
 import type { Trouble } from '../usage/troubles.ts';
 import { type InstanceState, letterOf, severityOf, stateOf } from './instance-state.ts';
 import type { ConditionChange, ProxyErrors, RowProblem, ServiceRow } from './rows.ts';

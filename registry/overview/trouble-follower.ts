@@ -1,7 +1,7 @@
 // The instances that fail for proxies, by service, while a page is open. Instances of other
 // datacenters are left out, because the overview does not list them.
 
-import { labelOfService } from '../model/dns-label.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 import { TroubleFeed, type TroubleFeedOptions } from '../usage/trouble-feed.ts';
 import type { Trouble } from '../usage/troubles.ts';
 

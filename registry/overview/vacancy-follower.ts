@@ -1,10 +1,10 @@
 // The services that have lost all their instances, as the keeper lists them, while a page is open.
 
-import { type FollowedKeys, type FollowKeysOptions, followKeys } from '../../common/client/follow-keys.ts';
+import { type FollowedKeys, type FollowKeysOptions, followKeys } from '../../common/client/watch/follow-keys.ts';
 import { type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { StoreAccess } from '../kv/kept-store.ts';
-import { vacantPrefix } from '../model/key-kinds.ts';
-import { parseVacancy, type Vacancy } from '../model/vacancy.ts';
+import { vacantPrefix } from '../records/key-kinds.ts';
+import { parseVacancy, type Vacancy } from '../records/reports/vacancy.ts';
 
 const silenceMs = 60_000;
 

@@ -6,7 +6,9 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type KeyValue, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import type { StoreAccess } from '../kv/kept-store.ts';
-import { callsOf } from '../model/call-limits.ts';
+import { callsOf } from '../records/call-limits.ts';
+import { drainedKey, drainedPrefix, parseMark, processOfSlot } from '../records/drains/drained-instances.ts';
+import { syncsPrefix } from '../records/key-kinds.ts';
 import {
   drainReportsPrefix,
   identityKey,
@@ -14,10 +16,14 @@ import {
   type Listing,
   parseDrainReport,
   parseIdentity,
-} from '../model/consul-bridge.ts';
-import { drainedKey, drainedPrefix, parseMark, processOfSlot } from '../model/drained-instances.ts';
-import { syncsPrefix } from '../model/key-kinds.ts';
-import { copiedNodes, parseSyncStatus, syncLeaderKey, syncListPrefix, syncStatusKey } from '../model/sync-records.ts';
+} from '../records/sync/consul-bridge.ts';
+import {
+  copiedNodes,
+  parseSyncStatus,
+  syncLeaderKey,
+  syncListPrefix,
+  syncStatusKey,
+} from '../records/sync/sync-records.ts';
 import type { Drain } from './drain-progress.ts';
 
 export interface ConcernedBridge {

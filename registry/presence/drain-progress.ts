@@ -8,10 +8,14 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { drainedPrefix } from '../model/drained-instances.ts';
-import { readersPrefix } from '../model/key-kinds.ts';
-import type { OpenTraffic, ReaderRecord, ReadPosition } from '../model/reader-record.ts';
-import { parseReaderRecord } from '../model/reader-record.ts';
+import { drainedPrefix } from '../records/drains/drained-instances.ts';
+import { readersPrefix } from '../records/key-kinds.ts';
+import {
+  type OpenTraffic,
+  parseReaderRecord,
+  type ReaderRecord,
+  type ReadPosition,
+} from '../records/reports/reader-record.ts';
 
 /** So many readers may confirm at the same time. */
 const promptReadersMax = 100;

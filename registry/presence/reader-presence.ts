@@ -9,15 +9,13 @@ import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-k
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { inBackground } from '../../common/wire/api/background-call.ts';
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { DeleteRangeRequest, LeaseGrantRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { ReaderRecord, ReaderState } from '../model/reader-record.ts';
-import { readerRecordsOf } from '../model/reader-record.ts';
+import { type ReaderRecord, type ReaderState, readerRecordsOf } from '../records/reports/reader-record.ts';
 
 /** A reader that was killed counts as one that does not confirm for this long. */
 const leaseTtlSeconds = 30;

@@ -1,7 +1,7 @@
 // When a registrar checks its keys, and whether it also looks for stray ones. A routine audit runs
 // beside the passes, and any other as part of one. audit.ts has the periods and the comparison.
 
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import { auditPeriodMs, promptAuditMs } from './audit.ts';
 import type { OwnLease } from './own-lease.ts';
 import type { PublishedKeys } from './published-keys.ts';

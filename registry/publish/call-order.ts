@@ -1,7 +1,7 @@
 // The order in which a pass makes the calls of its plan. An owner whose records depend on each other
 // gives the registrar another one.
 
-import { runBounded } from '../../common/runtime/run-bounded.ts';
+import { runBounded } from '../../common/runtime/tasks/run-bounded.ts';
 import type { DesiredRecord, DesiredRecords } from './desired-record.ts';
 import type { Plan } from './reconcile.ts';
 

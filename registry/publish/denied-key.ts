@@ -2,10 +2,10 @@
 // permission for each service, and a new service needs another one.
 
 import { isApiError } from '../../common/wire/api/errors.ts';
-import { nodeOfSlot } from '../model/instance-slot.ts';
-import { queriesPrefix } from '../model/key-kinds.ts';
-import { parseKey } from '../model/key-layout.ts';
-import { deniedProblem } from '../model/node.ts';
+import { queriesPrefix } from '../records/key-kinds.ts';
+import { nodeOfSlot } from '../records/layouts/instance-slot.ts';
+import { parseKey } from '../records/layouts/key-layout.ts';
+import { deniedProblem } from '../records/nodes/node.ts';
 
 /** Returns other errors as they are. */
 export function withAdvice(error: unknown, key: string): unknown {

@@ -4,7 +4,7 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { type LeaseRecord, leaseRecordsOf, parseLeaseRecord } from '../model/lease-record.ts';
+import { type LeaseRecord, leaseRecordsOf, parseLeaseRecord } from '../records/leases/lease-record.ts';
 
 const timeoutMs = 5_000;
 

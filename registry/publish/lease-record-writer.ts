@@ -1,10 +1,9 @@
 // Decides what the record of the agent's lease says, and knows whether the cluster has it. The record
 // is one of the wanted ones, so a pass of registrar.ts plans its puts like all others.
 
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
-import { nodesPrefix } from '../model/key-kinds.ts';
+import { nodesPrefix } from '../records/key-kinds.ts';
 import { type LeaseHolder, type OwnLease, ownLeaseRecord } from './own-lease-record.ts';
 import type { PublishedKeys } from './published-keys.ts';
 import type { WantedRecords } from './wanted-records.ts';

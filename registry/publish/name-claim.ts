@@ -4,9 +4,9 @@
 
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { nodeKey } from '../model/key-layout.ts';
-import { leaseRecordKey, parseLeaseRecord } from '../model/lease-record.ts';
-import { parseNodeValue } from '../model/node.ts';
+import { nodeKey } from '../records/layouts/key-layout.ts';
+import { leaseRecordKey, parseLeaseRecord } from '../records/leases/lease-record.ts';
+import { parseNodeValue } from '../records/nodes/node.ts';
 import { readKeys } from './record-calls.ts';
 
 /** For an election, which extends all leases, and for the next audit. */

@@ -1,6 +1,11 @@
 // The record of this process's lease, in the form of its other records.
 
-import { formatLeaseRecord, type HolderPlace, type LeaseRecord, leaseRecordKey } from '../model/lease-record.ts';
+import {
+  formatLeaseRecord,
+  type HolderPlace,
+  type LeaseRecord,
+  leaseRecordKey,
+} from '../records/leases/lease-record.ts';
 import type { DesiredRecord } from './desired-record.ts';
 
 export interface LeaseHolder {

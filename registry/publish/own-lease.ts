@@ -4,7 +4,7 @@
 
 import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
 import { atMost, withDeadline } from '../../common/runtime/at-most.ts';
-import { sayGoodbye } from '../model/lease-record.ts';
+import { sayGoodbye } from '../records/leases/lease-record.ts';
 import { heldLeases } from './held-leases.ts';
 import type { RegistrarOptions } from './registrar-options.ts';
 import { renewLeases } from './renew-leases.ts';

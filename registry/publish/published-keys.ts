@@ -3,15 +3,15 @@
 
 import type { Logger } from '../../common/log.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
-import { isOutage } from '../../common/runtime/task-list.ts';
+import { isOutage } from '../../common/runtime/tasks/task-list.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
-import { type ChangeNote, noteOperation } from '../model/change-note.ts';
-import { parseKey } from '../model/key-layout.ts';
-import { holderText } from '../model/lease-record.ts';
-import { parseNodeValue } from '../model/node.ts';
-import { isReaderRecord } from '../model/reader-record.ts';
+import { type ChangeNote, noteOperation } from '../records/journal/change-note.ts';
+import { parseKey } from '../records/layouts/key-layout.ts';
+import { holderText } from '../records/leases/lease-record.ts';
+import { parseNodeValue } from '../records/nodes/node.ts';
+import { isReaderRecord } from '../records/reports/reader-record.ts';
 import { auditKeys, seemsIntact } from './audit.ts';
 import { withAdvice } from './denied-key.ts';
 import type { DesiredRecord } from './desired-record.ts';

@@ -17,7 +17,7 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, hasLease, isUnchanged, putWith, remove } from '../../common/wire/api/txn.ts';
-import { withOptionalNote } from '../model/change-note.ts';
+import { withOptionalNote } from '../records/journal/change-note.ts';
 import type { Observation } from './reconcile.ts';
 
 const callTimeoutMs = 5000;

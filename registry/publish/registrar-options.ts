@@ -1,7 +1,7 @@
 // Dependencies, settings and callbacks for `Registrar`, and what it counts.
 
 import type { Pace } from '../../common/client/pace.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { CallOrder } from './call-order.ts';
 import type { NameClaim } from './name-claim.ts';

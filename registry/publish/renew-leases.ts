@@ -1,8 +1,8 @@
 // Renews leases once, for their whole TTL. This is for leases that pass from one agent process to
 // the next; common/client/lease-keeper.ts keeps the current lease alive.
 
+import { requireLeader } from '../../common/client/outgoing-call.ts';
 import { consumeStream } from '../../common/client/service-stream.ts';
-import { requireLeader } from '../../common/client/watcher.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { type Changes, waitUntil } from '../../common/runtime/wait.ts';
 import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../../common/wire/api/generated/messages.ts';

@@ -3,8 +3,8 @@
 // and says what to write instead. The records are watched, so that the owner learns of a change
 // before a crash or a stop could lose it.
 
-import { WatchStream, type WatchStreamOptions } from '../../common/client/watch-stream.ts';
-import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
+import { WatchStream, type WatchStreamOptions } from '../../common/client/watch/watch-stream.ts';
+import { createWatcher, type Watcher } from '../../common/client/watch/watcher.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged } from '../../common/wire/api/txn.ts';
 import type { DesiredRecord } from './desired-record.ts';

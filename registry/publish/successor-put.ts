@@ -2,17 +2,17 @@
 // drained, the new key gets a mark first. The put fails if a drain begins or ends meanwhile, so a drained
 // process is never returned in between.
 
-import { copyOfKeyValue } from '../../common/client/event-copy.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { copyOfKeyValue } from '../../common/client/watch/event-copy.ts';
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isOlder, isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
-import { noteOperation, withOptionalNote } from '../model/change-note.ts';
-import { covers, drainedKey, drainedPrefix, parseMark, withMarkHint } from '../model/drained-instances.ts';
-import { parseInstance, parseKey } from '../model/key-layout.ts';
+import { covers, drainedKey, drainedPrefix, parseMark, withMarkHint } from '../records/drains/drained-instances.ts';
+import { noteOperation, withOptionalNote } from '../records/journal/change-note.ts';
+import { parseInstance, parseKey } from '../records/layouts/key-layout.ts';
 import { type PutOutcome, putIf, type RecordPut } from './record-calls.ts';
 
 const attemptsMax = 5;

@@ -1,7 +1,7 @@
 // The records for which the store had no room. Each rests before it is sent again, or every change of
 // health would wait behind all of them. The more there are, the longer they rest.
 
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import type { DesiredRecord, DesiredRecords } from './desired-record.ts';
 

@@ -2,8 +2,8 @@
 // its own writes: it registers a service and finds it in the next answer, as with Consul.
 
 import { type Changes, toldTo } from '../../common/runtime/wait.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import { parseKey } from '../model/key-layout.ts';
+import { parseKey } from '../records/layouts/key-layout.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 
 const servicesMax = 1_000;
 

@@ -2,7 +2,8 @@
 
 import { JsonFields } from '../../common/consul/json-fields.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
-import { quoted } from '../model/dns-label.ts';
+import { quoted } from '../records/names/dns-label.ts';
+import { digestOf, queryMark } from '../records/names/token-digest.ts';
 import {
   formatQuery,
   hiddenToken,
@@ -10,8 +11,7 @@ import {
   type PreparedQuery,
   queriesMax,
   readPreparedQuery,
-} from '../model/prepared-query.ts';
-import { digestOf, queryMark } from '../model/token-digest.ts';
+} from '../records/routing/prepared-query.ts';
 import { filledIn } from './template.ts';
 
 export interface ConsulQuery {

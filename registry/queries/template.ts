@@ -4,8 +4,8 @@
 import type { RE2JS } from 're2js';
 import { FieldProblem } from '../../common/consul/json-fields.ts';
 import { lateLibraries } from '../../common/runtime/late-libraries.ts';
-import { quoted } from '../model/dns-label.ts';
-import { isTemplate, type PreparedQuery, type ServiceQuestion } from '../model/prepared-query.ts';
+import { quoted } from '../records/names/dns-label.ts';
+import { isTemplate, type PreparedQuery, type ServiceQuestion } from '../records/routing/prepared-query.ts';
 
 const instructionsMax = 500;
 const variable = /\$\$\{|\$\{([^}]*)(\}?)/g;

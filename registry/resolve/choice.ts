@@ -1,13 +1,13 @@
 // The tier that clients get for one kind of question about a service, such as one tag. It has the
-// history that going back needs; model/nearest-tier.ts ranks the tiers. Pure.
+// history that going back needs; registry/records/routing/nearest-tier.ts ranks the tiers. Pure.
 
 import { emptySelection, partOf, type Selection } from '../catalog/selection.ts';
 import type { ServiceEntry } from '../catalog/service-entry.ts';
 import type { Obstacle, ServiceNeed, Source } from '../catalog/source.ts';
-import { isInZone } from '../model/locality.ts';
-import { gradeOf, rankTiers, type Tier } from '../model/nearest-tier.ts';
-import type { ServicePolicy } from '../model/service-policy.ts';
-import type { Split } from '../model/split.ts';
+import { isInZone } from '../records/instances/locality.ts';
+import { gradeOf, rankTiers, type Tier } from '../records/routing/nearest-tier.ts';
+import type { ServicePolicy } from '../records/routing/service-policy.ts';
+import type { Split } from '../records/routing/split.ts';
 import { admitsWarnings, type Selector, withSplit, withWarnings } from './selector.ts';
 
 /** A datacenter, or the client's zone in its own, and what it is asked for. */

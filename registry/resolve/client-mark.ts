@@ -1,7 +1,7 @@
 // Who a client is, for the choices that must be the same each time: the instances in a DNS answer
 // that is cut, and the instance of `--balance source`. Pure.
 
-import { slotMark } from '../model/dns-label.ts';
+import { slotMark } from '../records/names/dns-label.ts';
 
 /** Loopback and link-local addresses, which every host has. */
 const onEveryHost = /^(?:(?:::ffff:)?(?:127|169\.254)\.|::1$)/;

@@ -7,8 +7,8 @@ import { addressOctets } from '../../common/host/address-octets.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
-import type { LimitList } from '../../common/runtime/limit-list.ts';
+import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
+import type { LimitList } from '../../common/runtime/limits/limit-list.ts';
 import type { HostNameSet } from '../catalog/host-names.ts';
 import type { Versioned } from '../catalog/selection.ts';
 

@@ -5,9 +5,9 @@
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Versioned } from '../catalog/selection.ts';
-import { tierName } from '../model/nearest-tier.ts';
-import type { ServicePolicy } from '../model/service-policy.ts';
-import type { Split } from '../model/split.ts';
+import { tierName } from '../records/routing/nearest-tier.ts';
+import type { ServicePolicy } from '../records/routing/service-policy.ts';
+import type { Split } from '../records/routing/split.ts';
 import { Choice, type Place, type PlaceState, stateOf } from './choice.ts';
 import { type Selector, wholeService } from './selector.ts';
 

@@ -6,8 +6,8 @@ import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Source, Sources } from '../catalog/source.ts';
 import { Subscribers } from '../catalog/subscribers.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import { formatPolicy, policyDefaults, type ServicePolicy } from '../model/service-policy.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
+import { formatPolicy, policyDefaults, type ServicePolicy } from '../records/routing/service-policy.ts';
 import type { Place } from './choice.ts';
 import { Placement } from './placement.ts';
 

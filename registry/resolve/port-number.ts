@@ -2,8 +2,8 @@
 // number gets the client there, whatever it calls the port. So a rollout may rename a port, or change the default. Pure.
 
 import { type InstanceEntry, partOf, type Selection } from '../catalog/selection.ts';
-import { dnsLabel } from '../model/dns-label.ts';
-import { portViews } from '../model/named-ports.ts';
+import { portViews } from '../records/instances/named-ports.ts';
+import { dnsLabel } from '../records/names/dns-label.ts';
 import type { Selector } from './selector.ts';
 
 const known = new WeakMap<Selection, { readonly version: number; readonly byKey: Map<string, Selection> }>();

@@ -4,10 +4,10 @@
 import type { Catalog } from '../catalog/catalog.ts';
 import { emptySelection, type InstanceEntry, partOf, type Selection, versioned } from '../catalog/selection.ts';
 import type { ServiceEntry } from '../catalog/service-entry.ts';
-import { dnsLabel } from '../model/dns-label.ts';
-import type { Instance } from '../model/instance.ts';
-import type { ServicePolicy } from '../model/service-policy.ts';
-import { isHiddenBy, type Split } from '../model/split.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { dnsLabel } from '../records/names/dns-label.ts';
+import type { ServicePolicy } from '../records/routing/service-policy.ts';
+import { isHiddenBy, type Split } from '../records/routing/split.ts';
 
 export interface Selector {
   /** Equal for selectors that select the same. */

@@ -9,8 +9,8 @@
 //     c         -       1       70/80 * 1/4
 
 import { grouped } from '../../common/runtime/grouped.ts';
-import { type Instance, weightOf } from '../model/instance.ts';
-import { remainderOf, type Split, tagShareOf } from '../model/split.ts';
+import { type Instance, weightOf } from '../records/instances/instance.ts';
+import { remainderOf, type Split, tagShareOf } from '../records/routing/split.ts';
 
 /** RFC 2782: weight 0 means a very small chance compared with others. */
 const weightMin = 0.0001;

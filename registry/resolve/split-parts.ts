@@ -2,9 +2,9 @@
 // remainder is the part whose tag is empty. Pure.
 
 import { grouped } from '../../common/runtime/grouped.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import { type Instance, isServing } from '../model/instance.ts';
-import { isHiddenBy, remainderOf, type Split, type TagShare, tagShareOf } from '../model/split.ts';
+import { type Instance, isServing } from '../records/instances/instance.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
+import { isHiddenBy, remainderOf, type Split, type TagShare, tagShareOf } from '../records/routing/split.ts';
 import { sharesOf } from './shares.ts';
 
 /** Empty without a split. */

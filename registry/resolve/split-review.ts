@@ -1,9 +1,9 @@
 // Compares a split with the instances that it would divide, and says what is probably a mistake. Pure.
 
 import { firstNames } from '../../common/printable-text.ts';
-import { dnsLabel, quoted } from '../model/dns-label.ts';
-import { type Instance, isServing } from '../model/instance.ts';
-import { remainderOf, type Split, type TagShare, tagShareOf } from '../model/split.ts';
+import { type Instance, isServing } from '../records/instances/instance.ts';
+import { dnsLabel, quoted } from '../records/names/dns-label.ts';
+import { remainderOf, type Split, type TagShare, tagShareOf } from '../records/routing/split.ts';
 import { byService, emptiedServices, firstChoice } from './split-parts.ts';
 
 const listed = (names: readonly string[]): string => firstNames(names.toSorted(), 10);

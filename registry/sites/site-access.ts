@@ -1,7 +1,7 @@
 // What a reader needs to connect to another datacenter. access/trust/remote-access.ts provides it.
 
 import type { ClientOptions, ClusterClient } from '../../common/client/cluster-client.ts';
-import type { DatacenterRecord } from '../model/datacenter-record.ts';
+import type { DatacenterRecord } from '../records/routing/datacenter-record.ts';
 
 export interface RemoteAccess<Client = ClusterClient> {
   /** Equal for equal settings. It includes the password. */

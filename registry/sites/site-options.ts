@@ -3,9 +3,9 @@
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import { defaultDatacenter, labelProblem } from '../model/dns-label.ts';
-import { zoneProblem } from '../model/locality.ts';
-import type { Home } from '../model/nearest-tier.ts';
+import { zoneProblem } from '../records/instances/locality.ts';
+import { defaultDatacenter, labelProblem } from '../records/names/dns-label.ts';
+import type { Home } from '../records/routing/nearest-tier.ts';
 
 const section = 'Location';
 

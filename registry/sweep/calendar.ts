@@ -5,7 +5,7 @@
 // written between 1 h and 2 h. It is at least 0 h old, and at most 1 h.
 
 import { jsonIn } from '../../common/runtime/json-in.ts';
-import { countOf, listOf } from '../model/stored-json.ts';
+import { countOf, listOf } from '../records/stored-json.ts';
 
 /** The store had reached this revision at this time. */
 type Mark = readonly [revision: number, atMs: number];

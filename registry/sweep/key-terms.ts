@@ -4,9 +4,9 @@ import { anonymousAccessor } from '../../common/consul/consul-api.ts';
 import { jsonIn } from '../../common/runtime/json-in.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { historiesIn } from '../kv/kept-records.ts';
-import * as kinds from '../model/key-kinds.ts';
-import { countOf, fieldsOf, listOf, parseFields } from '../model/stored-json.ts';
-import { parseUsageRecord } from '../model/usage-record.ts';
+import * as kinds from '../records/key-kinds.ts';
+import { parseUsageRecord } from '../records/reports/usage-record.ts';
+import { countOf, fieldsOf, listOf, parseFields } from '../records/stored-json.ts';
 
 export interface Terms {
   /** When it was written, by the wall clock of its writer. */

@@ -3,7 +3,7 @@
 
 import { eachKey } from '../../common/client/pages.ts';
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
-import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import {
@@ -15,9 +15,9 @@ import {
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, hasLease, isAbsent, isUnchanged, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import { sendAll } from '../kv/kept-store.ts';
-import { callsOf } from '../model/call-limits.ts';
-import { formatRefusal } from '../model/format-guard.ts';
-import { dayMs, hourMs, type SweepRule } from '../model/key-ends.ts';
+import { callsOf } from '../records/call-limits.ts';
+import { formatRefusal } from '../records/format-guard.ts';
+import { dayMs, hourMs, type SweepRule } from '../records/key-ends.ts';
 import {
   calendarKey,
   defaultPrefix,
@@ -26,7 +26,7 @@ import {
   keyKinds,
   kvPrefix,
   sweptKey,
-} from '../model/key-kinds.ts';
+} from '../records/key-kinds.ts';
 import { advanced, ageOf, type Calendar, formatCalendar, parseCalendar } from './calendar.ts';
 import { type Terms, termsReaderOf } from './key-terms.ts';
 

@@ -3,7 +3,7 @@
 // reads everything only if it lists the services and asks for nearly all of them in the same way. That
 // shows only after a while, so what it asks for stays apart until it is idle. Pure.
 
-import type { Demand } from '../model/usage-record.ts';
+import type { Demand } from '../records/reports/usage-record.ts';
 import { type Tally, UseTable } from './use-table.ts';
 
 /** What further programs and shapes ask for counts as use. */

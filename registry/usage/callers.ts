@@ -2,10 +2,17 @@
 // nobody asks for. Whether a name exists is decided here, by the registry of now. Pure.
 
 import { editDistance, nearestNames } from '../../common/config/nearest.ts';
-import { labelOfService, namesBelow } from '../model/dns-label.ts';
-import type { Instance } from '../model/instance.ts';
-import { usageAgeMaxMs } from '../model/key-kinds.ts';
-import { coveredUntilMs, type Identity, inUseMs, type Use, type Way, wrongTag } from '../model/usage-record.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { usageAgeMaxMs } from '../records/key-kinds.ts';
+import { labelOfService, namesBelow } from '../records/names/dns-label.ts';
+import {
+  coveredUntilMs,
+  type Identity,
+  inUseMs,
+  type Use,
+  type Way,
+  wrongTag,
+} from '../records/reports/usage-record.ts';
 import type { ClusterUsage, HostReport } from './cluster-usage.ts';
 
 /** When something was last asked for. */

@@ -3,12 +3,12 @@
 import { eachKey, type ReadPage } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { callersPrefix, leasesPrefix, readersPrefix } from '../model/key-kinds.ts';
-import { agentHolder, parseLeaseRecord } from '../model/lease-record.ts';
-import { isSyncNode } from '../model/node-name.ts';
-import { readerOfKey } from '../model/reader-record.ts';
-import { type Reporter, reporterKey, reporterOf } from '../model/usage-keys.ts';
-import { coveredUntilMs, parseUsageRecord, type UsageRecord } from '../model/usage-record.ts';
+import { callersPrefix, leasesPrefix, readersPrefix } from '../records/key-kinds.ts';
+import { agentHolder, parseLeaseRecord } from '../records/leases/lease-record.ts';
+import { isSyncNode } from '../records/names/node-name.ts';
+import { readerOfKey } from '../records/reports/reader-record.ts';
+import { type Reporter, reporterKey, reporterOf } from '../records/reports/usage-keys.ts';
+import { coveredUntilMs, parseUsageRecord, type UsageRecord } from '../records/reports/usage-record.ts';
 
 /** Most records have 1 kB, but one may have hundreds. */
 const pageKeys = 200;

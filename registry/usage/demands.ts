@@ -1,8 +1,8 @@
 // What a question and its resolution say about the needs of a client. Pure.
 
 import type { Selection } from '../catalog/selection.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import { type Demand, type Identity, type Way, wrongTag } from '../model/usage-record.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
+import { type Demand, type Identity, type Way, wrongTag } from '../records/reports/usage-record.ts';
 import type { Known, Query, Unavailable } from '../resolve/resolution.ts';
 
 /** A client's text is cut to this length. */

@@ -10,7 +10,7 @@ import {
   scannersMax,
   type UsageRecord,
   usesMax,
-} from '../model/usage-record.ts';
+} from '../records/reports/usage-record.ts';
 import { ApiPrograms, type Program } from './api-programs.ts';
 import { type Asked, type Demands, demandsOf } from './demands.ts';
 import { UseMark } from './use-mark.ts';

@@ -1,16 +1,16 @@
 // The keeper's duty of listing the services that have lost all their instances, of raising the alarm for
 // those that have callers, and of ending retirements. DESIGN.md has the rules.
 
-import { type FollowedKeys, followKeys } from '../../common/client/follow-keys.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import { EventEventType, type RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { eitherOr, isAbsent, isUnchanged, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import type { ChangeBatch, Duty } from '../keeper/duty.ts';
 import { eachBelow, type TermContext } from '../keeper/keeper-calls.ts';
-import { callsOf } from '../model/call-limits.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import { namesPrefix, retiredPrefix, vacantPrefix } from '../model/key-kinds.ts';
+import { callsOf } from '../records/call-limits.ts';
+import { namesPrefix, retiredPrefix, vacantPrefix } from '../records/key-kinds.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 import {
   formatVacancy,
   parseRetirement,
@@ -18,7 +18,7 @@ import {
   type Retirement,
   type Vacancy,
   vacanciesMax,
-} from '../model/vacancy.ts';
+} from '../records/reports/vacancy.ts';
 import { VacancyCallers } from './vacancy-callers.ts';
 import type { Alarms } from './vacancy-entries.ts';
 import { hostsText } from './vacant-services.ts';

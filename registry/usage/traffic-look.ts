@@ -5,17 +5,22 @@ import { isDenied } from '../../common/client/is-denied.ts';
 import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
+import { createWatcher, type Watcher } from '../../common/client/watch/watcher.ts';
 import { silentLogger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import { EventEventType, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { looksPrefix, trafficPrefix } from '../model/key-kinds.ts';
-import { type Look, lookPeriodMsMin, parseTrafficReport, type TrafficReport } from '../model/proxy-reports.ts';
-import { reporterKey, reporterOf } from '../model/usage-keys.ts';
+import { looksPrefix, trafficPrefix } from '../records/key-kinds.ts';
+import {
+  type Look,
+  lookPeriodMsMin,
+  parseTrafficReport,
+  type TrafficReport,
+} from '../records/reports/proxy-reports.ts';
+import { reporterKey, reporterOf } from '../records/reports/usage-keys.ts';
 import { type Traffic, TrafficSum } from './traffic-sum.ts';
 
 const ttlSeconds = 10;

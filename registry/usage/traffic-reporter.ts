@@ -1,19 +1,17 @@
 // Counts and reports the traffic of a proxy for the services that somebody looks at. While nobody
 // does, it costs one watch.
 
-import type { FollowedKeys } from '../../common/client/follow-keys.ts';
-import { followKeys } from '../../common/client/follow-keys.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { WatchStream } from '../../common/client/watch-stream.ts';
+import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
+import { WatchStream } from '../../common/client/watch/watch-stream.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { inBackground } from '../../common/wire/api/background-call.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { labelOfService } from '../model/dns-label.ts';
-import type { Instance } from '../model/instance.ts';
-import { looksPrefix, trafficPrefix } from '../model/key-kinds.ts';
+import type { Instance } from '../records/instances/instance.ts';
+import { looksPrefix, trafficPrefix } from '../records/key-kinds.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 import {
   type FaultKind,
   type Look,
@@ -23,8 +21,8 @@ import {
   reportedKey,
   type TrafficReport,
   trafficInstancesMax,
-} from '../model/proxy-reports.ts';
-import { type Reporter, reporterKey } from '../model/usage-keys.ts';
+} from '../records/reports/proxy-reports.ts';
+import { type Reporter, reporterKey } from '../records/reports/usage-keys.ts';
 
 /** The other calls on the connection show whether the member is alive. */
 const silenceMs = 600_000;

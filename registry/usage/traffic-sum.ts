@@ -1,14 +1,14 @@
 // Sums up the traffic that proxies have reported for one service. Reports have no common clock, so
 // each proxy's rate is computed from its own spans, and the rates are added. Pure.
 
-import { labelOfService } from '../model/dns-label.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 import {
   latencyBuckets,
   latencyMsOf,
   type ReportedInstance,
   reportedKey,
   type TrafficReport,
-} from '../model/proxy-reports.ts';
+} from '../records/reports/proxy-reports.ts';
 
 export interface TrafficRow extends ReportedInstance {
   readonly perSecond: number;

@@ -2,7 +2,7 @@
 // one when none does any more. Hosts report within seconds of each other, so an entry waits for them.
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import { type JournalEntry, journalEntry, keeperName, subjectOf } from '../model/journal-entry.ts';
+import { type JournalEntry, journalEntry, keeperName, subjectOf } from '../records/journal/journal-entry.ts';
 import type { Trouble } from './troubles.ts';
 
 const settleMs = 5_000;

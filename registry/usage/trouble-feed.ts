@@ -1,12 +1,10 @@
 // Follows the complaints of all proxies, for the journal and the dashboard. It keeps only the records
 // that have one, and reads who else uses a service only while somebody complains.
 
-import type { FollowedKeys } from '../../common/client/follow-keys.ts';
-import { followKeys } from '../../common/client/follow-keys.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { readersPrefix } from '../model/key-kinds.ts';
+import { readersPrefix } from '../records/key-kinds.ts';
 import { proxyingHosts } from './cluster-usage.ts';
 import { type HostComplaints, hostComplaints, type Trouble, troublesOf } from './troubles.ts';
 import type { UsageCache } from './usage-cache.ts';

@@ -4,7 +4,7 @@
 // got status 500 -> "3 of 4 hosts see errors: 52 % 5xx".
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { labelOfService } from '../model/dns-label.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 import {
   type Complaint,
   complaintsIn,
@@ -12,9 +12,9 @@ import {
   type FaultKind,
   type ReportedInstance,
   reportedKey,
-} from '../model/proxy-reports.ts';
-import { readerOfKey } from '../model/reader-record.ts';
-import { parseFields } from '../model/stored-json.ts';
+} from '../records/reports/proxy-reports.ts';
+import { readerOfKey } from '../records/reports/reader-record.ts';
+import { parseFields } from '../records/stored-json.ts';
 
 const namedHostsMax = 10;
 /** A share of fewer requests may be far from the true one, so the text names their number. */

@@ -4,15 +4,14 @@
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
-import { TokenBucket } from '../../common/runtime/token-bucket.ts';
+import { TokenBucket } from '../../common/runtime/limits/token-bucket.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { inBackground } from '../../common/wire/api/background-call.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, isUnchanged, put } from '../../common/wire/api/txn.ts';
-import { callersPrefix } from '../model/key-kinds.ts';
-import { type Reporter, reporterKey } from '../model/usage-keys.ts';
+import { callersPrefix } from '../records/key-kinds.ts';
+import { type Reporter, reporterKey } from '../records/reports/usage-keys.ts';
 import {
   coveredUntilMs,
   demandKey,
@@ -21,7 +20,7 @@ import {
   type UsageRecord,
   type Use,
   usageRenewalMs,
-} from '../model/usage-record.ts';
+} from '../records/reports/usage-record.ts';
 import { type Counted, HostUsage } from './host-usage.ts';
 import { idleMs } from './use-table.ts';
 

@@ -1,7 +1,7 @@
 // What a cached answer keeps, so that sending it again counts as a use and costs next to nothing.
 
 import { plainAddress } from '../../common/host/address-octets.ts';
-import type { Identity } from '../model/usage-record.ts';
+import type { Identity } from '../records/reports/usage-record.ts';
 import type { UseFlag } from './use-table.ts';
 
 export interface MarkSource {

@@ -1,8 +1,8 @@
 // A bounded table of what clients ask for. A request only sets a flag; a sweep turns flags into times,
 // so no request reads the clock. Pure.
 
-import { usageAgeMaxMs } from '../model/key-kinds.ts';
-import { type Demand, demandKey, type Use } from '../model/usage-record.ts';
+import { usageAgeMaxMs } from '../records/key-kinds.ts';
+import { type Demand, demandKey, type Use } from '../records/reports/usage-record.ts';
 
 /** Longer than a blocking query waits, and than a DNS thread keeps an answer without asking. */
 export const idleMs = 12 * 60_000;

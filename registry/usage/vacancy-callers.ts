@@ -1,10 +1,10 @@
 // Tells the keeper who calls the services that have no instance. It follows the reports of hosts only while
 // there is such a service, keeps only their names, and reads them whole only while one names such a service.
 
-import { type FollowedKeys, followKeys } from '../../common/client/follow-keys.ts';
+import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
 import type { TermContext } from '../keeper/keeper-calls.ts';
-import { callersPrefix } from '../model/key-kinds.ts';
-import { coveredUntilMs, parseUsageRecord } from '../model/usage-record.ts';
+import { callersPrefix } from '../records/key-kinds.ts';
+import { coveredUntilMs, parseUsageRecord } from '../records/reports/usage-record.ts';
 import { UsageCache } from './usage-cache.ts';
 import { askedNames, callersOfVacant, type VacancyFacts } from './vacant-services.ts';
 

@@ -1,8 +1,8 @@
 // Turns the alarms about services without instances into entries of the journal. It compares them with
 // what the journal says, so a change of keepers neither loses an entry nor repeats one.
 
-import { labelOfService } from '../model/dns-label.ts';
-import { type JournalEntry, journalEntry, keeperName } from '../model/journal-entry.ts';
+import { type JournalEntry, journalEntry, keeperName } from '../records/journal/journal-entry.ts';
+import { labelOfService } from '../records/names/dns-label.ts';
 
 export interface Alarms {
   /** By label. `hosts` is empty while nobody asks. */

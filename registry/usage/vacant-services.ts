@@ -2,9 +2,9 @@
 // ask here. Pure; DESIGN.md has the rules.
 
 import { firstNames } from '../../common/printable-text.ts';
-import { usageAgeMaxMs } from '../model/key-kinds.ts';
-import { inUseMs, type UsageRecord, type Use, wrongTag } from '../model/usage-record.ts';
-import type { Vacancy } from '../model/vacancy.ts';
+import { usageAgeMaxMs } from '../records/key-kinds.ts';
+import { inUseMs, type UsageRecord, type Use, wrongTag } from '../records/reports/usage-record.ts';
+import type { Vacancy } from '../records/reports/vacancy.ts';
 import type { ClusterUsage } from './cluster-usage.ts';
 
 const hostsShown = 3;

@@ -4,14 +4,14 @@
 import { hash } from 'node:crypto';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { jsonIn } from '../../common/runtime/json-in.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, put, remove } from '../../common/wire/api/txn.ts';
 import type { TermContext } from '../keeper/keeper-calls.ts';
-import { keeperKey, wellKnownKey } from '../model/key-kinds.ts';
-import { type Complaint, enoughReporters, reportedKey } from '../model/proxy-reports.ts';
-import { listOf } from '../model/stored-json.ts';
+import { keeperKey, wellKnownKey } from '../records/key-kinds.ts';
+import { type Complaint, enoughReporters, reportedKey } from '../records/reports/proxy-reports.ts';
+import { listOf } from '../records/stored-json.ts';
 import type { HostComplaints } from './troubles.ts';
 
 /** Further failures are reported by every host that sees them. */

@@ -3,7 +3,7 @@
 // no matter which of them answers clients.
 
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { Steps } from '../../common/runtime/steps.ts';
+import type { Steps } from '../../common/runtime/tasks/steps.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import {

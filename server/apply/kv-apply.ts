@@ -4,7 +4,7 @@
 // the answer: every member applies every change, and does so again after a restart, but only one of
 // them answers.
 
-import type { Steps } from '../../common/runtime/steps.ts';
+import type { Steps } from '../../common/runtime/tasks/steps.ts';
 import { type MaybePromise, when, whenAll } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import {

@@ -5,7 +5,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import type { Rate } from '../../common/runtime/token-bucket.ts';
+import type { Rate } from '../../common/runtime/limits/token-bucket.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { Details } from './call-details.ts';
 

@@ -4,10 +4,10 @@
 
 import { hash, timingSafeEqual } from 'node:crypto';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { FairQueue } from '../../common/runtime/fair-queue.ts';
-import { FairShare } from '../../common/runtime/fair-share.ts';
-import { withOuterHolder } from '../../common/runtime/outer-holder.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { FairShare } from '../../common/runtime/limits/fair-share.ts';
+import { withOuterHolder } from '../../common/runtime/limits/outer-holder.ts';
+import { FairQueue } from '../../common/runtime/tasks/fair-queue.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { Call, MaybePromise } from '../../common/wire/api/call.ts';

@@ -1,10 +1,10 @@
-// Slow jobs, one at a time, for clients that take turns (common/runtime/fair-queue.ts).
+// Slow jobs, one at a time, for clients that take turns (common/runtime/tasks/fair-queue.ts).
 //
 //     10.0.0.7, anna              a client
 //     10.0.0.9, 10.1.0.1, root    a client of the proxy 10.0.0.9 tries many passwords
 //     10.0.0.9, 10.1.0.2, bert    waits for one of them; anna waits for one job of the proxy
 
-import { FairQueue } from '../../common/runtime/fair-queue.ts';
+import { FairQueue } from '../../common/runtime/tasks/fair-queue.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 
 /** The caller for whom a job is done. */

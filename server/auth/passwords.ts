@@ -6,9 +6,9 @@
 // for ever costs no work.
 
 import { hash, randomBytes } from 'node:crypto';
-import { FairShare } from '../../common/runtime/fair-share.ts';
-import type { Limit } from '../../common/runtime/limit-list.ts';
-import { withOuterHolder } from '../../common/runtime/outer-holder.ts';
+import { FairShare } from '../../common/runtime/limits/fair-share.ts';
+import type { Limit } from '../../common/runtime/limits/limit-list.ts';
+import { withOuterHolder } from '../../common/runtime/limits/outer-holder.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { PasswordQueue, type Waiter } from './password-queue.ts';

@@ -5,7 +5,7 @@
 
 import { hash } from 'node:crypto';
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { Limit } from '../../common/runtime/limit-list.ts';
+import type { Limit } from '../../common/runtime/limits/limit-list.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import type { AuthenticateCommand, Requester } from '../commands/generated/commands.ts';

@@ -2,7 +2,7 @@
 // real ones are in node-names.ts and node-http.ts; tests provide their own.
 
 import { StartError } from '../../common/runtime/role.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import type { HttpExchange } from './http-exchange.ts';
 import type { NameResolver } from './name-resolver.ts';

@@ -10,7 +10,7 @@
 // Whether it may found the cluster again is checked with the other members later.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { fieldsOf } from '../../registry/model/stored-json.ts';
+import { fieldsOf } from '../../registry/records/stored-json.ts';
 import type { BootstrapEnvironment } from './environment.ts';
 import { type DiscoveryProtocol, gatherMembers, type OwnRegistration } from './gather-members.ts';
 import type { HttpAnswer, HttpExchange, HttpRequest } from './http-exchange.ts';

@@ -11,7 +11,7 @@
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { isLasting } from '../../common/client/stream-errors.ts';
-import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
+import { createWatcher, type Watcher } from '../../common/client/watch/watcher.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';

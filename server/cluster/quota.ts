@@ -17,7 +17,7 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { AlarmRequestAlarmAction, AlarmType } from '../../common/wire/api/generated/messages.ts';
-import { entryVersionsPrefix, plainVersionsPrefix } from '../../registry/model/key-kinds.ts';
+import { entryVersionsPrefix, plainVersionsPrefix } from '../../registry/records/key-kinds.ts';
 import type { AlarmCommand } from '../commands/generated/commands.ts';
 import type { Alarms } from './alarms.ts';
 import type { Claim, Reserve } from './reserve.ts';

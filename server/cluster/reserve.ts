@@ -5,11 +5,11 @@
 import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { FairShare } from '../../common/runtime/fair-share.ts';
-import type { Limit } from '../../common/runtime/limit-list.ts';
+import { FairShare } from '../../common/runtime/limits/fair-share.ts';
+import type { Limit } from '../../common/runtime/limits/limit-list.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { PutRequest } from '../../common/wire/api/generated/messages.ts';
-import { discoveryAreas, type KeyOwner, ownerOfKey } from '../../registry/model/key-owner.ts';
+import { discoveryAreas, type KeyOwner, ownerOfKey } from '../../registry/records/key-owner.ts';
 import { keyString } from '../mvcc/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 

@@ -3,7 +3,7 @@
 // including deleted rows whose space has not been reclaimed yet. It is never less than `inUse`.
 
 import type { Clock } from '../../common/runtime/clock.ts';
-import { TokenBucket } from '../../common/runtime/token-bucket.ts';
+import { TokenBucket } from '../../common/runtime/limits/token-bucket.ts';
 import type { RowStore } from '../storage/row-store.ts';
 import type { Quota } from './quota.ts';
 

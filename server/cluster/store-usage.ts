@@ -2,7 +2,7 @@
 // which prefixes take the room.
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import type { Limit } from '../../common/runtime/limit-list.ts';
+import type { Limit } from '../../common/runtime/limits/limit-list.ts';
 import { type PrefixWeight, type SpaceReport, storeLimitName } from '../../common/wire/api/space-report.ts';
 import { HeavyPrefixes } from '../mvcc/heavy-prefixes.ts';
 import { keyBytes } from '../mvcc/key-range.ts';

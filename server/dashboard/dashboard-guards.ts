@@ -5,7 +5,7 @@ import type { IncomingMessage } from 'node:http';
 import { type Access, accessOf, fullAccess, type Lack } from '../../access/acl/access.ts';
 import { wholeCatalog } from '../../access/acl/rights.ts';
 import { namedRole } from '../../access/etcd-roles/people-roles.ts';
-import { callToken } from '../../common/client/call-token.ts';
+import { callToken } from '../../common/client/auth/call-token.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { isLoopback } from '../../common/config/host-port.ts';
 import { GatewayCall } from '../../common/port/gateway/gateway-call.ts';

@@ -5,7 +5,7 @@ import { peopleAccess, viewedPrefixes } from '../../access/etcd-roles/people-rol
 import type { SignInRecord } from '../../access/login/sign-ins.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type Permission, PermissionType } from '../../common/wire/api/generated/messages.ts';
-import { dataPrefix, joinPrefix, looksPrefix, ownPrefixes } from '../../registry/model/key-kinds.ts';
+import { dataPrefix, joinPrefix, looksPrefix, ownPrefixes } from '../../registry/records/key-kinds.ts';
 import { coveredBy, type UserRanges } from '../auth/user-ranges.ts';
 import { type KeyRange, keyBytes, keyRange } from '../mvcc/key-range.ts';
 

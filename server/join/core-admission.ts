@@ -1,21 +1,19 @@
 // Answers core nodes: gives a member the keys of the CA without needing a leader, and otherwise takes the
 // steps that access/identity/admit-core.ts decides on. upkeep.ts promotes the learners.
 
-import type { CoreCase, KnownMember } from '../../access/identity/admit-core.ts';
-import { admitCore, namesakeOf } from '../../access/identity/admit-core.ts';
+import { admitCore, type CoreCase, type KnownMember, namesakeOf } from '../../access/identity/admit-core.ts';
 import type { Received } from '../../access/identity/host-case.ts';
 import type { KnownRecords } from '../../access/identity/known-records.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
 import { coreRecordKey, tokenRecordKey } from '../../access/trust/join-records.ts';
-import type { CoreAnswer, CoreRequest } from '../../access/trust/join-routes.ts';
-import { JoinDelayed } from '../../access/trust/join-routes.ts';
+import { type CoreAnswer, type CoreRequest, JoinDelayed } from '../../access/trust/join-routes.ts';
 import { tokenIdOf } from '../../access/trust/join-token.ts';
 import { endpointsOf } from '../../access/trust/machine-files.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { coresPrefix } from '../../registry/model/key-kinds.ts';
+import { coresPrefix } from '../../registry/records/key-kinds.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { CoreIdentity } from './core-identity.ts';
 

@@ -5,15 +5,14 @@ import { rootName } from '../../access/etcd-roles/wanted-access.ts';
 import { JoinStore } from '../../access/join/join-store.ts';
 import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
 import { joinedEndpoints } from '../../access/trust/join-records.ts';
-import type { Mirror } from '../../common/client/mirror.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import type { Mirror } from '../../common/client/watch/mirror.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import type { TaskOptions } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task, type TaskOptions } from '../../common/runtime/tasks/task.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { decorated, withCaller } from '../../common/wire/api/decorated-service.ts';
 import { staleCallersEveryMs, withdrawStaleCallers } from '../../network/intentions/stale-callers.ts';
-import { authorityKey, coresPrefix, expulsionKey } from '../../registry/model/key-kinds.ts';
+import { authorityKey, coresPrefix, expulsionKey } from '../../registry/records/key-kinds.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { joinPeer } from '../service/fleet-calls.ts';
 import type { CoreParts } from './core-admission.ts';
@@ -22,8 +21,7 @@ import type { HostConnections } from './host-connections.ts';
 import { JoinView } from './join-view.ts';
 import { linkRounds, linksEveryMs } from './links.ts';
 import { RoleSweeps } from './role-sweeps.ts';
-import type { UpkeepParts } from './upkeep.ts';
-import { questionPauses, Upkeep } from './upkeep.ts';
+import { questionPauses, Upkeep, type UpkeepParts } from './upkeep.ts';
 
 const upkeepEveryMs = 250;
 /** The leader looks at every host in each pass. */

@@ -13,7 +13,7 @@ import { findAddress } from '../../common/host/find-address.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { randomMark } from '../../common/runtime/random.ts';
 import { type RoleEnvironment, StartError, UsageError } from '../../common/runtime/role.ts';
-import { ownNodeName } from '../../registry/model/node-name.ts';
+import { ownNodeName } from '../../registry/records/names/node-name.ts';
 import type { FirstMembers } from '../node/durable-state.ts';
 import {
   checkJoining,

@@ -5,19 +5,23 @@ import type { KeyObject } from 'node:crypto';
 import type { Received } from '../../access/identity/host-case.ts';
 import { keyDigest } from '../../access/trust/authority.ts';
 import type { Reply } from '../../access/trust/join-exchange.ts';
-import type { AuthoritiesAnswer, RefusalBody } from '../../access/trust/join-routes.ts';
-import { JoinDelayed, JoinRefused, joinPaths, UnknownSecret } from '../../access/trust/join-routes.ts';
+import {
+  type AuthoritiesAnswer,
+  JoinDelayed,
+  JoinRefused,
+  joinPaths,
+  type RefusalBody,
+  UnknownSecret,
+} from '../../access/trust/join-routes.ts';
 import { peerNetwork } from '../../common/host/peer-network.ts';
-import { FairShare, type Holder } from '../../common/runtime/fair-share.ts';
-import type { LimitList } from '../../common/runtime/limit-list.ts';
+import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
+import type { LimitList } from '../../common/runtime/limits/limit-list.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import { ApiError } from '../../common/wire/api/status.ts';
-import type { Fields } from '../../registry/model/stored-json.ts';
-import type { CoreParts } from './core-admission.ts';
-import { CoreAdmission } from './core-admission.ts';
-import type { HostParts } from './host-admission.ts';
-import { answerHost, answerLeaving, answerReader } from './host-admission.ts';
+import type { Fields } from '../../registry/records/stored-json.ts';
+import { CoreAdmission, type CoreParts } from './core-admission.ts';
+import { answerHost, answerLeaving, answerReader, type HostParts } from './host-admission.ts';
 import { grantServices } from './host-role.ts';
 import { coreRequest, hostRequest, readerRequest, rightsRequest } from './join-requests.ts';
 

@@ -2,10 +2,9 @@
 // its token it may do what its user may. Without a token it may make no call, not even one that is open to all.
 
 import type { IncomingMessage } from 'node:http';
-import { callToken } from '../../common/client/call-token.ts';
+import { callToken } from '../../common/client/auth/call-token.ts';
 import { GatewayCall } from '../../common/port/gateway/gateway-call.ts';
-import type { Guests } from '../../common/port/serve/guest-sides.ts';
-import { needsLogin } from '../../common/port/serve/guest-sides.ts';
+import { type Guests, needsLogin } from '../../common/port/serve/guest-sides.ts';
 import { basicLogin, V2Credentials } from '../../common/port/v2-api/v2-credentials.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { decorated } from '../../common/wire/api/decorated-service.ts';

@@ -6,12 +6,12 @@ import { coreUser } from '../../access/etcd-roles/wanted-access.ts';
 import { type HandMade, handMadeMax, parseHandMade, stillInUse } from '../../access/identity/hand-made.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
 import { digestOf } from '../../access/trust/authority.ts';
-import { Task, type TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { commonNameOf } from '../../common/tls/certificate-rules.ts';
 import { validityOf } from '../../common/tls/validity.ts';
 import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isUnchanged, put } from '../../common/wire/api/txn.ts';
-import { handMadeKey } from '../../registry/model/key-kinds.ts';
+import { handMadeKey } from '../../registry/records/key-kinds.ts';
 import { type CoreIdentity, coreNodeMark } from './core-identity.ts';
 
 const dayMs = 86_400_000;

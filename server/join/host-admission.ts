@@ -5,16 +5,19 @@ import { createPublicKey, type KeyObject } from 'node:crypto';
 import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
 import { admitHost, holderOf, leave } from '../../access/identity/admit-host.ts';
 import type { HostCase, HostStep, Received } from '../../access/identity/host-case.ts';
-import type { KnownRecords } from '../../access/identity/known-records.ts';
-import { claimKey, claimOfKey, foldedName } from '../../access/identity/known-records.ts';
+import { claimKey, claimOfKey, foldedName, type KnownRecords } from '../../access/identity/known-records.ts';
 import { admitReader } from '../../access/identity/link.ts';
 import { clearHost } from '../../access/join/end-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
 import { keyDigest, renewalAfterMs, trustedPem } from '../../access/trust/authority.ts';
-import type { HostRecord } from '../../access/trust/join-records.ts';
-import { hostRecordKey, removalKey, tokenRecordKey } from '../../access/trust/join-records.ts';
-import type { HostAnswer, HostRequest, ReaderRequest } from '../../access/trust/join-routes.ts';
-import { JoinDelayed, JoinRefused } from '../../access/trust/join-routes.ts';
+import { type HostRecord, hostRecordKey, removalKey, tokenRecordKey } from '../../access/trust/join-records.ts';
+import {
+  type HostAnswer,
+  type HostRequest,
+  JoinDelayed,
+  JoinRefused,
+  type ReaderRequest,
+} from '../../access/trust/join-routes.ts';
 import { tokenIdOf } from '../../access/trust/join-token.ts';
 import { mayWrite } from '../../common/client/may-write.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
@@ -22,15 +25,14 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { claimsPrefix, failedNodesPrefix } from '../../registry/model/key-kinds.ts';
-import { nodeKey } from '../../registry/model/key-layout.ts';
-import { agentHolder, leaseRecordsOf, parseLeaseRecord } from '../../registry/model/lease-record.ts';
-import { readerRecordsOf } from '../../registry/model/reader-record.ts';
+import { claimsPrefix, failedNodesPrefix } from '../../registry/records/key-kinds.ts';
+import { nodeKey } from '../../registry/records/layouts/key-layout.ts';
+import { agentHolder, leaseRecordsOf, parseLeaseRecord } from '../../registry/records/leases/lease-record.ts';
+import { readerRecordsOf } from '../../registry/records/reports/reader-record.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { CoreIdentity } from './core-identity.ts';
 import { joinedHostMark } from './host-connections.ts';
-import type { RoleParts } from './host-role.ts';
-import { settleRole } from './host-role.ts';
+import { type RoleParts, settleRole } from './host-role.ts';
 import type { JoinView } from './join-view.ts';
 
 /** A join takes at most five. The others are for changes by others that come between a read and its step. */

@@ -6,13 +6,13 @@ import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
 import { keyDigest } from '../../access/trust/authority.ts';
 import { type HostRecord, hostRecordKey, parseJoinRecord } from '../../access/trust/join-records.ts';
-import { type FollowedKeys, followKeys } from '../../common/client/follow-keys.ts';
-import type { Mirror } from '../../common/client/mirror.ts';
+import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
+import type { Mirror } from '../../common/client/watch/mirror.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { commonNameOf } from '../../common/tls/certificate-rules.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { hostsPrefix } from '../../registry/model/key-kinds.ts';
+import { hostsPrefix } from '../../registry/records/key-kinds.ts';
 import { HandMadeUses } from './hand-made-uses.ts';
 
 /** The organization in the certificates that count only while their key is recorded. */

@@ -10,14 +10,18 @@ import { afterGrant, allowsGuarded, dueAccess, excessIn, servicesIn } from '../.
 import { type NamedRight, rangesOf, rightsIn, roomFor, spareRights } from '../../access/identity/unused-rights.ts';
 import { changeRecords } from '../../access/join/end-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
-import type { HostRecord } from '../../access/trust/join-records.ts';
-import { allowsService, hostRecordKey, removalKey, serviceNamesLimit } from '../../access/trust/join-records.ts';
-import type { RightsAnswer, RightsRequest } from '../../access/trust/join-routes.ts';
-import { JoinRefused } from '../../access/trust/join-routes.ts';
+import {
+  allowsService,
+  type HostRecord,
+  hostRecordKey,
+  removalKey,
+  serviceNamesLimit,
+} from '../../access/trust/join-records.ts';
+import { JoinRefused, type RightsAnswer, type RightsRequest } from '../../access/trust/join-routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
-import { isSyncNode } from '../../registry/model/node-name.ts';
-import { syncServicesMax } from '../../registry/model/sync-records.ts';
+import { isSyncNode } from '../../registry/records/names/node-name.ts';
+import { syncServicesMax } from '../../registry/records/sync/sync-records.ts';
 
 const hostServicesMax = serviceNamesLimit.max + serviceNamesLimit.reserve;
 /** So many rights are checked, revoked and checked again together. */

@@ -4,9 +4,9 @@
 import { createPublicKey } from 'node:crypto';
 import * as join from '../../access/trust/join-routes.ts';
 import { attempt } from '../../common/runtime/attempt.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import { segmentProblem } from '../../registry/model/key-layout.ts';
-import { nodeNameProblem } from '../../registry/model/node-name.ts';
+import { segmentProblem } from '../../registry/records/layouts/key-layout.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { nodeNameProblem } from '../../registry/records/names/node-name.ts';
 import { isPeerUrl } from '../peer/peer-target.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;

@@ -2,15 +2,13 @@
 // upkeep can look at them often without reading anything.
 
 import { foldedName, KnownRecords, NameIndex } from '../../access/identity/known-records.ts';
-import type { FollowedKeys } from '../../common/client/follow-keys.ts';
-import { followKeys } from '../../common/client/follow-keys.ts';
-import type { Mirror } from '../../common/client/mirror.ts';
-import { createMirror } from '../../common/client/mirror.ts';
+import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
+import { createMirror, type Mirror } from '../../common/client/watch/mirror.ts';
 import { silentLogger } from '../../common/log.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { joinPrefix, nodesPrefix } from '../../registry/model/key-kinds.ts';
+import { joinPrefix, nodesPrefix } from '../../registry/records/key-kinds.ts';
 
 export class JoinView {
   records = new KnownRecords();

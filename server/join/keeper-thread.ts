@@ -6,7 +6,7 @@ import type { LogLine } from '../../common/log-feed.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import type { ListedTask } from '../../common/runtime/task-list.ts';
+import type { ListedTask } from '../../common/runtime/tasks/task-list.ts';
 import type { HealthCounts } from '../../registry/health-counter.ts';
 
 export interface KeeperSettings {

@@ -2,22 +2,22 @@
 // its own member like any other, so its work cannot delay Raft.
 
 import { parentPort, workerData } from 'node:worker_threads';
-import { followKeys } from '../../common/client/follow-keys.ts';
-import { MemberNews } from '../../common/client/member-news.ts';
+import { MemberNews } from '../../common/client/endpoints/member-news.ts';
 import { networkClient } from '../../common/client/network-client.ts';
+import { followKeys } from '../../common/client/watch/follow-keys.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { type LogFields, type Logger, type LogLevel, silentLogger } from '../../common/log.ts';
 import { realClock as clock } from '../../common/runtime/real-clock.ts';
 import { systemRandom as random } from '../../common/runtime/system-random.ts';
-import { TaskList } from '../../common/runtime/task-list.ts';
+import { TaskList } from '../../common/runtime/tasks/task-list.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
 import { MemberAnnouncements } from '../../edge/member-announcements.ts';
 import { createKeeper } from '../../registry/create-keeper.ts';
 import { HealthCounter } from '../../registry/health-counter.ts';
 import { failsCheck } from '../../registry/keeper/repeat-check.ts';
 import { probePort } from '../../registry/keeper/tcp-reach.ts';
-import { withFormatGuard } from '../../registry/model/format-guard.ts';
-import { keeperKey, defaultPrefix as prefix } from '../../registry/model/key-kinds.ts';
+import { withFormatGuard } from '../../registry/records/format-guard.ts';
+import { keeperKey, defaultPrefix as prefix } from '../../registry/records/key-kinds.ts';
 import { asCoreNode } from './core-probe.ts';
 import type { KeeperLine, KeeperSettings } from './keeper-thread.ts';
 

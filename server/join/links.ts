@@ -8,14 +8,13 @@ import type { JoinStore } from '../../access/join/join-store.ts';
 import { askCluster } from '../../access/trust/join-client.ts';
 import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
 import { linkKey } from '../../access/trust/join-records.ts';
-import type { HostAnswer } from '../../access/trust/join-routes.ts';
-import { JoinRefused } from '../../access/trust/join-routes.ts';
+import { type HostAnswer, JoinRefused } from '../../access/trust/join-routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
 import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
-import { formatDatacenter, parseDatacenter } from '../../registry/model/datacenter-record.ts';
-import { datacentersPrefix, departureKey, expulsionKey } from '../../registry/model/key-kinds.ts';
+import { datacentersPrefix, departureKey, expulsionKey } from '../../registry/records/key-kinds.ts';
+import { formatDatacenter, parseDatacenter } from '../../registry/records/routing/datacenter-record.ts';
 import type { JoinView } from './join-view.ts';
 
 /** The other cluster waits a minute for its links before it retires a CA. */

@@ -8,7 +8,7 @@ import type { JoinStore } from '../../access/join/join-store.ts';
 import { digestOf } from '../../access/trust/authority.ts';
 import { type TokenRecord, tokenRecordKey, tokenState } from '../../access/trust/join-records.ts';
 import { formatToken, secretDigest, tokenIdOf } from '../../access/trust/join-token.ts';
-import { makeDirectory, removeFile, replaceFile } from '../../common/runtime/durable-files.ts';
+import { makeDirectory, removeFile, replaceFile } from '../../common/runtime/disk/durable-files.ts';
 import { newSecret } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { CoreIdentity } from './core-identity.ts';

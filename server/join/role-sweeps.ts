@@ -4,11 +4,9 @@
 import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
 import { isRegainable, type NamedRight, rightsIn, sweepOf } from '../../access/identity/unused-rights.ts';
 import { hostRecordKey } from '../../access/trust/join-records.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { CoreNode } from '../node/core-node.ts';
-import type { HostRole, RoleParts } from './host-role.ts';
-import { restoreUsed, revokeRights, rightsPerStep, without } from './host-role.ts';
+import { type HostRole, type RoleParts, restoreUsed, revokeRights, rightsPerStep, without } from './host-role.ts';
 
 /** The time before a look at a role. A host that has asked for a right has used it by then. */
 export const lookAfterMs = 60_000;

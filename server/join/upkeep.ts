@@ -4,32 +4,32 @@
 import { peopleAccess } from '../../access/etcd-roles/people-roles.ts';
 import { combinedAccess, coreAccess, rootAccess } from '../../access/etcd-roles/wanted-access.ts';
 import { heard, learned, mustAskPeers, reconciled } from '../../access/identity/core-machine.ts';
-import type { Change } from '../../access/identity/known-records.ts';
-import { KnownRecords } from '../../access/identity/known-records.ts';
-import type { UpkeepFacts, UpkeepStep } from '../../access/identity/upkeep.ts';
-import { leaderSteps, ownStep, publication } from '../../access/identity/upkeep.ts';
+import { type Change, KnownRecords } from '../../access/identity/known-records.ts';
+import { leaderSteps, ownStep, publication, type UpkeepFacts, type UpkeepStep } from '../../access/identity/upkeep.ts';
 import { clearHost } from '../../access/join/end-access.ts';
 import { digestOf, newGeneration, trustedPem, withSuccessor } from '../../access/trust/authority.ts';
 import { askCluster } from '../../access/trust/join-client.ts';
 import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
-import type { HostRecord } from '../../access/trust/join-records.ts';
-import { coreRecordKey, hostRecordKey, joinedEndpoints, tokenRecordKey } from '../../access/trust/join-records.ts';
-import type { CoreAnswer, CoreRequest } from '../../access/trust/join-routes.ts';
-import { JoinRefused, joinPaths } from '../../access/trust/join-routes.ts';
-import type { JoinToken } from '../../access/trust/join-token.ts';
-import { secretDigest, tokenIdOf } from '../../access/trust/join-token.ts';
+import {
+  coreRecordKey,
+  type HostRecord,
+  hostRecordKey,
+  joinedEndpoints,
+  tokenRecordKey,
+} from '../../access/trust/join-records.ts';
+import { type CoreAnswer, type CoreRequest, JoinRefused, joinPaths } from '../../access/trust/join-routes.ts';
+import { type JoinToken, secretDigest, tokenIdOf } from '../../access/trust/join-token.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
 import { newSecret, randomMark } from '../../common/runtime/random.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { authorityKey, readersPrefix, rotationKey } from '../../registry/model/key-kinds.ts';
-import { readerOfKey } from '../../registry/model/reader-record.ts';
+import { authorityKey, readersPrefix, rotationKey } from '../../registry/records/key-kinds.ts';
+import { readerOfKey } from '../../registry/records/reports/reader-record.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { ServerValues } from '../options/server-options.ts';
 import type { CoreIdentity } from './core-identity.ts';
-import type { RoleParts } from './host-role.ts';
-import { settleRole } from './host-role.ts';
+import { type RoleParts, settleRole } from './host-role.ts';
 import type { JoinView } from './join-view.ts';
 
 export const questionPauses = { minMs: 500, maxMs: 10_000 } as const;

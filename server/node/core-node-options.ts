@@ -2,7 +2,7 @@
 // randomness, network), and its limits for memory and log.
 
 import type { AdmissionLimits } from '../../common/port/serve/admission.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { AuditOptions } from '../audit/audited-service.ts';
 import type { Passwords } from '../auth/passwords.ts';
 import type { SigningKeys } from '../auth/signed-tokens.ts';

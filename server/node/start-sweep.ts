@@ -2,7 +2,7 @@
 
 import { rootName } from '../../access/etcd-roles/wanted-access.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { Sweep } from '../../registry/sweep/sweep.ts';
 import type { CoreNode } from './core-node.ts';

@@ -1,9 +1,9 @@
 // How a node without a cluster connects to the cluster that serves discovery (v3 protocol), with
 // etcd's --discovery-* flags.
 
+import { readCredentials } from '../../common/client/auth/read-credentials.ts';
 import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { networkClient } from '../../common/client/network-client.ts';
-import { readCredentials } from '../../common/client/read-credentials.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { type ClientTlsValues, readClientTls } from '../../common/tls/client-tls.ts';
 import type { ServerValues } from './server-options.ts';

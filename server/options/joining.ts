@@ -9,7 +9,7 @@ import { defineOptions } from '../../common/config/option.ts';
 import { rowsIn } from '../../common/config/option-rows.ts';
 import { isUnspecified } from '../../common/host/find-address.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import { parseAddress } from '../../registry/model/instance-value.ts';
+import { parseAddress } from '../../registry/records/instances/instance-value.ts';
 import type { ServerValues } from './server-options.ts';
 
 const section = 'Joining';

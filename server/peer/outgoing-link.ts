@@ -6,7 +6,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { assert } from '../../common/runtime/assert.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import {
   type Greeting,
   greetingHeaders,

@@ -1,7 +1,7 @@
 // The interface between a node and its peer transport: the members, the handlers, the verdict on an
 // incoming connection, and the numbers for metrics.
 
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { authProtocol, type Greeting, type ProtocolRange } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
 import type { LinkCounts } from './outgoing-link.ts';

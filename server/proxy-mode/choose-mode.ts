@@ -4,7 +4,7 @@
 
 import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { readDataFormat } from '../../common/runtime/data-format.ts';
+import { readDataFormat } from '../../common/runtime/disk/data-format.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { isEtcdMember } from '../storage/etcd-data-directory.ts';
 import { segmentsOf } from '../storage/wal/segment-file.ts';

@@ -6,11 +6,10 @@
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Logger } from '../../common/log.ts';
-import { ensureDirectory, replaceFile } from '../../common/runtime/durable-files.ts';
+import { ensureDirectory, replaceFile } from '../../common/runtime/disk/durable-files.ts';
 import { StartError } from '../../common/runtime/role.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { Task } from '../../common/runtime/task.ts';
-import { isTextList } from '../../registry/model/routing-value.ts';
+import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
+import { isTextList } from '../../registry/records/routing-value.ts';
 import { isPeerUrl } from '../peer/peer-target.ts';
 
 export interface KnownCluster {

@@ -2,9 +2,13 @@
 // its peer port, as etcd's proxy does, and remembers the answer for the next question and the next
 // run. It serves both a running Rollcall cluster and one of etcd.
 
-import type { ClusterMemory, EndpointDiscovery, RememberedCluster } from '../../common/client/cluster-tracker.ts';
-import { type EndpointAddress, parseEndpoint } from '../../common/client/endpoint-address.ts';
-import { memberEndpoints } from '../../common/client/member-endpoints.ts';
+import type {
+  ClusterMemory,
+  EndpointDiscovery,
+  RememberedCluster,
+} from '../../common/client/endpoints/cluster-tracker.ts';
+import { type EndpointAddress, parseEndpoint } from '../../common/client/endpoints/endpoint-address.ts';
+import { memberEndpoints } from '../../common/client/endpoints/member-endpoints.ts';
 import { unreachable } from '../../common/runtime/assert.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { BootstrapSource } from '../bootstrap/bootstrap-source.ts';

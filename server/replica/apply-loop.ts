@@ -5,7 +5,7 @@
 
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Fifo } from '../../common/runtime/fifo.ts';
-import { type Steps, stepFor } from '../../common/runtime/steps.ts';
+import { type Steps, stepFor } from '../../common/runtime/tasks/steps.ts';
 import type { Applier, CommandResult, PreparedBatch } from '../apply/applier.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { Entry } from '../raft/types.ts';

@@ -2,7 +2,7 @@
 // the log with the caller's identity, and apply has the last word; what only reads is decided here.
 // While authentication is disabled, callers have no identity.
 
-import { callToken } from '../../common/client/call-token.ts';
+import { callToken } from '../../common/client/auth/call-token.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';

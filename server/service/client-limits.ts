@@ -8,10 +8,10 @@
 
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { FairShare } from '../../common/runtime/fair-share.ts';
-import type { Limit } from '../../common/runtime/limit-list.ts';
-import { withOuterHolder } from '../../common/runtime/outer-holder.ts';
-import type { Rate } from '../../common/runtime/token-bucket.ts';
+import { FairShare } from '../../common/runtime/limits/fair-share.ts';
+import type { Limit } from '../../common/runtime/limits/limit-list.ts';
+import { withOuterHolder } from '../../common/runtime/limits/outer-holder.ts';
+import type { Rate } from '../../common/runtime/limits/token-bucket.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { addressOf } from '../../common/wire/api/caller-path.ts';

@@ -6,7 +6,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import type { RangeRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { MethodName } from '../../common/wire/api/generated/service.ts';
-import { defaultPrefix, joinPrefix, keeperKey } from '../../registry/model/key-kinds.ts';
+import { defaultPrefix, joinPrefix, keeperKey } from '../../registry/records/key-kinds.ts';
 import { AuthCommandKind, type Command } from '../commands/generated/commands.ts';
 import { fleetLeasesMin } from './background-tick.ts';
 import { isReadOnly, isSerializable } from './request-checks.ts';

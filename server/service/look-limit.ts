@@ -2,10 +2,10 @@
 // this, somebody who may only read could fill the store. Keys do not name their writers, so each member
 // charges a client with those that it has taken from that client itself.
 
-import { FairShare } from '../../common/runtime/fair-share.ts';
+import { FairShare } from '../../common/runtime/limits/fair-share.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import type { PutRequest } from '../../common/wire/api/generated/messages.ts';
-import { looksPrefix } from '../../registry/model/key-kinds.ts';
+import { looksPrefix } from '../../registry/records/key-kinds.ts';
 import { keyString } from '../mvcc/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { ClientName } from './client-limits.ts';

@@ -1,7 +1,7 @@
 // The Maintenance calls about a core node's state and space: status, alarms, hashes,
 // defragmentation, and the response to downgrade requests.
 
-import { FairShare } from '../../common/runtime/fair-share.ts';
+import { FairShare } from '../../common/runtime/limits/fair-share.ts';
 import { apiVersion } from '../../common/version.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { addressOf } from '../../common/wire/api/caller-path.ts';

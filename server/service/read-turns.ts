@@ -4,8 +4,8 @@
 // single keys do not come here.
 
 import type { Clock } from '../../common/runtime/clock.ts';
-import { smallCost } from '../../common/runtime/fair-queue.ts';
-import { SharedTurns } from '../../common/runtime/shared-turns.ts';
+import { smallCost } from '../../common/runtime/tasks/fair-queue.ts';
+import { SharedTurns } from '../../common/runtime/tasks/shared-turns.ts';
 import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { sliceLimits } from '../mvcc/kv-slice.ts';

@@ -5,8 +5,8 @@
 // the error from every member that has just restarted. (etcd serves no clients before it knows a
 // leader.) A member whose disk has stalled ends its streams too, because their watches stand still.
 
-import { Backlog } from '../../common/runtime/backlog.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { Backlog } from '../../common/runtime/tasks/backlog.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { decorated, type StreamCall, type UnaryCall } from '../../common/wire/api/decorated-service.ts';
 import { apiError } from '../../common/wire/api/errors.ts';

@@ -5,7 +5,7 @@
 
 import { createHash } from 'node:crypto';
 import type { Logger } from '../../common/log.ts';
-import { FairShare } from '../../common/runtime/fair-share.ts';
+import { FairShare } from '../../common/runtime/limits/fair-share.ts';
 import { apiVersion } from '../../common/version.ts';
 import type { Call, Inbound, MaybePromise, Outbound } from '../../common/wire/api/call.ts';
 import { addressOf } from '../../common/wire/api/caller-path.ts';

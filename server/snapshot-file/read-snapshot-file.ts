@@ -10,7 +10,7 @@ import { authKeys, buckets, decodeRevision, metaKeys, type RevisionBytes } from 
 import { storageRefusal } from '../../common/snapshot/storage-version.ts';
 import { AlarmMember, AlarmType, KeyValue, Role, User } from '../../common/wire/api/generated/messages.ts';
 import { type Codec, encode } from '../../common/wire/protobuf/codec.ts';
-import { authorityKey } from '../../registry/model/key-kinds.ts';
+import { authorityKey } from '../../registry/records/key-kinds.ts';
 import { LeaseRow } from '../commands/generated/commands.ts';
 import { compactRevisionKey, currentRevisionKey, scrubbedRevisionKey } from '../mvcc/mvcc-store.ts';
 import { encodePutRow, encodeTombstoneRow } from '../mvcc/revision-row.ts';

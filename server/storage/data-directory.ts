@@ -18,8 +18,8 @@
 
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { dataFormat, readDataFormat, writeDataFormat } from '../../common/runtime/data-format.ts';
-import { ensureDirectory, replaceFile } from '../../common/runtime/durable-files.ts';
+import { dataFormat, readDataFormat, writeDataFormat } from '../../common/runtime/disk/data-format.ts';
+import { ensureDirectory, replaceFile } from '../../common/runtime/disk/durable-files.ts';
 import { isEtcdMember } from './etcd-data-directory.ts';
 import type { KeyValueStore } from './key-value-store.ts';
 import { isSpoolFile } from './spool-file.ts';

@@ -3,7 +3,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { replaceFile } from '../../common/runtime/durable-files.ts';
+import { replaceFile } from '../../common/runtime/disk/durable-files.ts';
 
 export class LastBackup {
   readonly #file: string;

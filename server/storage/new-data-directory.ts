@@ -3,7 +3,7 @@
 
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { ensureDirectory } from '../../common/runtime/durable-files.ts';
+import { ensureDirectory } from '../../common/runtime/disk/durable-files.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { DataDirectory } from './data-directory.ts';
 

@@ -5,7 +5,7 @@
 
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { replaceFile, syncDirectory } from '../../common/runtime/durable-files.ts';
+import { replaceFile, syncDirectory } from '../../common/runtime/disk/durable-files.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { StoreCorrupted } from './key-value-store.ts';
 import { furthest, noPosition, positionKeys } from './reached-position.ts';

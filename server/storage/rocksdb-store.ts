@@ -9,7 +9,7 @@
 import type RocksDB from 'rocksdb';
 import type { NativeIterator, OpenOptions } from 'rocksdb';
 import { assert } from '../../common/runtime/assert.ts';
-import { ensureDirectory } from '../../common/runtime/durable-files.ts';
+import { ensureDirectory } from '../../common/runtime/disk/durable-files.ts';
 import type { KeyValueSnapshot, KeyValueStore, Row, RowChange, ScanOptions } from './key-value-store.ts';
 import { explainLoadFailure, explainOpenFailure, explainReadFailure, messageOf } from './rocksdb-errors.ts';
 import { discardLogs, pruneInfoLogs } from './rocksdb-logs.ts';

@@ -3,7 +3,7 @@
 // recent events never wait for the disk.
 
 import type { Clock } from '../../common/runtime/clock.ts';
-import { eachInSteps, inSteps, type Steps } from '../../common/runtime/steps.ts';
+import { eachInSteps, inSteps, type Steps } from '../../common/runtime/tasks/steps.ts';
 import { type Event, EventEventType } from '../../common/wire/api/generated/messages.ts';
 import { encodeAhead } from '../../common/wire/api/watch-response-codec.ts';
 import { rangeContains } from '../mvcc/key-range.ts';

@@ -3,11 +3,11 @@
 // there (catch-up.ts). No events are buffered for any watcher, so a slow client costs nothing but
 // its reads.
 
-import { Backlog } from '../../common/runtime/backlog.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { turnMsMax } from '../../common/runtime/shared-turns.ts';
-import { eachInSteps, type Steps } from '../../common/runtime/steps.ts';
+import { Backlog } from '../../common/runtime/tasks/backlog.ts';
+import { turnMsMax } from '../../common/runtime/tasks/shared-turns.ts';
+import { eachInSteps, type Steps } from '../../common/runtime/tasks/steps.ts';
 import type { Inbound } from '../../common/wire/api/call.ts';
 import type { Event, WatchRequest } from '../../common/wire/api/generated/messages.ts';
 import type { MvccStore, StoreEvent } from '../mvcc/mvcc-store.ts';

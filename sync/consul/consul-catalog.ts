@@ -6,7 +6,7 @@
 import { type ConsulAnswer, type ConsulApi, ConsulError } from '../../common/consul/consul-api.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { placeOf } from '../../registry/model/consul-bridge.ts';
+import { placeOf } from '../../registry/records/sync/consul-bridge.ts';
 import { type ConsulCheck, type ConsulEntry, type ConsulNode, rowsOf } from './consul-rows.ts';
 import { ReadQueue } from './read-queue.ts';
 import { WatchedList } from './watched-list.ts';

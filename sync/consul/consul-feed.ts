@@ -4,7 +4,9 @@
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
+import { processOf } from '../../registry/records/drains/drained-instances.ts';
+import { givenNameOf, type Instance, serviceNames } from '../../registry/records/instances/instance.ts';
 import {
   bridgeSource,
   drainReportsPrefix,
@@ -12,10 +14,8 @@ import {
   isExported,
   isExportOf,
   unmarked,
-} from '../../registry/model/consul-bridge.ts';
-import { processOf } from '../../registry/model/drained-instances.ts';
-import { givenNameOf, type Instance, serviceNames } from '../../registry/model/instance.ts';
-import { copiedNodes, syncListPrefix } from '../../registry/model/sync-records.ts';
+} from '../../registry/records/sync/consul-bridge.ts';
+import { copiedNodes, syncListPrefix } from '../../registry/records/sync/sync-records.ts';
 import {
   type Feed,
   type FeedContext,

@@ -1,7 +1,7 @@
 // The rows of Consul's catalog and health endpoints, as far as the bridge reads them.
 
-import { processOf } from '../../registry/model/drained-instances.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
+import { processOf } from '../../registry/records/drains/drained-instances.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 
 type Meta = Readonly<Record<string, string>> | null;
 

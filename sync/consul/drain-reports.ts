@@ -2,10 +2,10 @@
 // then whether Consul returns the process. It cannot take an original out, because Consul's agent would
 // undo that. Pure.
 
-import { type DrainReport, isExported, type Listing } from '../../registry/model/consul-bridge.ts';
-import { agentCheck } from '../../registry/model/consul-details.ts';
-import { covers, type DrainMark, processOf } from '../../registry/model/drained-instances.ts';
-import type { Instance } from '../../registry/model/instance.ts';
+import { covers, type DrainMark, processOf } from '../../registry/records/drains/drained-instances.ts';
+import { agentCheck } from '../../registry/records/instances/consul-details.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { type DrainReport, isExported, type Listing } from '../../registry/records/sync/consul-bridge.ts';
 import { type ConsulEntry, healthOf, processOfEntry } from './consul-rows.ts';
 import type { Sides } from './twins.ts';
 

@@ -5,8 +5,8 @@
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { runBounded } from '../../common/runtime/run-bounded.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { runBounded } from '../../common/runtime/tasks/run-bounded.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import type { WriteCounters } from '../additions-first.ts';
 import type { ExportPlan, ExportWrite } from './exports.ts';
 import { RepeatedWrites } from './repeated-writes.ts';

@@ -2,6 +2,10 @@
 // what Consul has, so it also repairs what somebody has changed there.
 
 import { isDeepStrictEqual } from 'node:util';
+import { type CheckStatus, givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
+import { nodeOfSlot } from '../../registry/records/layouts/instance-slot.ts';
+import { nameMark, quoted } from '../../registry/records/names/dns-label.ts';
+import { type Node, nodeNameOf } from '../../registry/records/nodes/node.ts';
 import {
   exportedNodeName,
   exporterOf,
@@ -9,11 +13,7 @@ import {
   isExported,
   isExportOf,
   placeOf,
-} from '../../registry/model/consul-bridge.ts';
-import { nameMark, quoted } from '../../registry/model/dns-label.ts';
-import { type CheckStatus, givenNameOf, type Instance } from '../../registry/model/instance.ts';
-import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
-import { type Node, nodeNameOf } from '../../registry/model/node.ts';
+} from '../../registry/records/sync/consul-bridge.ts';
 import { type ConsulEntry, type ConsulNode, healthOf } from './consul-rows.ts';
 
 /** Consul's limits. */

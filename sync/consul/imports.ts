@@ -2,12 +2,17 @@
 // happens, such as the output of a passing check, is left out, so that an idle bridge writes nothing.
 
 import { grouped } from '../../common/runtime/grouped.ts';
-import { isExported } from '../../registry/model/consul-bridge.ts';
-import { checksMax, type InstanceCheck, nameCharsMax, serviceNames } from '../../registry/model/instance.ts';
-import { segmentProblem } from '../../registry/model/key-layout.ts';
-import { parseNamedPorts } from '../../registry/model/named-ports.ts';
-import { formatNode, parseNodeValue } from '../../registry/model/node.ts';
-import { isMaintenance } from '../../registry/model/verdict.ts';
+import {
+  checksMax,
+  type InstanceCheck,
+  nameCharsMax,
+  serviceNames,
+} from '../../registry/records/instances/instance.ts';
+import { parseNamedPorts } from '../../registry/records/instances/named-ports.ts';
+import { isMaintenance } from '../../registry/records/instances/verdict.ts';
+import { segmentProblem } from '../../registry/records/layouts/key-layout.ts';
+import { formatNode, parseNodeValue } from '../../registry/records/nodes/node.ts';
+import { isExported } from '../../registry/records/sync/consul-bridge.ts';
 import type { SourceInstance } from '../source.ts';
 import { type ConsulCheck, type ConsulEntry, type ConsulNode, healthOf, statusOf } from './consul-rows.ts';
 

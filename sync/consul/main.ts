@@ -8,7 +8,7 @@ import { ConsulClient } from '../../common/consul/consul-client.ts';
 import { consulAccess, consulOptions, consulUrl } from '../../common/consul/consul-options.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { type RoleEnvironment, type RunningRole, UsageError } from '../../common/runtime/role.ts';
-import { bridgeSource, defaultBridgeName } from '../../registry/model/consul-bridge.ts';
+import { bridgeSource, defaultBridgeName } from '../../registry/records/sync/consul-bridge.ts';
 import type { Feed, FeedContext, FeedListener, Source } from '../source.ts';
 import { checkSyncValues, startSync } from '../start-sync.ts';
 import { syncOptions } from '../sync-options.ts';

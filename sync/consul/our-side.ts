@@ -1,21 +1,21 @@
 // What the bridge knows of our own registry: the instances as clients get them, with holds and drains,
 // and the hosts that are being handed over.
 
-import { type FollowedKeys, followKeys } from '../../common/client/follow-keys.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
 import { silentLogger } from '../../common/log.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { remove } from '../../common/wire/api/txn.ts';
 import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
-import { copiedServicesPrefix, handOverPrefix, parseCopiedNode } from '../../registry/model/consul-bridge.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import { type DrainMark, processOf } from '../../registry/model/drained-instances.ts';
-import { givenNameOf, type Instance, serviceNames } from '../../registry/model/instance.ts';
-import { type Node, nodeNameOf } from '../../registry/model/node.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
+import { type DrainMark, processOf } from '../../registry/records/drains/drained-instances.ts';
+import { givenNameOf, type Instance, serviceNames } from '../../registry/records/instances/instance.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { type Node, nodeNameOf } from '../../registry/records/nodes/node.ts';
+import { copiedServicesPrefix, handOverPrefix, parseCopiedNode } from '../../registry/records/sync/consul-bridge.ts';
 
 const callTimeoutMs = 5_000;
 

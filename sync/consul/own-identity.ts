@@ -1,14 +1,14 @@
 // Keeps the record that says which exports in Consul are this cluster's. The id is random, because two
 // clusters may have the same cluster id, and a restored one may have another.
 
-import { type FollowedKeys, followKeys } from '../../common/client/follow-keys.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
 import { randomMark } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isUnchanged, put } from '../../common/wire/api/txn.ts';
-import { type BridgeIdentity, identityKey, idsMax, parseIdentity } from '../../registry/model/consul-bridge.ts';
+import { type BridgeIdentity, identityKey, idsMax, parseIdentity } from '../../registry/records/sync/consul-bridge.ts';
 import type { FeedContext } from '../source.ts';
 
 export interface OwnIdentityOptions extends RoleEnvironment, Pick<FeedContext, 'node' | 'service'> {

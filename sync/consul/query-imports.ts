@@ -1,8 +1,8 @@
 // Copies Consul's prepared queries. Trouble with them is a problem of its own, and does not stop the services.
 
 import type { ConsulAnswer } from '../../common/consul/consul-api.ts';
-import { copiedQueriesPrefix } from '../../registry/model/routing-keys.ts';
 import { copiedQueries } from '../../registry/queries/consul-queries.ts';
+import { copiedQueriesPrefix } from '../../registry/records/routing/routing-keys.ts';
 import type { FeedListener } from '../source.ts';
 import { WatchedList, type WatchedListOptions } from './watched-list.ts';
 

@@ -3,7 +3,7 @@
 
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import { retryPauses } from './watched-list.ts';
 
 const readsMax = 8;

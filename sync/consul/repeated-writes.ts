@@ -1,7 +1,7 @@
 // Notices writes to Consul that are needed again although they have worked: somebody undoes them, or
 // Consul stores something else than it was sent. Such writes are slowed down, and reported. Pure.
 
-import { nameMark, quoted } from '../../registry/model/dns-label.ts';
+import { nameMark, quoted } from '../../registry/records/names/dns-label.ts';
 import type { ExportWrite } from './exports.ts';
 
 /** Longer than the period in which Consul's agents and its leader tidy the catalog. */

@@ -4,11 +4,11 @@
 // Consul's twin is also imported while it is in maintenance, which takes ours out, and while ours is
 // drained, so that the drain lasts when the host moves back.
 
-import { isExported } from '../../registry/model/consul-bridge.ts';
-import { agentCheck } from '../../registry/model/consul-details.ts';
-import { processOf } from '../../registry/model/drained-instances.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { isInMaintenance, isMaintenance } from '../../registry/model/verdict.ts';
+import { processOf } from '../../registry/records/drains/drained-instances.ts';
+import { agentCheck } from '../../registry/records/instances/consul-details.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { isInMaintenance, isMaintenance } from '../../registry/records/instances/verdict.ts';
+import { isExported } from '../../registry/records/sync/consul-bridge.ts';
 import { type ConsulEntry, healthOf, processOfEntry } from './consul-rows.ts';
 
 /** One service in both registries, with the copies that they have. */

@@ -4,10 +4,10 @@
 
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { Task } from '../../common/runtime/task.ts';
-import { agentCheck } from '../../registry/model/consul-details.ts';
-import { processOf } from '../../registry/model/drained-instances.ts';
-import type { Instance } from '../../registry/model/instance.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
+import { processOf } from '../../registry/records/drains/drained-instances.ts';
+import { agentCheck } from '../../registry/records/instances/consul-details.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
 import type { ConsulCatalog } from './consul-catalog.ts';
 import type { ConsulService } from './consul-rows.ts';
 import { retryPauses } from './watched-list.ts';

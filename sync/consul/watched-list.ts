@@ -3,7 +3,7 @@
 import type { ConsulAnswer, ConsulApi } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 
 /** A change of the token's rights wakes no query, and is noticed after this time. */
 const waitMs = 20_000;

@@ -3,14 +3,14 @@
 // wrong name or port keeps the Service from being synced, and other annotations have their defaults.
 
 import { nearestName } from '../../common/config/nearest.ts';
-import { defaultServiceName, labelProblem, quoted, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 import {
   type Instance,
   metaKeyCharsMax,
   metaValueCharsMax,
   tagCharsMax,
   tagsMax,
-} from '../../registry/model/instance.ts';
+} from '../../registry/records/instances/instance.ts';
+import { defaultServiceName, labelProblem, quoted, serviceOctetsMax } from '../../registry/records/names/dns-label.ts';
 import type { Annotations, KubeService } from './objects.ts';
 
 /** The first one that a Service has counts. */

@@ -5,7 +5,7 @@
 import { type KubernetesApi, KubernetesError } from '../../common/kubernetes/api-client.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/tasks/task.ts';
 import type { Metadata, Resource } from './objects.ts';
 
 const pageObjects = 100;

@@ -2,11 +2,11 @@
 // slices and endpoints. Tags and metadata have the names that consul-k8s gives them.
 
 import { isIP } from 'node:net';
-import { dnsLabel } from '../../registry/model/dns-label.ts';
-import { type InstanceCheck, metaPairsMax } from '../../registry/model/instance.ts';
-import { locality } from '../../registry/model/locality.ts';
-import { type NamedPort, namedPorts, namedPortsMax } from '../../registry/model/named-ports.ts';
-import { readinessCheckType } from '../../registry/model/verdict-advice.ts';
+import { type InstanceCheck, metaPairsMax } from '../../registry/records/instances/instance.ts';
+import { locality } from '../../registry/records/instances/locality.ts';
+import { type NamedPort, namedPorts, namedPortsMax } from '../../registry/records/instances/named-ports.ts';
+import { readinessCheckType } from '../../registry/records/instances/verdict-advice.ts';
+import { dnsLabel } from '../../registry/records/names/dns-label.ts';
 import type { SourceInstance } from '../source.ts';
 import type { ServiceSettings } from './annotations.ts';
 import type { KubeService, Readiness } from './objects.ts';

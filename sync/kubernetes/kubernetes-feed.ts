@@ -4,8 +4,8 @@
 
 import type { KubernetesApi } from '../../common/kubernetes/api-client.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import type { Instance } from '../../registry/model/instance.ts';
-import { namedPortsMax } from '../../registry/model/named-ports.ts';
+import type { Instance } from '../../registry/records/instances/instance.ts';
+import { namedPortsMax } from '../../registry/records/instances/named-ports.ts';
 import { type Feed, type FeedListener, type Reading, unknown } from '../source.ts';
 import { type Inquiry, settingsOf, unknownAnnotations } from './annotations.ts';
 import { Collection } from './collection.ts';

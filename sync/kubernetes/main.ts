@@ -6,7 +6,7 @@ import { ApiClient, type KubernetesApi, KubernetesError } from '../../common/kub
 import { findAccess, kubernetesOptions } from '../../common/kubernetes/find-access.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { type RoleEnvironment, type RunningRole, UsageError } from '../../common/runtime/role.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
+import { quoted } from '../../registry/records/names/dns-label.ts';
 import type { Feed, FeedListener, Source } from '../source.ts';
 import { checkSyncValues, startSync } from '../start-sync.ts';
 import { syncOptions } from '../sync-options.ts';

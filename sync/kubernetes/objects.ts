@@ -1,7 +1,7 @@
 // The parts of Kubernetes' objects that the sync uses. Pure. Only these are kept in memory, and a change
 // of anything else is no change.
 
-import { type StoredProtocol, storedProtocol } from '../../registry/model/named-ports.ts';
+import { type StoredProtocol, storedProtocol } from '../../registry/records/instances/named-ports.ts';
 import { isOwnAnnotation } from './annotations.ts';
 
 /** A kind of object, and how to reduce one. */

@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { dataPrefix, keyKinds } from '../../registry/model/key-kinds.ts';
+import { dataPrefix, keyKinds } from '../../registry/records/key-kinds.ts';
 import { eventually } from '../harness/eventually.ts';
 import { foundCluster } from '../harness/joined-cluster.ts';
 import { spawnRollcall, temporaryDirectory } from '../harness/rollcall.ts';

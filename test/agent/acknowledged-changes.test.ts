@@ -18,14 +18,14 @@ import { SavedEntries } from '../../agent/store/saved-entries.ts';
 import { chosenAddress } from '../../common/client/host-address.ts';
 import { silentLogger } from '../../common/log.ts';
 import { MetricsRegistry } from '../../common/metrics/metrics.ts';
+import { realDisk } from '../../common/runtime/disk/real-disk.ts';
 import { type Random, seededRandom } from '../../common/runtime/random.ts';
-import { realDisk } from '../../common/runtime/real-disk.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
-import { parseInstance } from '../../registry/model/key-layout.ts';
 import { Registrar } from '../../registry/publish/registrar.ts';
 import type { LeaseEntry, LeaseJournal } from '../../registry/publish/retired-leases.ts';
+import { parseInstance } from '../../registry/records/layouts/key-layout.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 

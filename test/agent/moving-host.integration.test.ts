@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { ExecutionContext } from 'ava';
-import { parseInstance } from '../../registry/model/key-layout.ts';
+import { parseInstance } from '../../registry/records/layouts/key-layout.ts';
 import { eventually } from '../harness/eventually.ts';
 import { nextName } from '../harness/lan.ts';
 import { inTime } from '../harness/next-event.ts';

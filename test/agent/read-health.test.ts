@@ -9,7 +9,7 @@ import { silentLogger } from '../../common/log.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
-import { rollcallLayout } from '../../registry/model/key-layout.ts';
+import { rollcallLayout } from '../../registry/records/layouts/key-layout.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 
 /** A registry with these values by key, and a way to change them. */

@@ -13,8 +13,8 @@ import {
   RangeRequest,
   type RangeResponse,
 } from '../../common/wire/api/generated/messages.ts';
-import { kindOf } from '../../registry/model/key-kinds.ts';
-import { parseInstance } from '../../registry/model/key-layout.ts';
+import { kindOf } from '../../registry/records/key-kinds.ts';
+import { parseInstance } from '../../registry/records/layouts/key-layout.ts';
 import { Etcd } from '../harness/etcd.ts';
 import type { Scope } from '../harness/rollcall.ts';
 

@@ -8,7 +8,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
-import { progressKey } from '../../registry/model/key-kinds.ts';
+import { progressKey } from '../../registry/records/key-kinds.ts';
 import { eventually } from '../harness/eventually.ts';
 import { withTools } from '../harness/tools.ts';
 import { type Agent, ended, host, put, settled, temporaryDirectory } from './agent-host.ts';

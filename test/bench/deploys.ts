@@ -6,7 +6,7 @@ import { Resolver } from 'node:dns/promises';
 import { Agent, createServer, type RequestOptions, request, type Server } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import { defaultDomain } from '../../registry/model/dns-label.ts';
+import { defaultDomain } from '../../registry/records/names/dns-label.ts';
 import { nextEvent } from '../harness/next-event.ts';
 import type { Cleanup } from './cleanup.ts';
 

@@ -8,9 +8,9 @@
 
 import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer } from 'node:net';
-import { loadDatagramBatches } from '../../dns/datagram-batches.ts';
+import { loadDatagramBatches } from '../../dns/listen/datagram-batches.ts';
+import { UdpListener } from '../../dns/listen/udp-listener.ts';
 import { createStats } from '../../dns/stats.ts';
-import { UdpListener } from '../../dns/udp-listener.ts';
 
 const host = '127.0.0.1';
 const [mode, port, argument] = [process.argv[2], Number(process.argv[3]), Number(process.argv[4])];

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { DecidedEntries } from '../../cli/service/watch.ts';
-import { type JournalEntry, journalEntry } from '../../registry/model/journal-entry.ts';
+import { type JournalEntry, journalEntry } from '../../registry/records/journal/journal-entry.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 
 const passing = { status: 'passing', isServing: true } as const;

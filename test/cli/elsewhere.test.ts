@@ -1,6 +1,6 @@
 import test from 'ava';
-import { foundElsewhere } from '../../cli/service/explain.ts';
-import { type JournalEntry, journalEntry } from '../../registry/model/journal-entry.ts';
+import { foundElsewhere } from '../../cli/explain/explain.ts';
+import { type JournalEntry, journalEntry } from '../../registry/records/journal/journal-entry.ts';
 
 test('a service or instance that is gone for longer than a day is found in the journal', (t) => {
   const entry = (fields: Partial<JournalEntry>) =>

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { batchKey, formatBatch } from '../../registry/journal/journal-batch.ts';
-import { type JournalEntry, journalEntry } from '../../registry/model/journal-entry.ts';
+import { type JournalEntry, journalEntry } from '../../registry/records/journal/journal-entry.ts';
 import { Etcd, etcdctl } from '../harness/etcd.ts';
 import { eventually } from '../harness/eventually.ts';
 import { temporaryDirectory } from '../harness/rollcall.ts';

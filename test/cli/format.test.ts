@@ -1,12 +1,12 @@
 import test from 'ava';
-import { argify } from '../../cli/argify.ts';
+import { argify } from '../../cli/etcd/argify.ts';
+import { parseCompare } from '../../cli/etcd/txn-compare.ts';
 import { ExitError } from '../../cli/exit-error.ts';
 import { bytesOf, textOf } from '../../cli/format/byte-text.ts';
 import { jsonString } from '../../cli/format/go-json.ts';
 import { durationText, hex16, parseInt64, parseUint64, sizeText } from '../../cli/format/go-number.ts';
 import { goQuote, goUnquote } from '../../cli/format/go-quote.ts';
 import { wrapWords } from '../../cli/format/text-table.ts';
-import { parseCompare } from '../../cli/txn-compare.ts';
 import fc from '../harness/fast-check.ts';
 
 const octets = fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes));

@@ -7,7 +7,7 @@ import { helpTexts } from '../../bin/help-texts.ts';
 import { aliases } from '../../cli/aliases.ts';
 import { isEtcdctls, matching } from '../../cli/command-names.ts';
 import { examples } from '../../cli/examples.ts';
-import { globalOptions } from '../../cli/global-options.ts';
+import { globalOptions } from '../../cli/settings/global-options.ts';
 import { groupNames, verbs } from '../../cli/verbs.ts';
 import { parseFlags } from '../../common/config/flags.ts';
 import { isDestructive, nearestName } from '../../common/config/nearest.ts';

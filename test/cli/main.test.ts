@@ -1,7 +1,7 @@
 // Finding the verb, its flags and its settings, in whatever order they are given.
 
 import test from 'ava';
-import { txnKeepingLocks } from '../../cli/entry-puts.ts';
+import { txnKeepingLocks } from '../../cli/etcd/entry-puts.ts';
 import { isVerb, verbSummaries } from '../../cli/main.ts';
 import { verbs } from '../../cli/verbs.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';

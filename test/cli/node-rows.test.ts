@@ -1,7 +1,7 @@
 import test from 'ava';
 import { nodeRows } from '../../cli/reads/node-rows.ts';
-import { parseInstanceValue } from '../../registry/model/instance-value.ts';
-import { journalEntry } from '../../registry/model/journal-entry.ts';
+import { parseInstanceValue } from '../../registry/records/instances/instance-value.ts';
+import { journalEntry } from '../../registry/records/journal/journal-entry.ts';
 
 const node = (name: string) => ({ name, address: '10.0.0.1', meta: {} });
 const end = (name: string, atMs: number, event: 'expired' | 'registered') =>

@@ -1,7 +1,7 @@
 // The words of commands on a real terminal, and in a pipe.
 
 import { batchKey, formatBatch } from '../../registry/journal/journal-batch.ts';
-import { journalEntry } from '../../registry/model/journal-entry.ts';
+import { journalEntry } from '../../registry/records/journal/journal-entry.ts';
 import { putRows } from '../access/acl/records.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { execute, memoryDirectory, rollcallBin, serverArgs, startRollcall } from '../harness/rollcall.ts';

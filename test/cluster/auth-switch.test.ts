@@ -2,10 +2,10 @@
 // proxy. One member is stopped during each change, so it learns of it later than the others.
 
 import test, { type ExecutionContext } from 'ava';
-import { createMirror } from '../../common/client/mirror.ts';
 import { networkClient } from '../../common/client/network-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { consumeStream } from '../../common/client/service-stream.ts';
+import { createMirror } from '../../common/client/watch/mirror.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';

@@ -3,7 +3,7 @@
 
 import type { ExecutionContext } from 'ava';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
+import { createWatcher, type Watcher } from '../../common/client/watch/watcher.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
 import {

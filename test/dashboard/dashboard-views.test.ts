@@ -3,7 +3,7 @@
 import test from 'ava';
 import { Rights } from '../../access/acl/rights.ts';
 import { silentLogger } from '../../common/log.ts';
-import { LimitList } from '../../common/runtime/limit-list.ts';
+import { LimitList } from '../../common/runtime/limits/limit-list.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { DashboardViews, viewIdleMs, viewsMax } from '../../dashboard/dashboard-views.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';

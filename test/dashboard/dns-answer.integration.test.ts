@@ -3,7 +3,7 @@
 import type { ExecutionContext } from 'ava';
 import test from 'ava';
 import type { DnsAnswer, ServiceDetails } from '../../dashboard/messages.ts';
-import { labelOfService } from '../../registry/model/dns-label.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { closeBrowser, openPage } from '../harness/browser.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';

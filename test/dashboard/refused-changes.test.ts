@@ -1,8 +1,8 @@
 import test from 'ava';
 import { whyUnchangeable } from '../../dashboard/service-details.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
-import { skydnsLayout } from '../../registry/model/foreign-layouts.ts';
-import { rollcallLayout } from '../../registry/model/key-layout.ts';
+import { skydnsLayout } from '../../registry/records/layouts/foreign-layouts.ts';
+import { rollcallLayout } from '../../registry/records/layouts/key-layout.ts';
 import { keyValues } from '../dns/harness/zone-view.ts';
 
 test('the dashboard says why it cannot drain an instance of another system, or put back one of a drained node', (t) => {

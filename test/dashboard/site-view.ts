@@ -1,13 +1,13 @@
 // The use of a made-up site as the dashboard reads it, without a cluster.
 
-import { inSteps } from '../../common/runtime/steps.ts';
+import { inSteps } from '../../common/runtime/tasks/steps.ts';
 import { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { UsageView } from '../../dashboard/usage-view.ts';
+import { UsageView } from '../../dashboard/usage/usage-view.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
-import { callersPrefix } from '../../registry/model/key-kinds.ts';
-import { rollcallLayout } from '../../registry/model/key-layout.ts';
-import { reporterOf } from '../../registry/model/usage-keys.ts';
-import { parseUsageRecord } from '../../registry/model/usage-record.ts';
+import { callersPrefix } from '../../registry/records/key-kinds.ts';
+import { rollcallLayout } from '../../registry/records/layouts/key-layout.ts';
+import { reporterOf } from '../../registry/records/reports/usage-keys.ts';
+import { parseUsageRecord } from '../../registry/records/reports/usage-record.ts';
 import type { ClusterUsage } from '../../registry/usage/cluster-usage.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 import { type Site, siteKeys } from '../ui/used-site.ts';

@@ -3,8 +3,8 @@ import { silentLogger } from '../../common/log.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { Member, MemberListResponse } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { BootstrapNames } from '../../dns/bootstrap.ts';
 import { memberFeed } from '../../dns/member-feed.ts';
+import { BootstrapNames } from '../../dns/zone/bootstrap.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 
 test('clients find a cluster that has just come up as soon as its members have told their client URLs', async (t) => {

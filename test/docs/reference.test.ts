@@ -19,8 +19,8 @@ import { loadRole, roleNames, roleTable, syncNames } from '../../bin/roles.ts';
 import { defaultTextOf } from '../../common/config/option-text.ts';
 import { referencePages } from '../../deploy/reference.ts';
 import { rolesOfTables } from '../../deploy/settings-reference.ts';
-import { formatInstance } from '../../registry/model/instance.ts';
-import { parseInstance } from '../../registry/model/key-layout.ts';
+import { formatInstance } from '../../registry/records/instances/instance.ts';
+import { parseInstance } from '../../registry/records/layouts/key-layout.ts';
 import { listedRoutes } from '../access/table.ts';
 import { projectFiles } from './project-files.ts';
 

@@ -1,10 +1,10 @@
 import test from 'ava';
-import { MemberNews } from '../../common/client/member-news.ts';
+import { MemberNews } from '../../common/client/endpoints/member-news.ts';
 import { silentLogger } from '../../common/log.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { Member, MemberListResponse } from '../../common/wire/api/generated/messages.ts';
 import { MemberAnnouncements } from '../../edge/member-announcements.ts';
-import { keeperKey } from '../../registry/model/key-kinds.ts';
+import { keeperKey } from '../../registry/records/key-kinds.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 

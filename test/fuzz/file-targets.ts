@@ -8,7 +8,12 @@ import { readEnvironmentFile } from '../../common/files/environment-file.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
 import { decodePem, decodeText } from '../../common/files/user-text.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import { goZeroLayout, grpcNamingLayout, kratosLayout, skydnsLayout } from '../../registry/model/foreign-layouts.ts';
+import {
+  goZeroLayout,
+  grpcNamingLayout,
+  kratosLayout,
+  skydnsLayout,
+} from '../../registry/records/layouts/foreign-layouts.ts';
 import { adaptSettings } from '../../server/options/adapt-settings.ts';
 import { serverConfig } from '../../server/options/server-config.ts';
 import { options } from '../../server/options/server-options.ts';

@@ -1,11 +1,11 @@
 // Texts that all roles read: what other processes store below /rollcall/, values of settings,
 // headers, and the lines of client commands.
 
-import { argify } from '../../cli/argify.ts';
+import { argify } from '../../cli/etcd/argify.ts';
+import { parseCompare } from '../../cli/etcd/txn-compare.ts';
 import { ExitError } from '../../cli/exit-error.ts';
 import { parseMoment } from '../../cli/format/wall-time.ts';
-import { parseCompare } from '../../cli/txn-compare.ts';
-import { parseEndpoint } from '../../common/client/endpoint-address.ts';
+import { parseEndpoint } from '../../common/client/endpoints/endpoint-address.ts';
 import { parseHostPort } from '../../common/config/host-port.ts';
 import { parseUnixUrl } from '../../common/config/unix-url.ts';
 import { parseNetwork } from '../../common/host/network.ts';
@@ -19,11 +19,11 @@ import { readRevocationList } from '../../common/x509/revocation-list.ts';
 import { parseRoutesFile } from '../../proxy/routes/parse-routes.ts';
 import { parseEntry } from '../../registry/follow/copy-format.ts';
 import { parseBatch } from '../../registry/journal/journal-batch.ts';
-import { parseNote } from '../../registry/model/change-note.ts';
-import { dnsLabel } from '../../registry/model/dns-label.ts';
-import { parseHeldRecord } from '../../registry/model/held-record.ts';
-import { parseLeaseRecord } from '../../registry/model/lease-record.ts';
-import { parseReaderRecord } from '../../registry/model/reader-record.ts';
+import { parseNote } from '../../registry/records/journal/change-note.ts';
+import { parseHeldRecord } from '../../registry/records/leases/held-record.ts';
+import { parseLeaseRecord } from '../../registry/records/leases/lease-record.ts';
+import { dnsLabel } from '../../registry/records/names/dns-label.ts';
+import { parseReaderRecord } from '../../registry/records/reports/reader-record.ts';
 import { decodeMembers } from '../../server/bootstrap/remote-cluster.ts';
 import { parseUrlsMap } from '../../server/bootstrap/urls-map.ts';
 import { type FuzzTarget, jsonTarget, target, textTarget } from './target.ts';

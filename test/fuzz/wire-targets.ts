@@ -21,9 +21,9 @@ import { clientPreface, encodeSettings, Setting } from '../../common/wire/http2/
 import { HpackDecoder } from '../../common/wire/http2/hpack-decoder.ts';
 import { clientLimits, serverLimits } from '../../common/wire/http2/limits.ts';
 import { encode, WireError } from '../../common/wire/protobuf/codec.ts';
-import { FrameReader } from '../../dns/frame-reader.ts';
 import { foreignAnswer } from '../../dns/recursion/foreign-answer.ts';
 import { readReply, upstreamQuery } from '../../dns/recursion/upstream-query.ts';
+import { FrameReader } from '../../dns/wire/frame-reader.ts';
 import { decodeFrame, encodeFrame } from '../../server/peer/message-codec.ts';
 import { decodeSnapshotFrame, encodeSnapshotFrame } from '../../server/peer/snapshot-codec.ts';
 import { callFields, message } from '../common/wire/grpc/hand-client.ts';

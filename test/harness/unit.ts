@@ -4,11 +4,9 @@
 
 import { closeSync } from 'node:fs';
 import { join } from 'node:path';
-import type { UnixMessage, UnixMessages } from '../../common/port/listener/unix-messages.ts';
-import { unixMessages } from '../../common/port/listener/unix-messages.ts';
-import type { CLibrary } from '../../common/runtime/c-library.ts';
-import { loadCLibrary } from '../../common/runtime/c-library.ts';
+import { type UnixMessage, type UnixMessages, unixMessages } from '../../common/port/listener/unix-messages.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
+import { type CLibrary, loadCLibrary } from '../../common/runtime/process/c-library.ts';
 import { type Running, type Scope, spawnProgram, temporaryDirectory } from './rollcall.ts';
 
 /** SOCK_DGRAM and SOCK_CLOEXEC. */

@@ -10,7 +10,7 @@ import { silentLogger } from '../../common/log.ts';
 import { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import { serveService } from '../../common/port/serve/serve-service.ts';
 import { addV2KeysRoutes } from '../../common/port/v2-api/keys/v2-keys-routes.ts';
-import { LimitList } from '../../common/runtime/limit-list.ts';
+import { LimitList } from '../../common/runtime/limits/limit-list.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import type { Call } from '../../common/wire/api/call.ts';

@@ -1,13 +1,13 @@
 // The limits of the DNS responder, for host-limits.test.ts.
 
 import { silentLogger } from '../../common/log.ts';
-import type { LimitList } from '../../common/runtime/limit-list.ts';
+import type { LimitList } from '../../common/runtime/limits/limit-list.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
-import { Rcode } from '../../dns/protocol.ts';
 import { Forwarder } from '../../dns/recursion/forwarder.ts';
 import { Recursor } from '../../dns/recursion/recursor.ts';
-import type { Responder } from '../../dns/responder.ts';
+import type { Responder } from '../../dns/respond/responder.ts';
 import { createStats } from '../../dns/stats.ts';
+import { Rcode } from '../../dns/wire/protocol.ts';
 import { buildQuery } from '../dns/harness/build-query.ts';
 import { TestZone } from '../dns/harness/zone-view.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';

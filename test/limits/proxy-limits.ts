@@ -2,7 +2,7 @@
 
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
-import type { FairShare } from '../../common/runtime/fair-share.ts';
+import type { FairShare } from '../../common/runtime/limits/fair-share.ts';
 import { publicTls } from '../../common/tls/client-tls.ts';
 import { WatchCreateRequest, WatchRequest, type WatchResponse } from '../../common/wire/api/generated/messages.ts';
 import { SocketShares } from '../../proxy/attempts/socket-shares.ts';

@@ -6,7 +6,7 @@ import { RightsOnDemand } from '../../access/join/rights-on-demand.ts';
 import { FieldReader } from '../../agent/definitions/field-reader.ts';
 import { readService } from '../../agent/definitions/read-service.ts';
 import { RegistrationRoom } from '../../agent/state/registration-room.ts';
-import { LimitList } from '../../common/runtime/limit-list.ts';
+import { LimitList } from '../../common/runtime/limits/limit-list.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { recordPutter } from '../../registry/publish/record-calls.ts';
 import { type Answer, type Serving, serving, whileTimePasses } from '../agent/api/serving-agent.ts';

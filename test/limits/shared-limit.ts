@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { silentLogger } from '../../common/log.ts';
 import { createKoa } from '../../common/port/gateway/create-koa.ts';
 import { Routes } from '../../common/port/routes/routes.ts';
-import type { LimitList } from '../../common/runtime/limit-list.ts';
+import type { LimitList } from '../../common/runtime/limits/limit-list.ts';
 import { nextEvent } from '../harness/next-event.ts';
 import type { Scope } from '../harness/rollcall.ts';
 

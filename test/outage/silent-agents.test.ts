@@ -1,7 +1,7 @@
 // Short versions of run-silent-agents.ts.
 
 import test, { type ExecutionContext } from 'ava';
-import { isLost, type JournalEntry } from '../../registry/model/journal-entry.ts';
+import { isLost, type JournalEntry } from '../../registry/records/journal/journal-entry.ts';
 import { runToEnd } from '../cli/verb-run.ts';
 import { Etcd } from '../harness/etcd.ts';
 import { eventually } from '../harness/eventually.ts';

@@ -4,8 +4,8 @@
 // the crowd returns, and no turn may be long.
 
 import { Pace } from '../../common/client/pace.ts';
-import { WatchStream } from '../../common/client/watch-stream.ts';
-import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
+import { WatchStream } from '../../common/client/watch/watch-stream.ts';
+import { createWatcher, type Watcher } from '../../common/client/watch/watcher.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';

@@ -3,8 +3,8 @@
 // are tested there.
 
 import { Admission } from '../../common/port/serve/admission.ts';
-import { FairQueue } from '../../common/runtime/fair-queue.ts';
-import { SharedTurns } from '../../common/runtime/shared-turns.ts';
+import { FairQueue } from '../../common/runtime/tasks/fair-queue.ts';
+import { SharedTurns } from '../../common/runtime/tasks/shared-turns.ts';
 import { Applier } from '../../server/apply/applier.ts';
 import type { AuthStore } from '../../server/auth/auth-store.ts';
 import { Permissions } from '../../server/auth/permissions.ts';

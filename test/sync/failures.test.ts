@@ -3,7 +3,7 @@
 import test from 'ava';
 import { KubernetesError } from '../../common/kubernetes/api-client.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
-import { syncLeaderKey } from '../../registry/model/sync-records.ts';
+import { syncLeaderKey } from '../../registry/records/sync/sync-records.ts';
 import fc from '../harness/fast-check.ts';
 import { isQuick } from '../harness/tools.ts';
 import { ModelKubernetes } from './model-kubernetes.ts';

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { KubernetesError } from '../../common/kubernetes/api-client.ts';
-import { drainedKey, keyOfDrained } from '../../registry/model/drained-instances.ts';
+import { drainedKey, keyOfDrained } from '../../registry/records/drains/drained-instances.ts';
 import { service, slice, synced } from './objects.ts';
 import { SyncWorld } from './sync-world.ts';
 

@@ -11,14 +11,14 @@ import { openDataDirectory } from '../../agent/data-directory.ts';
 import { openAgent } from '../../agent/open-agent.ts';
 import { noDeliveryStore } from '../../agent/webhooks/delivery-store.ts';
 import { startWebhooks } from '../../agent/webhooks/webhooks.ts';
+import { MemberNews } from '../../common/client/endpoints/member-news.ts';
 import { chosenAddress } from '../../common/client/host-address.ts';
-import { MemberNews } from '../../common/client/member-news.ts';
 import { withCalls } from '../../common/client/with-calls.ts';
 import { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
-import { TaskList } from '../../common/runtime/task-list.ts';
+import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
+import { TaskList } from '../../common/runtime/tasks/task-list.ts';
 import {
   KeyValue,
   Member,
@@ -31,10 +31,10 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { MemberAnnouncements } from '../../edge/member-announcements.ts';
 import { registryDefaults } from '../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../registry/host-registry.ts';
-import { aclModeKey, type KeyKind, kindOf, looksPrefix } from '../../registry/model/key-kinds.ts';
-import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
-import { agentHolder } from '../../registry/model/lease-record.ts';
 import { Registrar } from '../../registry/publish/registrar.ts';
+import { aclModeKey, type KeyKind, kindOf, looksPrefix } from '../../registry/records/key-kinds.ts';
+import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
+import { agentHolder } from '../../registry/records/leases/lease-record.ts';
 import { KubernetesSource } from '../../sync/kubernetes/main.ts';
 import { SyncCopy } from '../../sync/sync-copy.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';

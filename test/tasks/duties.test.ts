@@ -5,9 +5,9 @@ import test from 'ava';
 import { KubernetesError } from '../../common/kubernetes/api-client.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
-import { keyKinds, kindOf, looksPrefix, membersKey, trafficPrefix } from '../../registry/model/key-kinds.ts';
-import { nodeKey } from '../../registry/model/key-layout.ts';
-import { parseTaskProblem } from '../../registry/model/problem-list.ts';
+import { keyKinds, kindOf, looksPrefix, membersKey, trafficPrefix } from '../../registry/records/key-kinds.ts';
+import { nodeKey } from '../../registry/records/layouts/key-layout.ts';
+import { parseTaskProblem } from '../../registry/records/nodes/problem-list.ts';
 import { BusySite } from './busy-site.ts';
 
 const minute = 60_000;

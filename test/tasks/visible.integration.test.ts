@@ -2,8 +2,8 @@
 
 import test from 'ava';
 import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
-import { agentMemoryKey } from '../../registry/model/keeper-keys.ts';
-import { callersPrefix, denialsPrefix, kindOf, readersPrefix } from '../../registry/model/key-kinds.ts';
+import { agentMemoryKey } from '../../registry/records/keeper/keeper-keys.ts';
+import { callersPrefix, denialsPrefix, kindOf, readersPrefix } from '../../registry/records/key-kinds.ts';
 import { eventually } from '../harness/eventually.ts';
 import { foundCluster, hostNode } from '../harness/joined-cluster.ts';
 

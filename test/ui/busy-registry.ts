@@ -4,8 +4,8 @@
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { PutRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { InstanceStatus } from '../../registry/model/instance.ts';
-import { instanceKey } from '../../registry/model/key-layout.ts';
+import type { InstanceStatus } from '../../registry/records/instances/instance.ts';
+import { instanceKey } from '../../registry/records/layouts/key-layout.ts';
 
 export interface BusyRegistryOptions {
   readonly client: Pick<Service, 'put' | 'txn'>;

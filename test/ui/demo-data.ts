@@ -7,10 +7,10 @@ import { seededRandom } from '../../common/runtime/random.ts';
 import { PutRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { batchKey, formatBatch } from '../../registry/journal/journal-batch.ts';
-import type { CheckStatus } from '../../registry/model/instance.ts';
-import { type JournalEntry, journalEntry } from '../../registry/model/journal-entry.ts';
-import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../registry/model/lease-record.ts';
+import type { CheckStatus } from '../../registry/records/instances/instance.ts';
+import { type JournalEntry, journalEntry } from '../../registry/records/journal/journal-entry.ts';
+import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
+import { formatLeaseRecord, leaseRecordKey } from '../../registry/records/leases/lease-record.ts';
 
 const minuteMs = 60_000;
 const dayMs = 1_440 * minuteMs;

@@ -1,7 +1,7 @@
 // The list of events: what it hides, and how it is searched.
 
 import test from 'ava';
-import { type JournalEntry, journalEntry } from '../../registry/model/journal-entry.ts';
+import { type JournalEntry, journalEntry } from '../../registry/records/journal/journal-entry.ts';
 import { withoutFlapping } from '../../ui/model/entry-runs.ts';
 import { entryCause, matchesEntry } from '../../ui/model/entry-text.ts';
 import { lastTimeAt } from '../../ui/model/time-text.ts';

@@ -6,7 +6,7 @@
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { put } from '../../common/wire/api/txn.ts';
-import { dataPrefix } from '../../registry/model/key-kinds.ts';
+import { dataPrefix } from '../../registry/records/key-kinds.ts';
 import { entriesFolder } from '../../ui/model/key-ids.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { developerOptions } from '../harness/developer-options.ts';

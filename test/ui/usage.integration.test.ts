@@ -2,8 +2,8 @@
 
 import test, { type ExecutionContext } from 'ava';
 import { realClock } from '../../common/runtime/real-clock.ts';
-import type { ServiceTraffic } from '../../dashboard/usage-messages.ts';
-import { looksPrefix } from '../../registry/model/key-kinds.ts';
+import type { ServiceTraffic } from '../../dashboard/usage/usage-messages.ts';
+import { looksPrefix } from '../../registry/records/key-kinds.ts';
 import { axeViolations, closeBrowser, openPage } from '../harness/browser.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';

@@ -1,8 +1,8 @@
 // Errors, traffic and the map as the page computes them.
 
 import test from 'ava';
-import { journalEntry } from '../../registry/model/journal-entry.ts';
 import type { ServiceRow } from '../../registry/overview/rows.ts';
+import { journalEntry } from '../../registry/records/journal/journal-entry.ts';
 import { entryState, entrySubject, entryWord } from '../../ui/model/entry-text.ts';
 import { parseFilter } from '../../ui/model/filter.ts';
 import { headlineAt } from '../../ui/model/headline.ts';

@@ -5,12 +5,12 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { PutRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { callersPrefix, trafficPrefix } from '../../registry/model/key-kinds.ts';
-import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
-import { type Complaint, latencyBucket, type TrafficReport } from '../../registry/model/proxy-reports.ts';
-import { readerRecordsOf } from '../../registry/model/reader-record.ts';
-import { reporterKey } from '../../registry/model/usage-keys.ts';
-import type { Demand, UsageRecord, Use } from '../../registry/model/usage-record.ts';
+import { callersPrefix, trafficPrefix } from '../../registry/records/key-kinds.ts';
+import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
+import { type Complaint, latencyBucket, type TrafficReport } from '../../registry/records/reports/proxy-reports.ts';
+import { readerRecordsOf } from '../../registry/records/reports/reader-record.ts';
+import { reporterKey } from '../../registry/records/reports/usage-keys.ts';
+import type { Demand, UsageRecord, Use } from '../../registry/records/reports/usage-record.ts';
 
 const hourMs = 3_600_000;
 const putsPerTxn = 100;

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import test, { type ExecutionContext } from 'ava';
-import { dataFormat } from '../../common/runtime/data-format.ts';
+import { dataFormat } from '../../common/runtime/disk/data-format.ts';
 import { dnsClient } from '../harness/dns-client.ts';
 import { eventually } from '../harness/eventually.ts';
 import { memoryDirectory, rollcallBin } from '../harness/rollcall.ts';

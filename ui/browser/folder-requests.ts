@@ -2,9 +2,9 @@
 // The job outlives its view, so that its result is never lost by a click.
 
 import { type Signal, signal } from '@preact/signals';
-import { entriesMax, type FolderKey, type Part } from '../../dashboard/folder-messages.ts';
-import type { ChangeOutcome } from '../../dashboard/key-messages.ts';
-import { utf8Text } from '../../dashboard/key-name.ts';
+import { entriesMax, type FolderKey, type Part } from '../../dashboard/keys/folder-messages.ts';
+import type { ChangeOutcome } from '../../dashboard/keys/key-messages.ts';
+import { utf8Text } from '../../dashboard/keys/key-name.ts';
 import { bytesText } from '../model/bytes-text.ts';
 import { folderLimits, keysText, readExport } from '../model/export-file.ts';
 import {

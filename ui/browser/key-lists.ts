@@ -3,7 +3,7 @@
 // however much it has open.
 
 import { useEffect, useState } from 'preact/hooks';
-import type { KeyEntry, KeyLevel } from '../../dashboard/folder-messages.ts';
+import type { KeyEntry, KeyLevel } from '../../dashboard/keys/folder-messages.ts';
 import { askInTime, problemText } from './key-requests.ts';
 import { Refused } from './server.ts';
 

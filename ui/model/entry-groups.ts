@@ -1,7 +1,7 @@
 // When a host dies, all its instances expire together. In the list of events, such entries are one
 // line.
 
-import type { JournalEntry } from '../../registry/model/journal-entry.ts';
+import type { JournalEntry } from '../../registry/records/journal/journal-entry.ts';
 
 /** Entries are listed one by one up to this number. */
 const singleMax = 2;

@@ -1,7 +1,7 @@
 // An instance that flaps writes an entry every few seconds, which would hide everything else. In
 // the list of events, its changes are one line, at the place of the latest.
 
-import { type JournalEntry, subjectOf } from '../../registry/model/journal-entry.ts';
+import { type JournalEntry, subjectOf } from '../../registry/records/journal/journal-entry.ts';
 
 /** Fewer changes in a row are listed one by one. */
 const runMin = 4;

@@ -9,8 +9,8 @@ import {
   spanText,
   stateWord,
   subjectText,
-} from '../../registry/model/journal-entry.ts';
-import { manualWords } from '../../registry/model/wording.ts';
+} from '../../registry/records/journal/journal-entry.ts';
+import { manualWords } from '../../registry/records/names/wording.ts';
 import type { Mark } from './mark-shapes.ts';
 import { exactText } from './time-text.ts';
 

@@ -1,9 +1,9 @@
 // What an export, an import or a deletion does with each key of a folder, and how the changes are carried
 // out. ui/DESIGN.md has the rules. browser/folder-requests.ts makes the requests.
 
-import type { FolderKey } from '../../dashboard/folder-messages.ts';
-import { type ChangeOutcome, entryBytesMax, plainBytesMax } from '../../dashboard/key-messages.ts';
-import { utf8Text } from '../../dashboard/key-name.ts';
+import type { FolderKey } from '../../dashboard/keys/folder-messages.ts';
+import { type ChangeOutcome, entryBytesMax, plainBytesMax } from '../../dashboard/keys/key-messages.ts';
+import { utf8Text } from '../../dashboard/keys/key-name.ts';
 import { bytesText } from './bytes-text.ts';
 import type { FileEntry } from './export-file.ts';
 import { entriesFolder, isWithin, nameBytes } from './key-ids.ts';

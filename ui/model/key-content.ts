@@ -1,6 +1,6 @@
 // The whole value of a key, in a form that gives back exactly its bytes and fits into JSON.
 
-import { utf8Text } from '../../dashboard/key-name.ts';
+import { utf8Text } from '../../dashboard/keys/key-name.ts';
 
 /** Text, or one character for each byte of a value that is not text. Null if the key does not exist. */
 export type Content = string | { readonly latin1: string } | null;

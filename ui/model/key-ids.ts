@@ -2,7 +2,7 @@
 // an entry of Consul's KV without the prefix that it has in the store.
 
 import { attempt } from '../../common/runtime/attempt.ts';
-import { nameText } from '../../dashboard/key-name.ts';
+import { nameText } from '../../dashboard/keys/key-name.ts';
 import { bytesOfLatin1, latin1Of } from './key-content.ts';
 
 const entriesPrefix = '/rollcall-kv/data/';

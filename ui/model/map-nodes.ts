@@ -1,8 +1,15 @@
 // What a node of the map says, and which nodes are offered beside the drawing. The size of a node
 // depends only on its names, so that a change of its state moves nothing.
 
-import type { Admission, Drawing, MapNode, NameNode, ServiceMap } from '../../dashboard/usage-messages.ts';
-import { type Listed, listed } from '../../dashboard/usage-messages.ts';
+import {
+  type Admission,
+  type Drawing,
+  type Listed,
+  listed,
+  type MapNode,
+  type NameNode,
+  type ServiceMap,
+} from '../../dashboard/usage/usage-messages.ts';
 import { conditionRank } from '../../registry/overview/condition.ts';
 import type { Filter } from './filter.ts';
 import type { Size } from './map-layout.ts';

@@ -3,7 +3,7 @@
 //
 //     "port "  port␣        "pоrt", with a Cyrillic о  p\u{43e}rt        the bytes 63 e9  c\xe9
 
-import { utf8Text } from '../../dashboard/key-name.ts';
+import { utf8Text } from '../../dashboard/keys/key-name.ts';
 import { latin1Of } from './key-content.ts';
 
 export interface NamePiece {

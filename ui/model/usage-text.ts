@@ -8,7 +8,7 @@ import type {
   MapNode,
   ServiceTraffic,
   UsageLimits,
-} from '../../dashboard/usage-messages.ts';
+} from '../../dashboard/usage/usage-messages.ts';
 import { short } from './shown-text.ts';
 import { clockText } from './time-text.ts';
 

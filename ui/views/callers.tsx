@@ -1,6 +1,6 @@
 // The callers of one service. A caller is a host; one service is named only on evidence.
 
-import type { CallerRow, ServiceCallers, UsageLimits } from '../../dashboard/usage-messages.ts';
+import type { CallerRow, ServiceCallers, UsageLimits } from '../../dashboard/usage/usage-messages.ts';
 import { usePolled } from '../browser/polled.ts';
 import { nowMs } from '../browser/state.ts';
 import { hashOf } from '../model/place.ts';

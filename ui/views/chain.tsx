@@ -1,8 +1,8 @@
 // The way of an instance into the answers, step by step: the same that `rollcall explain` prints.
 
 import { useState } from 'preact/hooks';
-import type { ChainLink } from '../../registry/model/verdict.ts';
 import type { InstanceState } from '../../registry/overview/instance-state.ts';
+import type { ChainLink } from '../../registry/records/instances/verdict.ts';
 import { nowMs } from '../browser/state.ts';
 import { shapeOf } from '../model/mark-shapes.ts';
 import { line } from '../model/shown-text.ts';

@@ -1,7 +1,7 @@
 // What happened, latest first, with who did it and why.
 
 import { signal, useSignalEffect } from '@preact/signals';
-import { type JournalEntry, namesInstance } from '../../registry/model/journal-entry.ts';
+import { type JournalEntry, namesInstance } from '../../registry/records/journal/journal-entry.ts';
 import { Loader } from '../browser/loaded.ts';
 import { chosenMs, eventFilter, goTo, isUnkept, nowMs, place, signIns, timeline } from '../browser/state.ts';
 import { entryGroups } from '../model/entry-groups.ts';

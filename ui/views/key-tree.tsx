@@ -4,7 +4,7 @@
 import { signal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { entriesMax, searchCharsMax } from '../../dashboard/folder-messages.ts';
+import { entriesMax, searchCharsMax } from '../../dashboard/keys/folder-messages.ts';
 import { useKeyList, useSettled } from '../browser/key-lists.ts';
 import { hello, place, signIns } from '../browser/state.ts';
 import { keysText } from '../model/export-file.ts';

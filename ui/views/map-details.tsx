@@ -2,7 +2,7 @@
 // the arrows say, for those who cannot see them, and lists what the drawing has no room for.
 
 import type { ComponentChildren, JSX } from 'preact';
-import type { Listed, MapNode, Neighborhood, Relation } from '../../dashboard/usage-messages.ts';
+import type { Listed, MapNode, Neighborhood, Relation } from '../../dashboard/usage/usage-messages.ts';
 import { services } from '../browser/state.ts';
 import { errorsSentence } from '../model/errors-text.ts';
 import { admissionWords, faceOf } from '../model/map-nodes.ts';

@@ -4,7 +4,7 @@
 import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import type { Admission, Drawing } from '../../dashboard/usage-messages.ts';
+import type { Admission, Drawing } from '../../dashboard/usage/usage-messages.ts';
 import { useHeld } from '../browser/held.ts';
 import { services } from '../browser/state.ts';
 import type { layOut, MapLayout } from '../model/map-layout.ts';

@@ -1,7 +1,7 @@
 // One node of the map, in the drawing or as a tile: a link that chooses it.
 
 import type { JSX } from 'preact';
-import type { MapNode } from '../../dashboard/usage-messages.ts';
+import type { MapNode } from '../../dashboard/usage/usage-messages.ts';
 import { place, services } from '../browser/state.ts';
 import { faceOf } from '../model/map-nodes.ts';
 import { hashOf } from '../model/place.ts';

@@ -4,7 +4,7 @@
 import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import type { Listed, ServiceMap } from '../../dashboard/usage-messages.ts';
+import type { Listed, ServiceMap } from '../../dashboard/usage/usage-messages.ts';
 import { useHeld } from '../browser/held.ts';
 import { usePolled } from '../browser/polled.ts';
 import { place, services } from '../browser/state.ts';

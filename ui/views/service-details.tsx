@@ -4,8 +4,8 @@
 import { computed, useSignalEffect } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { ServiceDetails as Details, DnsAnswer, IntentionDetails } from '../../dashboard/messages.ts';
-import type { InstanceLoad, ServiceTraffic } from '../../dashboard/usage-messages.ts';
-import type { AppliedRule } from '../../registry/model/applied-rule.ts';
+import type { InstanceLoad, ServiceTraffic } from '../../dashboard/usage/usage-messages.ts';
+import type { AppliedRule } from '../../registry/records/routing/applied-rule.ts';
 import { Loader } from '../browser/loaded.ts';
 import { usePolled, useReloads } from '../browser/polled.ts';
 import { datacenter } from '../browser/server.ts';

@@ -5,7 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Logger } from '../../log.ts';
 import type { Clock } from '../../runtime/clock.ts';
-import { SharedTurns } from '../../runtime/shared-turns.ts';
+import { SharedTurns } from '../../runtime/tasks/shared-turns.ts';
 import type { MaybePromise } from '../../wire/api/call.ts';
 import { apiError, deadlineExceeded } from '../../wire/api/errors.ts';
 import type { LargeAnswers } from '../../wire/api/large-answers.ts';

@@ -2,7 +2,7 @@
 // bind.ts has opened their sockets already. DESIGN.md has the rules.
 
 import { formatHostPort, type HostPort } from '../../config/host-port.ts';
-import { Task, type TaskEnvironment } from '../../runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../runtime/tasks/task.ts';
 
 export interface AwaitedOptions extends TaskEnvironment {
   readonly hasAddress: (address: string) => Promise<boolean>;

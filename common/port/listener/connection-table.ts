@@ -12,9 +12,9 @@ import type { Socket } from 'node:net';
 import { peerNetwork } from '../../host/peer-network.ts';
 import type { Logger } from '../../log.ts';
 import type { Clock } from '../../runtime/clock.ts';
-import type { DescriptorAccount } from '../../runtime/descriptor-pool.ts';
-import type { Limit } from '../../runtime/limit-list.ts';
-import type { Rate } from '../../runtime/token-bucket.ts';
+import type { DescriptorAccount } from '../../runtime/limits/descriptor-pool.ts';
+import type { Limit } from '../../runtime/limits/limit-list.ts';
+import type { Rate } from '../../runtime/limits/token-bucket.ts';
 import { ThrottledLog } from '../../throttled-log.ts';
 import type { Activity, Occupant } from '../../wire/occupant.ts';
 

@@ -3,7 +3,7 @@
 // are left, also for files and outgoing connections.
 
 import { openFilesMax } from '../../metrics/process-metrics.ts';
-import { DescriptorPool } from '../../runtime/descriptor-pool.ts';
+import { DescriptorPool } from '../../runtime/limits/descriptor-pool.ts';
 
 /** The share of the process's file descriptors that the connections of one port may use. */
 const portShare = 0.75;

@@ -7,8 +7,8 @@
 // bytes of all parcels. The other messages have the descriptors, in the order of the index.
 
 import { closeSync, readSync, writeFileSync } from 'node:fs';
-import type { CLibrary } from '../../runtime/c-library.ts';
 import { codeOf } from '../../runtime/error-text.ts';
+import type { CLibrary } from '../../runtime/process/c-library.ts';
 import { descriptorsMax, type UnixMessage, type UnixMessages, unixMessages } from './unix-messages.ts';
 
 export interface Parcel {

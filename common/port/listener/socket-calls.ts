@@ -3,7 +3,7 @@
 
 import { addressOctets } from '../../host/address-octets.ts';
 import { assert } from '../../runtime/assert.ts';
-import type { CLibrary } from '../../runtime/c-library.ts';
+import type { CLibrary } from '../../runtime/process/c-library.ts';
 
 export const inet = 2;
 export const inet6 = 10;

@@ -2,8 +2,8 @@
 // queues behind it stay short: the log of a member, or the connection of a proxy. The other calls
 // wait here, where their callers take turns. A caller is refused only when very much of it waits.
 
-import { FairQueue } from '../../runtime/fair-queue.ts';
-import type { Limit } from '../../runtime/limit-list.ts';
+import type { Limit } from '../../runtime/limits/limit-list.ts';
+import { FairQueue } from '../../runtime/tasks/fair-queue.ts';
 import type { Call, MaybePromise } from '../../wire/api/call.ts';
 import { apiError } from '../../wire/api/errors.ts';
 

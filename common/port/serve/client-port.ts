@@ -10,7 +10,7 @@ import { formatHostPort, type HostPort } from '../../config/host-port.ts';
 import { formatUnixUrl } from '../../config/unix-url.ts';
 import type { Logger } from '../../log.ts';
 import type { Clock } from '../../runtime/clock.ts';
-import type { Limit } from '../../runtime/limit-list.ts';
+import type { Limit } from '../../runtime/limits/limit-list.ts';
 import { StartError } from '../../runtime/role.ts';
 import type { ServerTls } from '../../tls/server-tls.ts';
 import { startsTls, TlsAcceptor } from '../../tls/tls-acceptor.ts';

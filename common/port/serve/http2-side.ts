@@ -6,7 +6,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../../runtime/clock.ts';
-import { SharedTurns } from '../../runtime/shared-turns.ts';
+import { SharedTurns } from '../../runtime/tasks/shared-turns.ts';
 import { Status } from '../../wire/api/status.ts';
 import type { HttpFallback } from '../../wire/grpc/server-connection.ts';
 import { ErrorCode } from '../../wire/http2/error-code.ts';

@@ -7,7 +7,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../runtime/clock.ts';
-import { SharedTurns } from '../../runtime/shared-turns.ts';
+import { SharedTurns } from '../../runtime/tasks/shared-turns.ts';
 import { RequestQueue, startsPerTurnMin } from './request-queue.ts';
 
 /**

@@ -5,7 +5,7 @@
 
 import type { Clock } from '../../runtime/clock.ts';
 import { Fifo } from '../../runtime/fifo.ts';
-import type { SharedTurns } from '../../runtime/shared-turns.ts';
+import type { SharedTurns } from '../../runtime/tasks/shared-turns.ts';
 
 /** How many requests of one connection a turn may start. */
 export const startsPerTurnMax = 8;

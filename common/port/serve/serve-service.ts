@@ -2,7 +2,7 @@
 // ports. The core node and the proxy both use it.
 
 import type { Logger } from '../../log.ts';
-import type { LimitList } from '../../runtime/limit-list.ts';
+import type { LimitList } from '../../runtime/limits/limit-list.ts';
 import type { Declaration } from '../../runtime/route-declaration.ts';
 import { apiError } from '../../wire/api/errors.ts';
 import type { Service } from '../../wire/api/generated/service.ts';
@@ -20,10 +20,8 @@ import {
 } from '../operations/operations-routes.ts';
 import { BrowserPolicy, type BrowserRules } from '../routes/browser-policy.ts';
 import type { Guards, Routes } from '../routes/routes.ts';
-import type { Sides } from './client-port.ts';
-import { type ClientPort, type ListenAddress, listen } from './client-port.ts';
-import type { GuestOptions } from './guest-sides.ts';
-import { guestSides } from './guest-sides.ts';
+import { type ClientPort, type ListenAddress, listen, type Sides } from './client-port.ts';
+import { type GuestOptions, guestSides } from './guest-sides.ts';
 import { type OperationsPort, openOperationsPort } from './operations-port.ts';
 import { serviceSides } from './service-sides.ts';
 import { smallSides } from './small-sides.ts';

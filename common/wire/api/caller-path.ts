@@ -1,4 +1,4 @@
-// With whom a call takes turns (runtime/fair-queue.ts): its client, then its connection, then the
+// With whom a call takes turns (common/runtime/tasks/fair-queue.ts): its client, then its connection, then the
 // clients of a proxy. Nothing needs to be trusted for that: a client that claims to be a proxy divides
 // only its own turn, and a client of a real proxy cannot change the address that the proxy adds for it.
 

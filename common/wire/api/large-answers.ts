@@ -3,7 +3,7 @@
 // progress together, and all their results would be in memory at the same time. Responses that fit
 // into one turn are not counted here, so none of them waits for a large one.
 
-import { FairQueue } from '../../runtime/fair-queue.ts';
+import { FairQueue } from '../../runtime/tasks/fair-queue.ts';
 import type { MaybePromise } from './call.ts';
 
 /**

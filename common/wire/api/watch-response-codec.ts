@@ -2,7 +2,7 @@
 // header is encoded only when it changes. Events are encoded twice at most, and copied into every later
 // response that has the same array. The bytes are identical to those of the generated codec.
 
-import { eachInSteps, type Steps } from '../../runtime/steps.ts';
+import { eachInSteps, type Steps } from '../../runtime/tasks/steps.ts';
 import { type Codec, encode } from '../protobuf/codec.ts';
 import { delimitedSize, varintSize, writeVarint } from '../protobuf/wire.ts';
 import { Event, ResponseHeader, WatchResponse } from './generated/messages.ts';

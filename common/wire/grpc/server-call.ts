@@ -4,7 +4,7 @@
 import { AssertionError } from '../../runtime/assert.ts';
 import type { Clock, Timer } from '../../runtime/clock.ts';
 import { messageOf } from '../../runtime/error-text.ts';
-import type { SharedTurns } from '../../runtime/shared-turns.ts';
+import type { SharedTurns } from '../../runtime/tasks/shared-turns.ts';
 import type { Call, MaybePromise } from '../api/call.ts';
 import { callerPath } from '../api/caller-path.ts';
 import { LargeAnswer, type LargeAnswers } from '../api/large-answers.ts';

@@ -4,7 +4,7 @@
 
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../runtime/clock.ts';
-import type { SharedTurns } from '../../runtime/shared-turns.ts';
+import type { SharedTurns } from '../../runtime/tasks/shared-turns.ts';
 import { certificateName } from '../../tls/client-certificate.ts';
 import { peerName } from '../api/caller-path.ts';
 import type { LargeAnswers } from '../api/large-answers.ts';

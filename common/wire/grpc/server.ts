@@ -3,7 +3,7 @@
 
 import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../../runtime/clock.ts';
-import { SharedTurns } from '../../runtime/shared-turns.ts';
+import { SharedTurns } from '../../runtime/tasks/shared-turns.ts';
 import type { Call, Inbound, MaybePromise, Outbound } from '../api/call.ts';
 import { LargeAnswers } from '../api/large-answers.ts';
 import type { Method } from '../api/method.ts';

@@ -2,9 +2,9 @@
 // looks at any of them again. With thousands of busy clients that takes seconds, in which Raft's messages
 // and timers would wait. So each kind of work gets a few milliseconds of a turn, and the rest waits.
 
-import { Backlog } from '../../runtime/backlog.ts';
 import type { Clock } from '../../runtime/clock.ts';
-import { SharedTurns } from '../../runtime/shared-turns.ts';
+import { Backlog } from '../../runtime/tasks/backlog.ts';
+import { SharedTurns } from '../../runtime/tasks/shared-turns.ts';
 import { Flag, FrameType, frameHeaderBytes } from './frame.ts';
 import { GatheredWrites } from './gathered-writes.ts';
 

@@ -3,7 +3,7 @@
 // the lifecycle and the streams; frame-receiver.ts checks what arrives, and sender.ts decides what
 // is sent when. `receive` never throws because of a peer's error: it becomes RST_STREAM or GOAWAY.
 
-import { TokenBucket } from '../../runtime/token-bucket.ts';
+import { TokenBucket } from '../../runtime/limits/token-bucket.ts';
 import { TransientMap } from '../../runtime/transient-map.ts';
 import { ByteBudget } from '../byte-budget.ts';
 import { ClosedStreams } from './closed-streams.ts';

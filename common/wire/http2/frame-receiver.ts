@@ -2,7 +2,7 @@
 // on the connection's state; header blocks are in header-receiver.ts, the lifecycle and everything
 // that we send on our own initiative in connection.ts.
 
-import { TokenBucket } from '../../runtime/token-bucket.ts';
+import { TokenBucket } from '../../runtime/limits/token-bucket.ts';
 import type { Http2Connection } from './connection.ts';
 import { ConnectionError, ErrorCode, frameSizeError, protocolError } from './error-code.ts';
 import { Flag, FrameType, paddingOf, readUint32, windowMax } from './frame.ts';

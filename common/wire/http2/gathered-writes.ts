@@ -4,8 +4,8 @@
 //
 // Worked example: a round of 300 connections takes 30 ms, so the next begins 120 ms after its end.
 
-import type { Backlog } from '../../runtime/backlog.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import type { Backlog } from '../../runtime/tasks/backlog.ts';
 
 /** A connection that has had no event for this long gets the next one at once. */
 export const gatherMsMax = 200;

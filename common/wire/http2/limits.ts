@@ -1,7 +1,7 @@
 // All limits of the HTTP/2 engine. Each exists because of a known way to make a peer work or
 // allocate memory without end; the test of the same name attacks it.
 
-import type { Rate } from '../../runtime/token-bucket.ts';
+import type { Rate } from '../../runtime/limits/token-bucket.ts';
 
 export interface Http2Limits {
   /**

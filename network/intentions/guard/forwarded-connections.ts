@@ -10,7 +10,7 @@ import { hostNetwork } from '../../../common/host/host-network.ts';
 import { canonicalAddress } from '../../../common/host/network.ts';
 import { runTool } from '../../../common/host/run-tool.ts';
 import { codeOf } from '../../../common/runtime/error-text.ts';
-import type { Place } from '../../../registry/model/guard-records.ts';
+import type { Place } from '../../../registry/records/intentions/guard-records.ts';
 import { loadScript } from '../../nft/nft.ts';
 import { deleteTable } from '../../nft/script.ts';
 import { type Door, type Plan, placeText } from '../plan.ts';

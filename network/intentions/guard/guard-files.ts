@@ -5,7 +5,7 @@ import { existsSync, statSync } from 'node:fs';
 import { chmod, mkdir, readdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { hostNetwork } from '../../../common/host/host-network.ts';
-import { removeFile, replaceFile } from '../../../common/runtime/durable-files.ts';
+import { removeFile, replaceFile } from '../../../common/runtime/disk/durable-files.ts';
 import { codeOf, messageOf } from '../../../common/runtime/error-text.ts';
 import { checkedPlan, defaultGuardSocket, openMark, type Plan, sshPort } from '../plan.ts';
 import type { RelayMachine } from '../relay-gate.ts';

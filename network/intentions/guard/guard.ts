@@ -2,7 +2,7 @@
 // only spares SSH, whatever the plan says, and leaves out all doors while the machine is open.
 
 import { messageOf } from '../../../common/runtime/error-text.ts';
-import { Task, type TaskEnvironment } from '../../../common/runtime/task.ts';
+import { Task, type TaskEnvironment } from '../../../common/runtime/tasks/task.ts';
 import { tableWatch } from '../../nft/nft.ts';
 import { digestOf, emptyPlan, filtersOf, type GuardStatus, type Knock, type Plan, sshPort } from '../plan.ts';
 import { type GuardFiles, readSshPorts } from './guard-files.ts';

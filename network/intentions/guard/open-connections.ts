@@ -4,7 +4,7 @@
 import { hostNetwork } from '../../../common/host/host-network.ts';
 import { canonicalAddress } from '../../../common/host/network.ts';
 import { runTool } from '../../../common/host/run-tool.ts';
-import type { Place } from '../../../registry/model/guard-records.ts';
+import type { Place } from '../../../registry/records/intentions/guard-records.ts';
 import { cannotClose, type Door, type Knock, type Plan, placeText, type Sender } from '../plan.ts';
 import { ownAddressTest, Verdicts } from '../verdict.ts';
 import { type End, readTracked, resetForwarded, type Tracked } from './forwarded-connections.ts';

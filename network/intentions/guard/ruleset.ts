@@ -3,7 +3,7 @@
 // so use only what nft can print and read again. Pure.
 
 import { contains, memberTest, parseNetwork } from '../../../common/host/network.ts';
-import { type Place, probeSegmentBytes, testSegmentBytes } from '../../../registry/model/guard-records.ts';
+import { type Place, probeSegmentBytes, testSegmentBytes } from '../../../registry/records/intentions/guard-records.ts';
 import { deleteTable, flushTable } from '../../nft/script.ts';
 import { type Detour, type Door, digestOf, type Plan } from '../plan.ts';
 

@@ -7,7 +7,7 @@ import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert, unreachable } from '../../../common/runtime/assert.ts';
-import { directoryOpenFlags, rethrowSyncError } from '../../../common/runtime/directory-sync.ts';
+import { directoryOpenFlags, rethrowSyncError } from '../../../common/runtime/disk/directory-sync.ts';
 import type { LogDiskOperation } from './log-disk.ts';
 
 /** A request to the thread; null asks it to end. */

@@ -3,8 +3,8 @@
 import { randomUUID } from 'node:crypto';
 import { aclKey, noLinks, type Token } from '../../../access/acl/acl-records.ts';
 import type { Rule } from '../../../access/acl/rights.ts';
-import { aclModeKey } from '../../../registry/model/key-kinds.ts';
-import { digestOf } from '../../../registry/model/token-digest.ts';
+import { aclModeKey } from '../../../registry/records/key-kinds.ts';
+import { digestOf } from '../../../registry/records/names/token-digest.ts';
 
 export type Row = readonly [key: string, value: string];
 

@@ -3,7 +3,7 @@ import { type AccessStep, planAccess } from '../../../access/etcd-roles/access-p
 import { agentAccess, coreAccess, sharedAccess, type WantedAccess } from '../../../access/etcd-roles/wanted-access.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { Permission, PermissionType } from '../../../common/wire/api/generated/messages.ts';
-import { aclPrefix } from '../../../registry/model/key-kinds.ts';
+import { aclPrefix } from '../../../registry/records/key-kinds.ts';
 
 const keeper = 'rollcall-keeper';
 const nothing = { roles: new Map(), users: new Map() };

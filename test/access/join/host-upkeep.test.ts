@@ -6,7 +6,7 @@ import { digestOf, firstAuthority, newGeneration } from '../../../access/trust/a
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { sleep } from '../../../common/runtime/wait.ts';
-import { authorityKey } from '../../../registry/model/key-kinds.ts';
+import { authorityKey } from '../../../registry/records/key-kinds.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -4,7 +4,7 @@ import test from 'ava';
 import { SignIns, sessionsOfUserMax, signInsMax } from '../../../access/login/sign-ins.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { signInsPrefix } from '../../../registry/model/key-kinds.ts';
+import { signInsPrefix } from '../../../registry/records/key-kinds.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
-import { turnMsMax } from '../../../common/runtime/shared-turns.ts';
+import { turnMsMax } from '../../../common/runtime/tasks/shared-turns.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { serving, whileTimePasses } from './serving-agent.ts';

@@ -2,7 +2,7 @@ import test from 'ava';
 import { CachedAnswer, cachedOctetsMax } from '../../../agent/api/answer-cache.ts';
 import { HotAnswers } from '../../../agent/api/hot-answers.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
-import { rollcallLayout } from '../../../registry/model/key-layout.ts';
+import { rollcallLayout } from '../../../registry/records/layouts/key-layout.ts';
 
 test('large answers are kept only as long as there is room', (t) => {
   const hot = new HotAnswers(() => true);

@@ -5,14 +5,14 @@ import test, { type ExecutionContext } from 'ava';
 import type { KvEntries } from '../../../agent/kv/kv-store.ts';
 import { KvWaits, ofEntries } from '../../../agent/requests/kv-waits.ts';
 import { LongPolls } from '../../../agent/requests/long-polls.ts';
-import { isRead } from '../../../common/client/retry-policy.ts';
+import { isRead } from '../../../common/client/calls/retry-policy.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { sleep } from '../../../common/runtime/wait.ts';
 import type { Call } from '../../../common/wire/api/call.ts';
 import { apiError, deadlineExceeded } from '../../../common/wire/api/errors.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
 import type { Reading } from '../../../registry/kv/kv-reads.ts';
-import { dataKey } from '../../../registry/model/kv-layout.ts';
+import { dataKey } from '../../../registry/records/kv/kv-layout.ts';
 import { KvAgents, operation } from '../kv/kv-agents.ts';
 
 function serving(t: ExecutionContext) {

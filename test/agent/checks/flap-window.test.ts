@@ -1,6 +1,6 @@
 import test from 'ava';
 import { type FlapThresholds, observe, openFlapWindow } from '../../../agent/checks/flap-window.ts';
-import type { CheckStatus } from '../../../registry/model/instance.ts';
+import type { CheckStatus } from '../../../registry/records/instances/instance.ts';
 
 const words: Readonly<Record<string, CheckStatus>> = { ok: 'passing', slow: 'warning', bad: 'critical' };
 

@@ -7,9 +7,9 @@ import type { DefinitionFields, ServiceDefinition } from '../../../agent/definit
 import { instanceRecord } from '../../../agent/state/desired-records.ts';
 import { restore } from '../../../agent/state/restore.ts';
 import { entryKey } from '../../../agent/store/registration-store.ts';
-import type { Instance } from '../../../registry/model/instance.ts';
-import { parseInstance } from '../../../registry/model/key-layout.ts';
-import { namedProtocol, portViews } from '../../../registry/model/named-ports.ts';
+import type { Instance } from '../../../registry/records/instances/instance.ts';
+import { namedProtocol, portViews } from '../../../registry/records/instances/named-ports.ts';
+import { parseInstance } from '../../../registry/records/layouts/key-layout.ts';
 
 const defaults = { node: 'a' };
 const http = { Name: 'http', Port: 8080, Default: true };

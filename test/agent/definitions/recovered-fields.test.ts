@@ -2,8 +2,8 @@ import test from 'ava';
 import { recoveredFields } from '../../../agent/definitions/recovered-fields.ts';
 import { restore } from '../../../agent/state/restore.ts';
 import { entryKey } from '../../../agent/store/registration-store.ts';
-import type { Instance } from '../../../registry/model/instance.ts';
-import { parseInstanceValue } from '../../../registry/model/instance-value.ts';
+import type { Instance } from '../../../registry/records/instances/instance.ts';
+import { parseInstanceValue } from '../../../registry/records/instances/instance-value.ts';
 
 const nowMs = 1_000_000;
 

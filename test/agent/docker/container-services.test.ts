@@ -2,7 +2,7 @@ import test from 'ava';
 import { type ContainerRules, containerServices } from '../../../agent/docker/container-services.ts';
 import { inspectedContainer } from '../../../agent/docker/inspected-container.ts';
 import { splitTags } from '../../../agent/docker/service-settings.ts';
-import { namedProtocol } from '../../../registry/model/named-ports.ts';
+import { namedProtocol } from '../../../registry/records/instances/named-ports.ts';
 import { type FakeContainer, inspectResponse } from './fake-engine.ts';
 
 const rules: ContainerRules = { node: 'host-a', internal: false, explicit: false };

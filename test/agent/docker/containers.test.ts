@@ -9,9 +9,9 @@ import { engineAt, explainConnectFailure } from '../../../agent/docker/engine-so
 import { inspectedContainer } from '../../../agent/docker/inspected-container.ts';
 import { DataFiles } from '../../../agent/store/data-files.ts';
 import { silentLogger } from '../../../common/log.ts';
+import { realDisk } from '../../../common/runtime/disk/real-disk.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
-import { realDisk } from '../../../common/runtime/real-disk.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { temporaryDirectory } from '../../harness/rollcall.ts';

@@ -5,7 +5,7 @@ import { FollowedEvents } from '../../../agent/events/followed-events.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { readTree } from '../../../registry/kv/kv-reads.ts';
-import { eventsPrefix } from '../../../registry/model/key-kinds.ts';
+import { eventsPrefix } from '../../../registry/records/key-kinds.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

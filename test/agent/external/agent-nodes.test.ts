@@ -7,9 +7,9 @@ import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
-import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
-import { formatHeldRecord, heldKeyOf } from '../../../registry/model/held-record.ts';
 import { Registrar } from '../../../registry/publish/registrar.ts';
+import { drainedKey, formatDrainedMark } from '../../../registry/records/drains/drained-instances.ts';
+import { formatHeldRecord, heldKeyOf } from '../../../registry/records/leases/held-record.ts';
 import { type Serving, serving, whileTimePasses } from '../api/serving-agent.ts';
 
 const auditMs = 17_000;

@@ -6,7 +6,7 @@ import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { toldTo } from '../../../common/runtime/wait.ts';
 import type { KvOperation, KvOutcome } from '../../../registry/kv/run-operations.ts';
-import type { CheckStatus } from '../../../registry/model/instance.ts';
+import type { CheckStatus } from '../../../registry/records/instances/instance.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import type { Scope } from '../../harness/rollcall.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';

@@ -4,9 +4,9 @@ import test from 'ava';
 import type { ConsulKv } from '../../../agent/kv/consul-kv.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { EventEventType } from '../../../common/wire/api/generated/messages.ts';
-import { dataPrefix, sessionsPrefix } from '../../../registry/model/key-kinds.ts';
-import { readStoredValue } from '../../../registry/model/kv-entry.ts';
-import { dataKey, delayKey } from '../../../registry/model/kv-layout.ts';
+import { dataPrefix, sessionsPrefix } from '../../../registry/records/key-kinds.ts';
+import { readStoredValue } from '../../../registry/records/kv/kv-entry.ts';
+import { dataKey, delayKey } from '../../../registry/records/kv/kv-layout.ts';
 import { KvAgents, operation } from './kv-agents.ts';
 
 test('of two sessions that lock a key through two agents at once, one gets it', async (t) => {

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { type KvState, pendingIndex, runOperations } from '../../../registry/kv/run-operations.ts';
-import type { KvEntry } from '../../../registry/model/kv-entry.ts';
+import type { KvEntry } from '../../../registry/records/kv/kv-entry.ts';
 import { operation } from './kv-agents.ts';
 
 const holder = { session: 's1', behavior: 'release', delayMs: 0 } as const;

@@ -2,8 +2,8 @@ import test from 'ava';
 import { HeldInstances } from '../../../agent/publish/previous-records.ts';
 import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
-import { formatHeldRecord, heldKey } from '../../../registry/model/held-record.ts';
-import { agentHolder } from '../../../registry/model/lease-record.ts';
+import { formatHeldRecord, heldKey } from '../../../registry/records/leases/held-record.ts';
+import { agentHolder } from '../../../registry/records/leases/lease-record.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 
 test('an agent that looks for its holds gets the keys of other holds once, and never their values', async (t) => {

@@ -7,8 +7,8 @@ import { parseDefinitions } from '../../../agent/definitions/parse-definitions.t
 import { checkName, openCheckStates } from '../../../agent/store/check-states.ts';
 import { DataFiles } from '../../../agent/store/data-files.ts';
 import { silentLogger } from '../../../common/log.ts';
+import { realDisk } from '../../../common/runtime/disk/real-disk.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { realDisk } from '../../../common/runtime/real-disk.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -5,8 +5,8 @@ import test from 'ava';
 import { openClusterMemory } from '../../../agent/store/cluster-memory.ts';
 import { DataFiles } from '../../../agent/store/data-files.ts';
 import { silentLogger as log } from '../../../common/log.ts';
+import { realDisk } from '../../../common/runtime/disk/real-disk.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { realDisk } from '../../../common/runtime/real-disk.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 test('saved endpoints that no client would accept are ignored', async (t) => {

@@ -2,8 +2,8 @@ import { createHmac } from 'node:crypto';
 import test from 'ava';
 import { Webhook } from '../../../agent/webhooks/webhook.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { TaskList } from '../../../common/runtime/task-list.ts';
-import { type JournalEntry, journalEntry } from '../../../registry/model/journal-entry.ts';
+import { TaskList } from '../../../common/runtime/tasks/task-list.ts';
+import { type JournalEntry, journalEntry } from '../../../registry/records/journal/journal-entry.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

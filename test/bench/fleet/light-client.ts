@@ -10,7 +10,7 @@ import { type Event, KeyValue, RangeResponse, type TxnRequest } from '../../../c
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';
 import { spreadMs as complaintSpreadMs } from '../../../proxy/reports/complaints.ts';
-import { jitterMsFor } from '../../../registry/model/keeper-keys.ts';
+import { jitterMsFor } from '../../../registry/records/keeper/keeper-keys.ts';
 import { hostComplaints } from '../../../registry/usage/troubles.ts';
 import { readWellKnown } from '../../../registry/usage/well-known.ts';
 import { hostAddress, type Identity } from './layout.ts';

@@ -2,9 +2,9 @@
 // and this sends the recorded requests for them.
 
 import { setTimeout as pause } from 'node:timers/promises';
-import { LoginPace } from '../../../common/client/login-pace.ts';
-import { TokenKeeper } from '../../../common/client/token-keeper.ts';
-import { TokenUpkeep } from '../../../common/client/token-upkeep.ts';
+import { LoginPace } from '../../../common/client/auth/login-pace.ts';
+import { TokenKeeper } from '../../../common/client/auth/token-keeper.ts';
+import { TokenUpkeep } from '../../../common/client/auth/token-upkeep.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { RangeResponse } from '../../../common/wire/api/generated/messages.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';

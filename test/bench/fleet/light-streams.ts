@@ -2,8 +2,8 @@
 // opened again after a random pause, and each watch then resumes at the last revision it has:
 // a host asks for that again, to see that the history is the same.
 
-import { resumptionParts } from '../../../common/client/resumption-parts.ts';
-import { outageMs } from '../../../common/client/watch-stream.ts';
+import { resumptionParts } from '../../../common/client/watch/resumption-parts.ts';
+import { outageMs } from '../../../common/client/watch/watch-stream.ts';
 import type { Event } from '../../../common/wire/api/generated/messages.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';

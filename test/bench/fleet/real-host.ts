@@ -8,7 +8,7 @@ import { Agent, request } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import { defaultDomain } from '../../../registry/model/dns-label.ts';
+import { defaultDomain } from '../../../registry/records/names/dns-label.ts';
 import { freePorts } from '../../harness/free-ports.ts';
 import { inTime, nextEvent } from '../../harness/next-event.ts';
 import { cleanEnvironment, temporaryDirectory } from '../../harness/rollcall.ts';

@@ -5,13 +5,13 @@
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { instanceRecord, type KeyedRecord, nodeRecord } from '../../../agent/state/desired-records.ts';
+import { isRead } from '../../../common/client/calls/retry-policy.ts';
 import type { ClusterClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
-import { isRead } from '../../../common/client/retry-policy.ts';
 import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
-import { keeperKey } from '../../../registry/model/key-kinds.ts';
+import { keeperKey } from '../../../registry/records/key-kinds.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { temporaryDirectory } from '../../harness/rollcall.ts';

@@ -3,12 +3,12 @@
 // A script is plain data, so that it can be sent to other processes.
 
 import { joinPaths } from '../../../access/trust/join-routes.ts';
-import { loginProbeKey } from '../../../common/client/login-pace.ts';
-import { isRead } from '../../../common/client/retry-policy.ts';
+import { loginProbeKey } from '../../../common/client/auth/login-pace.ts';
+import { isRead } from '../../../common/client/calls/retry-policy.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import type { HeaderField } from '../../../common/wire/http2/header-field.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
-import { authorityKey, servicesPrefix } from '../../../registry/model/key-kinds.ts';
+import { authorityKey, servicesPrefix } from '../../../registry/records/key-kinds.ts';
 import { median } from '../statistics.ts';
 import { instancesPerHost, serviceName, slotName } from './layout.ts';
 import { isPutOf, type Recording, recordedIdentity } from './rehearsal.ts';

@@ -2,7 +2,7 @@
 // change of health reaches the other side, and what it writes while idle.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runBounded } from '../../../common/runtime/run-bounded.ts';
+import { runBounded } from '../../../common/runtime/tasks/run-bounded.ts';
 import { missingTools } from '../../harness/installed.ts';
 import { startBridgedSite } from '../../sync/consul/bridged-site.ts';
 import { processSeconds, residentBytes } from '../processor-time.ts';

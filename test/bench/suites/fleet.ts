@@ -6,8 +6,8 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { spreadMs as complaintSpreadMs } from '../../../proxy/reports/complaints.ts';
-import { jitterMsFor } from '../../../registry/model/keeper-keys.ts';
-import { enoughReporters } from '../../../registry/model/proxy-reports.ts';
+import { jitterMsFor } from '../../../registry/records/keeper/keeper-keys.ts';
+import { enoughReporters } from '../../../registry/records/reports/proxy-reports.ts';
 import { Cleanup } from '../cleanup.ts';
 import { reservePort } from '../fleet/access.ts';
 import { type Core, leaderOf, runAsRoot, securityOf, startCore } from '../fleet/core.ts';

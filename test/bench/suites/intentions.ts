@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { guardFlags, nodeFlag } from '../../../deploy/package/node-flag.ts';
 import { table } from '../../../network/intentions/guard/ruleset.ts';
-import { type CallerRecord, callerKey } from '../../../registry/model/guard-records.ts';
+import { type CallerRecord, callerKey } from '../../../registry/records/intentions/guard-records.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { missingIsolation } from '../../harness/isolated-machine.ts';
 import { rollcallBin } from '../../harness/rollcall.ts';

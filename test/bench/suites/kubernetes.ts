@@ -2,7 +2,7 @@
 // DNS shows a change, what a restart and idle time write, and a rolling update.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runBounded } from '../../../common/runtime/run-bounded.ts';
+import { runBounded } from '../../../common/runtime/tasks/run-bounded.ts';
 import { missingKubernetes } from '../../harness/kubernetes.ts';
 import { hasOwnNetwork } from '../../harness/own-network.ts';
 import { endpoint, service, slice, synced } from '../../sync/objects.ts';

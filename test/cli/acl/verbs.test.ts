@@ -7,7 +7,7 @@ import { aclKey } from '../../../access/acl/acl-records.ts';
 import { lastUseKey } from '../../../access/acl/acl-use.ts';
 import { needText } from '../../../access/acl/rights.ts';
 import { questionOf } from '../../../cli/acl/question.ts';
-import { denialsPrefix } from '../../../registry/model/key-kinds.ts';
+import { denialsPrefix } from '../../../registry/records/key-kinds.ts';
 import { holderRows, putRows, type Row, tokenRow } from '../../access/acl/records.ts';
 import { temporaryDirectory } from '../../harness/rollcall.ts';
 import { startCoreNode } from '../core-node.ts';

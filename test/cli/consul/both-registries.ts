@@ -3,9 +3,9 @@
 import type { ExecutionContext } from 'ava';
 import { registeredRecords } from '../../../agent/external/registered-records.ts';
 import { runConsulMode } from '../../../cli/consul-modes.ts';
-import { formatInstance, type Instance } from '../../../registry/model/instance.ts';
-import { instanceSlot } from '../../../registry/model/instance-slot.ts';
-import { instanceKey } from '../../../registry/model/key-layout.ts';
+import { formatInstance, type Instance } from '../../../registry/records/instances/instance.ts';
+import { instanceSlot } from '../../../registry/records/layouts/instance-slot.ts';
+import { instanceKey } from '../../../registry/records/layouts/key-layout.ts';
 import { startRealConsul } from '../../harness/real-consul.ts';
 import { startCoreNode } from '../core-node.ts';
 import { recordedEnvironment, runToEnd, type VerbResult } from '../verb-run.ts';

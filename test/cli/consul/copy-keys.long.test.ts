@@ -2,9 +2,9 @@
 
 import { createServer } from 'node:http';
 import type { ExecutionContext } from 'ava';
-import { keysCopiedKey, parseKeysRecord } from '../../../registry/model/consul-bridge.ts';
-import { dataPrefix } from '../../../registry/model/key-kinds.ts';
-import { dataKey, sessionKey } from '../../../registry/model/kv-layout.ts';
+import { dataPrefix } from '../../../registry/records/key-kinds.ts';
+import { dataKey, sessionKey } from '../../../registry/records/kv/kv-layout.ts';
+import { keysCopiedKey, parseKeysRecord } from '../../../registry/records/sync/consul-bridge.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { execute, memoryDirectory, startRollcall } from '../../harness/rollcall.ts';
 import { withTools } from '../../harness/tools.ts';

@@ -1,8 +1,8 @@
 // `sync consul --hand-over` on a real Consul and a core node. The test writes the records of the bridge.
 
 import type { ExecutionContext } from 'ava';
-import { exportedNodeName, handOverPrefix } from '../../../registry/model/consul-bridge.ts';
-import { formatSyncStatus, syncLeaderKey, syncStatusKey } from '../../../registry/model/sync-records.ts';
+import { exportedNodeName, handOverPrefix } from '../../../registry/records/sync/consul-bridge.ts';
+import { formatSyncStatus, syncLeaderKey, syncStatusKey } from '../../../registry/records/sync/sync-records.ts';
 import { policyRow } from '../../access/acl/records.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { withTools } from '../../harness/tools.ts';

@@ -1,9 +1,9 @@
 // `sync consul --remove` on a real Consul and a core node, with the records of a bridge.
 
-import { exportMeta } from '../../../registry/model/consul-bridge.ts';
-import { syncsPrefix } from '../../../registry/model/key-kinds.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
-import * as records from '../../../registry/model/sync-records.ts';
+import { syncsPrefix } from '../../../registry/records/key-kinds.ts';
+import { formatLeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
+import { exportMeta } from '../../../registry/records/sync/consul-bridge.ts';
+import * as records from '../../../registry/records/sync/sync-records.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { send } from '../../harness/real-consul.ts';

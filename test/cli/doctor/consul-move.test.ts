@@ -1,8 +1,8 @@
-import { bridgeSource, handOverPrefix } from '../../../registry/model/consul-bridge.ts';
-import { nodeKey } from '../../../registry/model/key-layout.ts';
-import { lockKey } from '../../../registry/model/kv-layout.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
-import * as records from '../../../registry/model/sync-records.ts';
+import { lockKey } from '../../../registry/records/kv/kv-layout.ts';
+import { nodeKey } from '../../../registry/records/layouts/key-layout.ts';
+import { formatLeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
+import { bridgeSource, handOverPrefix } from '../../../registry/records/sync/consul-bridge.ts';
+import * as records from '../../../registry/records/sync/sync-records.ts';
 import { Etcd } from '../../harness/etcd.ts';
 import { withEtcd } from '../../harness/tools.ts';
 import { runToEnd } from '../verb-run.ts';

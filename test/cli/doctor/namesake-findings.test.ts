@@ -1,6 +1,6 @@
 import test from 'ava';
 import { namesakeFindings } from '../../../cli/doctor/namesake-findings.ts';
-import type { LeaseRecord } from '../../../registry/model/lease-record.ts';
+import type { LeaseRecord } from '../../../registry/records/leases/lease-record.ts';
 
 const nowMs = 1_000_000;
 const older = { node: 'db1', holder: 'agent', ttlSeconds: 15, since: 0, address: '10.0.0.1', hostName: 'db1.east' };

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { syncFindings } from '../../../cli/doctor/sync-findings.ts';
-import { syncNotes } from '../../../cli/service/explain.ts';
-import { labelProblem } from '../../../registry/model/dns-label.ts';
+import { syncNotes } from '../../../cli/explain/explain.ts';
+import { labelProblem } from '../../../registry/records/names/dns-label.ts';
 import { settingsOf } from '../../../sync/kubernetes/annotations.ts';
 
 test('doctor says which sync is gone and for how long its instances stay, and what the others report', (t) => {

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import test from 'ava';
-import { ownAdmission } from '../../../cli/service/own-admission.ts';
+import { ownAdmission } from '../../../cli/explain/own-admission.ts';
 import { nodesByAddress } from '../../../network/intentions/refusals.ts';
 import { noReport } from '../../../network/intentions/review.ts';
 import { eventually } from '../../harness/eventually.ts';

@@ -6,7 +6,7 @@ import { ClusterKeys } from '../../../cli/restore/cluster-keys.ts';
 import { KeyBudget } from '../../../cli/restore/key-budget.ts';
 import { PlanWriter } from '../../../cli/restore/plan-writer.ts';
 import { planRestore } from '../../../cli/restore/restore-plan.ts';
-import { isRead } from '../../../common/client/retry-policy.ts';
+import { isRead } from '../../../common/client/calls/retry-policy.ts';
 import { openFileAccess } from '../../../common/snapshot/bbolt/file-access.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';

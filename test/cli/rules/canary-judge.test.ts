@@ -4,8 +4,8 @@ import test from 'ava';
 import { CanaryJudge, type Counts, type PartCounts, watchedTags } from '../../../cli/rules/canary-judge.ts';
 import { SplitTrial } from '../../../cli/rules/split-trial.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import type { Instance } from '../../../registry/model/instance.ts';
-import { reportedKey } from '../../../registry/model/proxy-reports.ts';
+import type { Instance } from '../../../registry/records/instances/instance.ts';
+import { reportedKey } from '../../../registry/records/reports/proxy-reports.ts';
 import { tagged } from './tagged-instance.ts';
 
 const of = (failed: number, requests: number): Counts => ({ failed, requests });

@@ -4,9 +4,9 @@
 import { createServer, get, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
-import { globalOptions } from '../../../cli/global-options.ts';
 import { rollBack } from '../../../cli/rules/split-rollback.ts';
 import { createSession } from '../../../cli/session.ts';
+import { globalOptions } from '../../../cli/settings/global-options.ts';
 import { loadOptions } from '../../../common/config/load-options.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { eventually } from '../../harness/eventually.ts';

@@ -1,7 +1,7 @@
 // An available instance of the service `web`, named after its tags.
 
-import type { Instance } from '../../../registry/model/instance.ts';
-import { parseInstanceValue } from '../../../registry/model/instance-value.ts';
+import type { Instance } from '../../../registry/records/instances/instance.ts';
+import { parseInstanceValue } from '../../../registry/records/instances/instance-value.ts';
 
 export function tagged(...tags: string[]): Instance {
   const value = JSON.stringify({ address: '127.0.0.1', port: 80, tags });

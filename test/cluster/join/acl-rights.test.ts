@@ -9,7 +9,7 @@ import { mayWrite } from '../../../common/client/may-write.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
-import { aclModeKey, denialsPrefix, queriesPrefix } from '../../../registry/model/key-kinds.ts';
+import { aclModeKey, denialsPrefix, queriesPrefix } from '../../../registry/records/key-kinds.ts';
 import { holderRows, modeRow } from '../../access/acl/records.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { call, foundCluster, hostNode, type Machine } from '../../harness/joined-cluster.ts';

@@ -8,7 +8,6 @@ import { keyOfLink } from '../../../access/trust/shared-key.ts';
 import { fetchText } from '../../../common/http/send-request.ts';
 import { pemTls } from '../../../common/tls/client-tls.ts';
 import { AlarmRequest, AlarmRequestAlarmAction, AlarmType } from '../../../common/wire/api/generated/messages.ts';
-import type { LinkAccess } from '../../../registry/model/datacenter-record.ts';
 import {
   aclPrefix,
   departureKey,
@@ -16,7 +15,8 @@ import {
   hostsPrefix,
   joinPrefix,
   signInsPrefix,
-} from '../../../registry/model/key-kinds.ts';
+} from '../../../registry/records/key-kinds.ts';
+import type { LinkAccess } from '../../../registry/records/routing/datacenter-record.ts';
 import * as issuer from '../../access/login/issuer.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
 import { eventually } from '../../harness/eventually.ts';

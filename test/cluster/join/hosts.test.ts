@@ -3,7 +3,7 @@
 import { cpSync } from 'node:fs';
 import test from 'ava';
 import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
-import { coresPrefix } from '../../../registry/model/key-kinds.ts';
+import { coresPrefix } from '../../../registry/records/key-kinds.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { call, foundCluster, hostNode } from '../../harness/joined-cluster.ts';

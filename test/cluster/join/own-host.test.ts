@@ -3,7 +3,7 @@
 import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { tokensPrefix } from '../../../registry/model/key-kinds.ts';
+import { tokensPrefix } from '../../../registry/records/key-kinds.ts';
 import { coreNode, hostNode } from '../../harness/joined-cluster.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
 

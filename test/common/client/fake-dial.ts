@@ -1,7 +1,7 @@
 // Connections without a network: for each endpoint, a test decides whether connections are
 // accepted, refused or ignored, and how each call ends.
 
-import type { Dial } from '../../../common/client/dial.ts';
+import type { Dial } from '../../../common/client/endpoints/dial.ts';
 import type { Inbound } from '../../../common/wire/api/call.ts';
 import { ResponseHeader, StatusResponse } from '../../../common/wire/api/generated/messages.ts';
 import type { Method } from '../../../common/wire/api/method.ts';

@@ -2,11 +2,11 @@
 
 import type { ClientOptions } from '../../../common/client/cluster-client.ts';
 import { createLeaseKeeper } from '../../../common/client/lease-keeper.ts';
-import { createMirror } from '../../../common/client/mirror.ts';
 import { networkClient } from '../../../common/client/network-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { consumeStream } from '../../../common/client/service-stream.ts';
-import { createWatcher } from '../../../common/client/watcher.ts';
+import { createMirror } from '../../../common/client/watch/mirror.ts';
+import { createWatcher } from '../../../common/client/watch/watcher.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';

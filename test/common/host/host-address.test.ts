@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import test from 'ava';
+import { OpenSockets } from '../../../common/client/endpoints/open-sockets.ts';
 import { followHostAddress } from '../../../common/client/host-address.ts';
-import { OpenSockets } from '../../../common/client/open-sockets.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { ApiError, Status } from '../../../common/wire/api/status.ts';

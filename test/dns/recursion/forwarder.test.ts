@@ -1,13 +1,13 @@
 import test from 'ava';
 import { parseNetwork } from '../../../common/host/network.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { labelsOf } from '../../../dns/name.ts';
-import { Rcode } from '../../../dns/protocol.ts';
 import { type Exchange, GuessedReplies } from '../../../dns/recursion/exchange.ts';
 import { Forwarder } from '../../../dns/recursion/forwarder.ts';
 import { withRecursors } from '../../../dns/recursion/host-lookup.ts';
 import { Recursor } from '../../../dns/recursion/recursor.ts';
 import { createStats } from '../../../dns/stats.ts';
+import { labelsOf } from '../../../dns/wire/name.ts';
+import { Rcode } from '../../../dns/wire/protocol.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { buildQuery, wireName } from '../harness/build-query.ts';

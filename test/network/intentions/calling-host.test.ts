@@ -9,9 +9,14 @@ import { get, put, remove } from '../../../common/wire/api/txn.ts';
 import { HostIntentions } from '../../../network/intentions/host-intentions.ts';
 import { digestOf, emptyPlan, filtersOf } from '../../../network/intentions/plan.ts';
 import { Verdicts } from '../../../network/intentions/verdict.ts';
-import { callerKey, parseCallerRecord, parseGuardReport, placeKey } from '../../../registry/model/guard-records.ts';
-import { IntentionTable } from '../../../registry/model/intention-table.ts';
-import { guardReportsPrefix } from '../../../registry/model/key-kinds.ts';
+import {
+  callerKey,
+  parseCallerRecord,
+  parseGuardReport,
+  placeKey,
+} from '../../../registry/records/intentions/guard-records.ts';
+import { IntentionTable } from '../../../registry/records/intentions/intention-table.ts';
+import { guardReportsPrefix } from '../../../registry/records/key-kinds.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

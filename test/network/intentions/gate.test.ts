@@ -6,7 +6,7 @@ import { emptyPlan } from '../../../network/intentions/plan.ts';
 import { RelayGate } from '../../../network/intentions/relay-gate.ts';
 import { Attempts } from '../../../proxy/attempts/attempts.ts';
 import { limitsFor } from '../../../proxy/attempts/limits.ts';
-import { IntentionTable } from '../../../registry/model/intention-table.ts';
+import { IntentionTable } from '../../../registry/records/intentions/intention-table.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { Registry } from '../../proxy/routes/registry.ts';
 

@@ -5,8 +5,8 @@ import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { HostIntentions } from '../../../network/intentions/host-intentions.ts';
 import { digestOf, emptyPlan } from '../../../network/intentions/plan.ts';
-import { IntentionTable } from '../../../registry/model/intention-table.ts';
-import { ProblemList } from '../../../registry/model/problem-list.ts';
+import { IntentionTable } from '../../../registry/records/intentions/intention-table.ts';
+import { ProblemList } from '../../../registry/records/nodes/problem-list.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { canonicalAddress, memberTest, parseNetwork } from '../../../common/host/network.ts';
 import { parseCallers } from '../../../network/intentions/callers.ts';
-import { parseIntention } from '../../../registry/model/intention.ts';
+import { parseIntention } from '../../../registry/records/intentions/intention.ts';
 
 test('a declared caller is a user, an address or the whole machine', (t) => {
   t.deepEqual(parseCallers(['Billing=alice', 'billing = 1002', 'batch=172.17.0.2', 'report']), [

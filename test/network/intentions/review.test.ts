@@ -1,6 +1,6 @@
 import test from 'ava';
 import { unconfirmedNodes } from '../../../network/intentions/review.ts';
-import { parseGuardReport } from '../../../registry/model/guard-records.ts';
+import { parseGuardReport } from '../../../registry/records/intentions/guard-records.ts';
 
 test('a receiver has not confirmed while it admits a caller whose record is gone', (t) => {
   const intention = { mode: 'enforce', callers: ['billing'], networks: [], revision: 9 };

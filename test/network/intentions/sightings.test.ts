@@ -2,7 +2,7 @@ import test from 'ava';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { Sightings } from '../../../network/intentions/sightings.ts';
-import { sightingKeptMs } from '../../../registry/model/guard-records.ts';
+import { sightingKeptMs } from '../../../registry/records/intentions/guard-records.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 function opened() {

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Event, EventEventType, KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
-import { rollcallLayout } from '../../../registry/model/key-layout.ts';
+import { rollcallLayout } from '../../../registry/records/layouts/key-layout.ts';
 
 const layout = rollcallLayout();
 const row = (key: string, value: object, modRevision = 1): KeyValue =>

@@ -3,7 +3,7 @@
 import { type AddressInfo, createServer } from 'node:net';
 import test from 'ava';
 import { loadKernelTcp } from '../../../common/port/listener/kernel-tcp.ts';
-import { loadCLibrary } from '../../../common/runtime/c-library.ts';
+import { loadCLibrary } from '../../../common/runtime/process/c-library.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { Vacancies } from '../../../proxy/balance/vacancies.ts';
 import { TcpRoute } from '../../../proxy/routes/tcp-route.ts';

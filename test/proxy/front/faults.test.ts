@@ -4,8 +4,8 @@
 // mirror.
 
 import test from 'ava';
-import { createMirror } from '../../../common/client/mirror.ts';
-import { createWatcher } from '../../../common/client/watcher.ts';
+import { createMirror } from '../../../common/client/watch/mirror.ts';
+import { createWatcher } from '../../../common/client/watch/watcher.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { type Random, seededRandom } from '../../../common/runtime/random.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';

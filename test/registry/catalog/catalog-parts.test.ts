@@ -2,7 +2,7 @@ import test from 'ava';
 import { Event, KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import type { CatalogPart } from '../../../registry/catalog/catalog-parts.ts';
-import { rollcallLayout } from '../../../registry/model/key-layout.ts';
+import { rollcallLayout } from '../../../registry/records/layouts/key-layout.ts';
 
 const layout = rollcallLayout();
 

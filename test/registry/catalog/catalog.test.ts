@@ -3,9 +3,9 @@ import { Event, KeyValue } from '../../../common/wire/api/generated/messages.ts'
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import type { Selection } from '../../../registry/catalog/selection.ts';
 import type { UnreadableEntry } from '../../../registry/catalog/stored-entries.ts';
-import { instanceLabel } from '../../../registry/model/dns-label.ts';
-import { skydnsLayout } from '../../../registry/model/foreign-layouts.ts';
-import { rollcallLayout } from '../../../registry/model/key-layout.ts';
+import { skydnsLayout } from '../../../registry/records/layouts/foreign-layouts.ts';
+import { rollcallLayout } from '../../../registry/records/layouts/key-layout.ts';
+import { instanceLabel } from '../../../registry/records/names/dns-label.ts';
 
 function keyValue(key: string | Buffer, value: string, modRevision = 1): KeyValue {
   return KeyValue.create({ key: Buffer.from(key), value: Buffer.from(value), modRevision });

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import { SilentInstances } from '../../../registry/catalog/silent-instances.ts';
-import { leaseCountKey, leasesPrefix, progressKey } from '../../../registry/model/key-kinds.ts';
+import { leaseCountKey, leasesPrefix, progressKey } from '../../../registry/records/key-kinds.ts';
 
 test('a snapshot is in doubt if it lacks a lease that the keeper has counted, whatever leases are newer', (t) => {
   const row = (key: string, value: string, createRevision = 1) =>

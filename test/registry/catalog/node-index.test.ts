@@ -1,6 +1,6 @@
 import test from 'ava';
 import { NodeIndex } from '../../../registry/catalog/node-index.ts';
-import type { Node } from '../../../registry/model/node.ts';
+import type { Node } from '../../../registry/records/nodes/node.ts';
 
 const node = (name: string): Node => ({ name, address: '10.0.0.1', meta: {} });
 

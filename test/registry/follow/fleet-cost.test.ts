@@ -4,9 +4,9 @@ import test from 'ava';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { addressOctets } from '../../../common/host/address-octets.ts';
 import type { Need } from '../../../registry/catalog/source.ts';
-import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
-import { keeperKey } from '../../../registry/model/key-kinds.ts';
 import { drainProgress } from '../../../registry/presence/drain-progress.ts';
+import { drainedKey, formatDrainedMark } from '../../../registry/records/drains/drained-instances.ts';
+import { keeperKey } from '../../../registry/records/key-kinds.ts';
 import { settled } from '../../../registry/resolve/resolution.ts';
 import { World } from './world.ts';
 

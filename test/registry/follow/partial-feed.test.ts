@@ -5,9 +5,9 @@ import { standingOf } from '../../../network/virtual/name-standing.ts';
 import { FollowedService } from '../../../registry/follow/followed-service.ts';
 import { isSmall } from '../../../registry/follow/registry-size.ts';
 import { stepsPerTurn } from '../../../registry/follow/sliced-loads.ts';
-import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
 import { drainProgress } from '../../../registry/presence/drain-progress.ts';
 import { putSuccessor } from '../../../registry/publish/successor-put.ts';
+import { drainedKey, formatDrainedMark } from '../../../registry/records/drains/drained-instances.ts';
 import { minuteMs, World } from './world.ts';
 
 async function started({ hasKeeper = true } = {}) {

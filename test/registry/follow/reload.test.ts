@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
-import { keeperKey } from '../../../registry/model/key-kinds.ts';
+import { keeperKey } from '../../../registry/records/key-kinds.ts';
 import { World } from './world.ts';
 
 /** Three instances of `web`, a reader that has them, and a keeper that `stall` keeps from deciding. */

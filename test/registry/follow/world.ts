@@ -7,7 +7,7 @@ import { registryDefaults } from '../../../registry/catalog/registry-options.ts'
 import type { Need } from '../../../registry/catalog/source.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
+import { formatLeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
 import { settled } from '../../../registry/resolve/resolution.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { noNetwork } from '../../harness/no-network.ts';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { batchesSince, batchKey, batchTime, formatBatch, parseBatch } from '../../../registry/journal/journal-batch.ts';
-import { instanceStatuses } from '../../../registry/model/instance.ts';
+import { instanceStatuses } from '../../../registry/records/instances/instance.ts';
 import {
   causeCharsMax,
   type JournalEntry,
@@ -8,7 +8,7 @@ import {
   journalEvents,
   journalKinds,
   namesInstance,
-} from '../../../registry/model/journal-entry.ts';
+} from '../../../registry/records/journal/journal-entry.ts';
 import fc from '../../harness/fast-check.ts';
 
 test('every entry survives storing', (t) => {

@@ -1,8 +1,8 @@
 import test from 'ava';
 import { explain } from '../../../registry/journal/explanation.ts';
 import { goneInstances, instancesAt, selectEntries } from '../../../registry/journal/journal-queries.ts';
-import type { Instance } from '../../../registry/model/instance.ts';
-import { changeWords, type JournalEntry, journalEntry } from '../../../registry/model/journal-entry.ts';
+import type { Instance } from '../../../registry/records/instances/instance.ts';
+import { changeWords, type JournalEntry, journalEntry } from '../../../registry/records/journal/journal-entry.ts';
 
 const passing = { status: 'passing', isServing: true } as const;
 const critical = { status: 'critical', isServing: false } as const;

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { type BatchSize, nextWindow, thinnedEntries } from '../../../registry/journal/journal-retention.ts';
-import { type JournalEntry, journalEntry } from '../../../registry/model/journal-entry.ts';
+import { type JournalEntry, journalEntry } from '../../../registry/records/journal/journal-entry.ts';
 
 function batches(count: number, entries: number): BatchSize[] {
   return Array.from({ length: count }, (_, index) => ({ writtenMs: index + 1, entries }));

@@ -11,12 +11,16 @@ import { batchKey, parseBatch } from '../../../registry/journal/journal-batch.ts
 import { JournalWriter } from '../../../registry/journal/journal-writer.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
 import { keeperCall } from '../../../registry/keeper/keeper-calls.ts';
-import { clusterActor, noteOperation } from '../../../registry/model/change-note.ts';
-import { drainedKey, drainedTtlSeconds, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
-import { formatHeldRecord, heldKey } from '../../../registry/model/held-record.ts';
-import { isLost, type JournalEntry, keeperName, stateWord } from '../../../registry/model/journal-entry.ts';
-import { drainedNodesPrefix, journalPrefix } from '../../../registry/model/key-kinds.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
+import {
+  drainedKey,
+  drainedTtlSeconds,
+  formatDrainedMark,
+} from '../../../registry/records/drains/drained-instances.ts';
+import { clusterActor, noteOperation } from '../../../registry/records/journal/change-note.ts';
+import { isLost, type JournalEntry, keeperName, stateWord } from '../../../registry/records/journal/journal-entry.ts';
+import { drainedNodesPrefix, journalPrefix } from '../../../registry/records/key-kinds.ts';
+import { formatHeldRecord, heldKey } from '../../../registry/records/leases/held-record.ts';
+import { formatLeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
 import { Sweep } from '../../../registry/sweep/sweep.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';

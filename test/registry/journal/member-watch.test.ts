@@ -5,7 +5,7 @@ import { apiError } from '../../../common/wire/api/errors.ts';
 import { Member, MemberListResponse, StatusResponse } from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { MemberWatch } from '../../../registry/journal/member-watch.ts';
-import type { JournalEntry } from '../../../registry/model/journal-entry.ts';
+import type { JournalEntry } from '../../../registry/records/journal/journal-entry.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 function cluster() {

@@ -3,7 +3,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import type { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
-import { progressKey } from '../../../registry/model/key-kinds.ts';
+import { progressKey } from '../../../registry/records/key-kinds.ts';
 import { SilentWorld } from './silent-world.ts';
 
 const refuse = (): Promise<never> => Promise.reject(apiError('tooManyRequests'));

@@ -4,10 +4,10 @@ import test, { type ExecutionContext } from 'ava';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import { encode } from '../../../common/wire/protobuf/codec.ts';
-import { failedPrefix, failedTtlSeconds } from '../../../registry/model/failed-records.ts';
-import { failedNodesPrefix, journalPrefix } from '../../../registry/model/key-kinds.ts';
-import { nodeKey } from '../../../registry/model/key-layout.ts';
-import { leaseRecordKey } from '../../../registry/model/lease-record.ts';
+import { failedNodesPrefix, journalPrefix } from '../../../registry/records/key-kinds.ts';
+import { nodeKey } from '../../../registry/records/layouts/key-layout.ts';
+import { failedPrefix, failedTtlSeconds } from '../../../registry/records/leases/failed-records.ts';
+import { leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
 import { KeptStore } from './kept-store.ts';
 
 function host(store: KeptStore, node: string, holder = 'agent'): bigint {

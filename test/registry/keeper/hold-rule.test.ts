@@ -1,7 +1,7 @@
 import test from 'ava';
 import { wouldBeHeld } from '../../../registry/catalog/may-be-held.ts';
 import { isFading, isHeld } from '../../../registry/keeper/hold-rule.ts';
-import type { Instance } from '../../../registry/model/instance.ts';
+import type { Instance } from '../../../registry/records/instances/instance.ts';
 
 test('instances are held if more than half of a service vanishes, or the last one', (t) => {
   const held = (vanished: number, present: number, fading = 0) => isHeld({ vanished, present, fading });

@@ -6,7 +6,7 @@ import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import type { Keeper } from '../../../registry/keeper/keeper.ts';
-import { formatLeaseRecord, type LeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
+import { formatLeaseRecord, type LeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

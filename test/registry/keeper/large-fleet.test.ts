@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
-import { jitterKey, keeperKey } from '../../../registry/model/key-kinds.ts';
+import { jitterKey, keeperKey } from '../../../registry/records/key-kinds.ts';
 import { World } from '../follow/world.ts';
 
 test('all readers learn over which time to spread their reports, and rarely of a change', async (t) => {

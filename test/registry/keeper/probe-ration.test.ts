@@ -7,9 +7,9 @@ import { OwnProbes } from '../../../registry/keeper/keeper.ts';
 import { ProbeQueue } from '../../../registry/keeper/probe-queue.ts';
 import { ProbeRation, placesMax } from '../../../registry/keeper/probe-ration.ts';
 import type { ProbeResult } from '../../../registry/keeper/tcp-reach.ts';
-import type { HoldCheck } from '../../../registry/model/hold-terms.ts';
-import type { Instance } from '../../../registry/model/instance.ts';
-import { parseInstance } from '../../../registry/model/key-layout.ts';
+import type { HoldCheck } from '../../../registry/records/instances/hold-terms.ts';
+import type { Instance } from '../../../registry/records/instances/instance.ts';
+import { parseInstance } from '../../../registry/records/layouts/key-layout.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { minuteMs, World } from '../follow/world.ts';
 

@@ -7,9 +7,9 @@ import { parseDefinitions } from '../../../agent/definitions/parse-definitions.t
 import { instanceRecord } from '../../../agent/state/desired-records.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { failsCheck } from '../../../registry/keeper/repeat-check.ts';
-import type { HoldCheck } from '../../../registry/model/hold-terms.ts';
-import type { Instance } from '../../../registry/model/instance.ts';
-import { parseInstance } from '../../../registry/model/key-layout.ts';
+import type { HoldCheck } from '../../../registry/records/instances/hold-terms.ts';
+import type { Instance } from '../../../registry/records/instances/instance.ts';
+import { parseInstance } from '../../../registry/records/layouts/key-layout.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -2,8 +2,8 @@
 
 import test from 'ava';
 import { apiError } from '../../../common/wire/api/errors.ts';
-import { drainedKey } from '../../../registry/model/drained-instances.ts';
-import { heldKey } from '../../../registry/model/held-record.ts';
+import { drainedKey } from '../../../registry/records/drains/drained-instances.ts';
+import { heldKey } from '../../../registry/records/leases/held-record.ts';
 import { KeptStore } from './kept-store.ts';
 
 test('a deregistration removes only a mark that is older', async (t) => {

@@ -1,7 +1,7 @@
 // An agent that has registered everything again ends its remaining holds.
 
 import test, { type ExecutionContext } from 'ava';
-import { formatHeldRecord, heldKey } from '../../../registry/model/held-record.ts';
+import { formatHeldRecord, heldKey } from '../../../registry/records/leases/held-record.ts';
 import { KeptStore } from './kept-store.ts';
 
 const place = { address: '10.0.0.1', hostName: 'a.example' };

@@ -1,13 +1,13 @@
 // Holds count only the instances that clients get.
 
 import test from 'ava';
-import { drainedKey, withMarkHint } from '../../../registry/model/drained-instances.ts';
+import { drainedKey, withMarkHint } from '../../../registry/records/drains/drained-instances.ts';
 import {
   drainedNodesPrefix,
   intentionsPrefix,
   policiesPrefix,
   rulesPrefix,
-} from '../../../registry/model/key-kinds.ts';
+} from '../../../registry/records/key-kinds.ts';
 import { KeptStore } from './kept-store.ts';
 
 const warning = { status: 'warning' };

@@ -2,8 +2,8 @@
 
 import test from 'ava';
 import { apiError } from '../../../common/wire/api/errors.ts';
-import { isCatchingUp } from '../../../registry/model/keeper-keys.ts';
-import { keeperKey, progressKey } from '../../../registry/model/key-kinds.ts';
+import { isCatchingUp } from '../../../registry/records/keeper/keeper-keys.ts';
+import { keeperKey, progressKey } from '../../../registry/records/key-kinds.ts';
 import { KeptStore } from './kept-store.ts';
 
 function keeperValuesAfter({ etcd }: KeptStore, revision: number): Buffer[] {

@@ -7,9 +7,9 @@ import { Datacenter } from '../../../registry/follow/datacenter.ts';
 import { HoldInstances } from '../../../registry/keeper/hold-instances.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
 import type { TermContext } from '../../../registry/keeper/keeper-calls.ts';
-import type { HoldCheck } from '../../../registry/model/hold-terms.ts';
-import { rollcallLayout } from '../../../registry/model/key-layout.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
+import type { HoldCheck } from '../../../registry/records/instances/hold-terms.ts';
+import { rollcallLayout } from '../../../registry/records/layouts/key-layout.ts';
+import { formatLeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

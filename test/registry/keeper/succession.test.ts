@@ -1,7 +1,7 @@
 // What ends a hold besides a closed port, with a keeper and a reader over a model of etcd.
 
 import test, { type ExecutionContext } from 'ava';
-import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
+import { drainedKey, formatDrainedMark } from '../../../registry/records/drains/drained-instances.ts';
 import fc from '../../harness/fast-check.ts';
 import { SilentWorld } from './silent-world.ts';
 

@@ -1,16 +1,16 @@
 // What the journal adds to the overview: instances and hosts that fell silent, and the last hour.
 
 import test from 'ava';
-import type { Instance, InstanceStatus } from '../../../registry/model/instance.ts';
+import { History } from '../../../registry/overview/history.ts';
+import { rowsAt, timelineOf } from '../../../registry/overview/past.ts';
+import type { Instance, InstanceStatus } from '../../../registry/records/instances/instance.ts';
 import {
   type JournalEntry,
   journalEntry,
   keeperName,
   type RecordedState,
-} from '../../../registry/model/journal-entry.ts';
-import { parseInstance } from '../../../registry/model/key-layout.ts';
-import { History } from '../../../registry/overview/history.ts';
-import { rowsAt, timelineOf } from '../../../registry/overview/past.ts';
+} from '../../../registry/records/journal/journal-entry.ts';
+import { parseInstance } from '../../../registry/records/layouts/key-layout.ts';
 
 const nowMs = 1_800_000_000_000;
 const minute = 60_000;

@@ -1,8 +1,8 @@
 // The overview at an earlier time.
 
 import test from 'ava';
-import { journalEntry } from '../../../registry/model/journal-entry.ts';
 import { rowsAt } from '../../../registry/overview/past.ts';
+import { journalEntry } from '../../../registry/records/journal/journal-entry.ts';
 
 test('the past has the errors that proxies reported then', (t) => {
   const subject = { service: 'web', name: 'web-1', slot: 'web-1', node: 'host-1' };

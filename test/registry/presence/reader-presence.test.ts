@@ -3,8 +3,8 @@ import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { isBackground } from '../../../common/wire/api/background-call.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
-import { isReaderRecord } from '../../../registry/model/reader-record.ts';
 import { ReaderPresence } from '../../../registry/presence/reader-presence.ts';
+import { isReaderRecord } from '../../../registry/records/reports/reader-record.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

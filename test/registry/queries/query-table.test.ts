@@ -1,8 +1,8 @@
 import test from 'ava';
 import { JsonFields } from '../../../common/consul/json-fields.ts';
 import { QueryTable } from '../../../registry/catalog/query-table.ts';
-import { formatQuery, parseQuery, readPreparedQuery } from '../../../registry/model/prepared-query.ts';
 import { filledIn } from '../../../registry/queries/template.ts';
+import { formatQuery, parseQuery, readPreparedQuery } from '../../../registry/records/routing/prepared-query.ts';
 
 const Template = { Type: 'name_prefix_match' };
 const read = (body: object) => JsonFields.read({ Service: { Service: 'web' }, ...body }, readPreparedQuery);

@@ -3,10 +3,10 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import test from 'ava';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
-import { RecordType } from '../../../dns/protocol.ts';
+import { RecordType } from '../../../dns/wire/protocol.ts';
 import type { CopyMedium } from '../../../registry/follow/registry-copy.ts';
-import { drainedKey } from '../../../registry/model/drained-instances.ts';
 import { drainProgress } from '../../../registry/presence/drain-progress.ts';
+import { drainedKey } from '../../../registry/records/drains/drained-instances.ts';
 import type { Query } from '../../../registry/resolve/resolution.ts';
 import { World } from '../follow/world.ts';
 import { ThreeSites } from '../sites/three-sites.ts';

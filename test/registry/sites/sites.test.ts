@@ -1,11 +1,11 @@
 import test from 'ava';
 import { siteFacts } from '../../../dashboard/site-facts.ts';
-import { nameFromText } from '../../../dns/name.ts';
+import { nameFromText } from '../../../dns/wire/name.ts';
 import type { Destination } from '../../../proxy/balance/balancer.ts';
 import type { InstanceLoad } from '../../../proxy/balance/instance-load.ts';
 import { formatEntry } from '../../../registry/follow/copy-format.ts';
-import { rankTiers } from '../../../registry/model/nearest-tier.ts';
-import { policyDefaults } from '../../../registry/model/service-policy.ts';
+import { rankTiers } from '../../../registry/records/routing/nearest-tier.ts';
+import { policyDefaults } from '../../../registry/records/routing/service-policy.ts';
 import { splitOf } from '../../proxy/routes/registry.ts';
 import { ThreeSites } from './three-sites.ts';
 

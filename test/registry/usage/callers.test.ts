@@ -1,7 +1,7 @@
 // What hosts report about the services that their clients ask for, and what that costs.
 
 import test from 'ava';
-import { parseUsageRecord, usesMax } from '../../../registry/model/usage-record.ts';
+import { parseUsageRecord, usesMax } from '../../../registry/records/reports/usage-record.ts';
 import { UsageIndex } from '../../../registry/usage/callers.ts';
 import { day, hour, minute, UsageWorld } from './usage-world.ts';
 

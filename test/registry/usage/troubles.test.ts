@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { latencyBucket, latencyMsOf } from '../../../registry/model/proxy-reports.ts';
+import { latencyBucket, latencyMsOf } from '../../../registry/records/reports/proxy-reports.ts';
 import { TrafficLook } from '../../../registry/usage/traffic-look.ts';
 import { minute, UsageWorld } from './usage-world.ts';
 

@@ -4,13 +4,13 @@
 import test from 'ava';
 import { spaceFindings } from '../../../cli/doctor/space-findings.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
-import { LimitList } from '../../../common/runtime/limit-list.ts';
+import { LimitList } from '../../../common/runtime/limits/limit-list.ts';
 import { grantDiscoveryLease } from '../../../common/wire/api/discovery-lease.ts';
 import { LeaseGrantRequest, StatusRequest } from '../../../common/wire/api/generated/messages.ts';
 import { spaceReportIn, spaceReportName } from '../../../common/wire/api/space-report.ts';
 import { put } from '../../../common/wire/api/txn.ts';
-import { keyKinds } from '../../../registry/model/key-kinds.ts';
-import { ownerOfKey } from '../../../registry/model/key-owner.ts';
+import { keyKinds } from '../../../registry/records/key-kinds.ts';
+import { ownerOfKey } from '../../../registry/records/key-owner.ts';
 import { HeavyPrefixes } from '../../../server/mvcc/heavy-prefixes.ts';
 import { prefixEnd, TestNode, testCall } from '../../harness/test-node.ts';
 

@@ -9,7 +9,7 @@ import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
-import { instancePrefix } from '../../../registry/model/instance-slot.ts';
+import { instancePrefix } from '../../../registry/records/layouts/instance-slot.ts';
 import { grantServices } from '../../../server/join/host-role.ts';
 import { lookAfterMs, RoleSweeps } from '../../../server/join/role-sweeps.ts';
 import { TestNode } from '../../harness/test-node.ts';

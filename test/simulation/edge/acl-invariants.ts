@@ -3,7 +3,7 @@
 
 import type { AclTable } from '../../../access/acl/acl-table.ts';
 import type { Random } from '../../../common/runtime/random.ts';
-import { digestOf } from '../../../registry/model/token-digest.ts';
+import { digestOf } from '../../../registry/records/names/token-digest.ts';
 import { demand } from '../journal.ts';
 import { AclOperator, secret } from './acl-operator.ts';
 import { aclExcuses } from './excuses.ts';

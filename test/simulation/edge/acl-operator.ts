@@ -14,8 +14,8 @@ import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { put, remove } from '../../../common/wire/api/txn.ts';
-import { aclModeKey, aclPrefix } from '../../../registry/model/key-kinds.ts';
-import { digestOf } from '../../../registry/model/token-digest.ts';
+import { aclModeKey, aclPrefix } from '../../../registry/records/key-kinds.ts';
+import { digestOf } from '../../../registry/records/names/token-digest.ts';
 import { type Life, Machine } from './machine.ts';
 import { Trouble } from './trouble.ts';
 

@@ -1,7 +1,7 @@
 // What a client gets from a process, in a form that the invariants can compare. This is the only way
 // in which they see a reader while the run lasts.
 
-import type { Instance } from '../../../registry/model/instance.ts';
+import type { Instance } from '../../../registry/records/instances/instance.ts';
 import { obstacleText, type Query } from '../../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../../registry/resolve/resolver.ts';
 

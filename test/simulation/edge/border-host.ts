@@ -6,7 +6,7 @@ import type { Catalog } from '../../../registry/catalog/catalog.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import type { RemoteClient } from '../../../registry/follow/remote-link.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
-import { policyDefaults } from '../../../registry/model/service-policy.ts';
+import { policyDefaults } from '../../../registry/records/routing/service-policy.ts';
 import { Breach, demand } from '../journal.ts';
 import { failbackExcuses } from './excuses.ts';
 import { type Life, Machine, type Site } from './machine.ts';

@@ -2,7 +2,7 @@
 // while later, so a process can end in between. A power loss tears the write that is under way.
 
 import { basename, dirname } from 'node:path';
-import type { Disk, DiskFile } from '../../../common/runtime/disk.ts';
+import type { Disk, DiskFile } from '../../../common/runtime/disk/disk.ts';
 import type { Random } from '../../../common/runtime/random.ts';
 import type { SimProcess } from '../process.ts';
 import type { Timeline } from '../timeline.ts';

@@ -2,9 +2,9 @@
 // docs/reference/holds.md. It excuses those; every other one that works must stay, in every reader.
 
 import type { KeyValue } from '../../../common/wire/api/generated/messages.ts';
-import { isServing } from '../../../registry/model/instance.ts';
-import { nodeKey, parseInstance } from '../../../registry/model/key-layout.ts';
-import type { RegistryChange } from '../../../registry/model/registry-change.ts';
+import { isServing } from '../../../registry/records/instances/instance.ts';
+import type { RegistryChange } from '../../../registry/records/journal/registry-change.ts';
+import { nodeKey, parseInstance } from '../../../registry/records/layouts/key-layout.ts';
 import type { Site } from './machine.ts';
 import { leaseTtlMs } from './rules.ts';
 import type { Subject } from './subject.ts';

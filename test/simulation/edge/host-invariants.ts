@@ -1,10 +1,10 @@
 // The promises about hosts: an agent has the services that its clients gave it, and the store lists
 // a host as failed from the expiry of its lease until it returns.
 
-import { failedPrefix } from '../../../registry/model/failed-records.ts';
-import { failedNodesPrefix } from '../../../registry/model/key-kinds.ts';
-import { nodeKey } from '../../../registry/model/key-layout.ts';
-import type { RegistryChange } from '../../../registry/model/registry-change.ts';
+import type { RegistryChange } from '../../../registry/records/journal/registry-change.ts';
+import { failedNodesPrefix } from '../../../registry/records/key-kinds.ts';
+import { nodeKey } from '../../../registry/records/layouts/key-layout.ts';
+import { failedPrefix } from '../../../registry/records/leases/failed-records.ts';
 import { demand } from '../journal.ts';
 import { failedHostExcuses, registrationExcuses } from './excuses.ts';
 import type { SimHost } from './host.ts';

@@ -3,8 +3,8 @@
 // disturbance of the parts that it needs. hold-model.ts and drain-model.ts say what else may end it.
 
 import { Catalog } from '../../../registry/catalog/catalog.ts';
-import { rollcallLayout } from '../../../registry/model/key-layout.ts';
-import type { RegistryChange } from '../../../registry/model/registry-change.ts';
+import type { RegistryChange } from '../../../registry/records/journal/registry-change.ts';
+import { rollcallLayout } from '../../../registry/records/layouts/key-layout.ts';
 import type { ExcuseName } from '../excuse-counts.ts';
 import { Breach, demand } from '../journal.ts';
 import type { AclInvariants } from './acl-invariants.ts';

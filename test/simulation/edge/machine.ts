@@ -3,11 +3,11 @@
 
 import { type ClientOptions, type ClusterClient, createClient } from '../../../common/client/cluster-client.ts';
 import type { Logger } from '../../../common/log.ts';
-import type { Disk } from '../../../common/runtime/disk.ts';
+import type { Disk } from '../../../common/runtime/disk/disk.ts';
 import { type Random, seededRandom } from '../../../common/runtime/random.ts';
 import { defaultClientTls } from '../../../common/tls/client-tls.ts';
 import type { Probes } from '../../../registry/keeper/probe-queue.ts';
-import { withFormatGuard } from '../../../registry/model/format-guard.ts';
+import { withFormatGuard } from '../../../registry/records/format-guard.ts';
 import { type Journal, JournalLogger } from '../journal.ts';
 import { SimProcess } from '../process.ts';
 import type { Timeline } from '../timeline.ts';

@@ -3,7 +3,7 @@
 import { AclTable } from '../../../access/acl/acl-table.ts';
 import { RightsIndexes } from '../../../access/acl/rights-indexes.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
-import { DurableMap } from '../../../common/runtime/durable-map.ts';
+import { DurableMap } from '../../../common/runtime/disk/durable-map.ts';
 import {
   DeleteRangeRequest,
   type Event,
@@ -16,8 +16,7 @@ import { RoutingTable } from '../../../registry/catalog/routing-table.ts';
 import { SilentInstances } from '../../../registry/catalog/silent-instances.ts';
 import { UndecidedNames } from '../../../registry/catalog/undecided-names.ts';
 import { RegistryCopy } from '../../../registry/follow/registry-copy.ts';
-import type { Term } from '../../../registry/keeper/election.ts';
-import { Election } from '../../../registry/keeper/election.ts';
+import { Election, type Term } from '../../../registry/keeper/election.ts';
 import { FailedHosts } from '../../../registry/keeper/failed-hosts.ts';
 import { ForgetDrains } from '../../../registry/keeper/forget-drains.ts';
 import { Holds } from '../../../registry/keeper/holds.ts';
@@ -25,11 +24,11 @@ import { LeaseWatch } from '../../../registry/keeper/lease-watch.ts';
 import { ProbeQueue } from '../../../registry/keeper/probe-queue.ts';
 import { ReturnedAgents } from '../../../registry/keeper/returned-agents.ts';
 import { ServingRules } from '../../../registry/keeper/serving-rules.ts';
-import { DrainMarks } from '../../../registry/model/drain-marks.ts';
-import { drainedPrefix } from '../../../registry/model/drained-instances.ts';
-import { type Instance, isServing } from '../../../registry/model/instance.ts';
 import { PublishedKeys, type Put } from '../../../registry/publish/published-keys.ts';
 import { Registrar } from '../../../registry/publish/registrar.ts';
+import { DrainMarks } from '../../../registry/records/drains/drain-marks.ts';
+import { drainedPrefix } from '../../../registry/records/drains/drained-instances.ts';
+import { type Instance, isServing } from '../../../registry/records/instances/instance.ts';
 import { Reserve } from '../../../server/cluster/reserve.ts';
 import { LogicalSize } from '../../../server/mvcc/logical-size.ts';
 import { Exporter } from '../../../sync/consul/exporter.ts';

@@ -4,10 +4,10 @@
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
-import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
-import { drainedNodesPrefix } from '../../../registry/model/key-kinds.ts';
 import { bridgeProgress, concernedBridges } from '../../../registry/presence/bridge-progress.ts';
 import { type Drain, drainProgress } from '../../../registry/presence/drain-progress.ts';
+import { drainedKey, formatDrainedMark } from '../../../registry/records/drains/drained-instances.ts';
+import { drainedNodesPrefix } from '../../../registry/records/key-kinds.ts';
 import { type Life, Machine } from './machine.ts';
 
 const pollMs = 200;

@@ -6,7 +6,7 @@
 import { type Random, seededRandom } from '../../../common/runtime/random.ts';
 import { EventEventType, PutRequest } from '../../../common/wire/api/generated/messages.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
-import { rollcallLayout } from '../../../registry/model/key-layout.ts';
+import { rollcallLayout } from '../../../registry/records/layouts/key-layout.ts';
 import { call } from '../caller.ts';
 import type { ExcuseCounts } from '../excuse-counts.ts';
 import { demand, Journal } from '../journal.ts';

@@ -1,7 +1,7 @@
 // What operators do with the processes of Kubernetes and Consul: they change them there, and drain them here.
 
 import { type Random, seededRandom } from '../../../common/runtime/random.ts';
-import { drainedKey, withoutTwins } from '../../../registry/model/drained-instances.ts';
+import { drainedKey, withoutTwins } from '../../../registry/records/drains/drained-instances.ts';
 import type { Site } from './machine.ts';
 import type { DrainOperator } from './operator.ts';
 import { movingNode, type SourcedProcess } from './sources.ts';

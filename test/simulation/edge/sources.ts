@@ -2,10 +2,10 @@
 // services, change ports, replace pods, begin a maintenance, and move a host to Rollcall and back.
 
 import type { Random } from '../../../common/runtime/random.ts';
-import { exportedNodeName, exportMeta } from '../../../registry/model/consul-bridge.ts';
-import { type DrainMark, parseMark } from '../../../registry/model/drained-instances.ts';
-import type { Instance } from '../../../registry/model/instance.ts';
-import { servicesPrefix } from '../../../registry/model/key-kinds.ts';
+import { type DrainMark, parseMark } from '../../../registry/records/drains/drained-instances.ts';
+import type { Instance } from '../../../registry/records/instances/instance.ts';
+import { servicesPrefix } from '../../../registry/records/key-kinds.ts';
+import { exportedNodeName, exportMeta } from '../../../registry/records/sync/consul-bridge.ts';
 import { storedInstance } from '../../../sync/synced-records.ts';
 import { ModelConsul } from '../../sync/consul/model-consul.ts';
 import { ModelKubernetes } from '../../sync/model-kubernetes.ts';

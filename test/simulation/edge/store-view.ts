@@ -2,13 +2,13 @@
 // inside, so no fault delays it, and it knows each revision before any reader or keeper does. Only after a
 // revision with many events must its watch catch up like any other, and a reader may be faster.
 
-import { copyOfEvent } from '../../../common/client/event-copy.ts';
+import { copyOfEvent } from '../../../common/client/watch/event-copy.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
-import { progressOf } from '../../../registry/model/keeper-keys.ts';
-import { keeperKey, progressKey } from '../../../registry/model/key-kinds.ts';
-import { registryRange } from '../../../registry/model/key-layout.ts';
-import { changesOf, type RegistryChange } from '../../../registry/model/registry-change.ts';
+import { changesOf, type RegistryChange } from '../../../registry/records/journal/registry-change.ts';
+import { progressOf } from '../../../registry/records/keeper/keeper-keys.ts';
+import { keeperKey, progressKey } from '../../../registry/records/key-kinds.ts';
+import { registryRange } from '../../../registry/records/layouts/key-layout.ts';
 import { callFrom } from '../caller.ts';
 
 const call = callFrom('observer');

@@ -2,11 +2,11 @@
 // deadline has passed. From then on, and for as long as it is true, it binds every reader that has
 // been in contact since, whatever happens to that reader later.
 
-import { drainedKey } from '../../../registry/model/drained-instances.ts';
-import { heldKey } from '../../../registry/model/held-record.ts';
-import { instanceSlot } from '../../../registry/model/instance-slot.ts';
-import { drainedNodesPrefix } from '../../../registry/model/key-kinds.ts';
-import { instanceKey, nodeKey } from '../../../registry/model/key-layout.ts';
+import { drainedKey } from '../../../registry/records/drains/drained-instances.ts';
+import { drainedNodesPrefix } from '../../../registry/records/key-kinds.ts';
+import { instanceSlot } from '../../../registry/records/layouts/instance-slot.ts';
+import { instanceKey, nodeKey } from '../../../registry/records/layouts/key-layout.ts';
+import { heldKey } from '../../../registry/records/leases/held-record.ts';
 import type { ExcuseName } from '../excuse-counts.ts';
 import type { gapExcuses } from './excuses.ts';
 import type { SimHost } from './host.ts';

@@ -1,13 +1,13 @@
 // The promises about the processes that Kubernetes and Consul know, and about what Consul has of ours.
 // As in invariants.ts, a fact becomes due when the parts that it needs have been calm for a while.
 
-import { identityKey, isExported, isExportOf, parseIdentity } from '../../../registry/model/consul-bridge.ts';
-import { processOf } from '../../../registry/model/drained-instances.ts';
-import { isServing } from '../../../registry/model/instance.ts';
-import { drainedNodesPrefix } from '../../../registry/model/key-kinds.ts';
-import { parseInstance } from '../../../registry/model/key-layout.ts';
-import type { RegistryChange } from '../../../registry/model/registry-change.ts';
-import { parseSyncStatus, syncStatusKey } from '../../../registry/model/sync-records.ts';
+import { processOf } from '../../../registry/records/drains/drained-instances.ts';
+import { isServing } from '../../../registry/records/instances/instance.ts';
+import type { RegistryChange } from '../../../registry/records/journal/registry-change.ts';
+import { drainedNodesPrefix } from '../../../registry/records/key-kinds.ts';
+import { parseInstance } from '../../../registry/records/layouts/key-layout.ts';
+import { identityKey, isExported, isExportOf, parseIdentity } from '../../../registry/records/sync/consul-bridge.ts';
+import { parseSyncStatus, syncStatusKey } from '../../../registry/records/sync/sync-records.ts';
 import { healthOf } from '../../../sync/consul/consul-rows.ts';
 import { demand } from '../journal.ts';
 import { textOf } from './answer.ts';

@@ -1,11 +1,11 @@
 // The machines that come with the syncs: their copies, and a host that moves from Consul and back.
 
 import type { KubernetesApi } from '../../../common/kubernetes/api-client.ts';
-import { formatInstance } from '../../../registry/model/instance.ts';
-import { instanceSlot } from '../../../registry/model/instance-slot.ts';
-import { instanceKey } from '../../../registry/model/key-layout.ts';
 import type { DesiredRecords } from '../../../registry/publish/desired-record.ts';
 import { Registrar } from '../../../registry/publish/registrar.ts';
+import { formatInstance } from '../../../registry/records/instances/instance.ts';
+import { instanceSlot } from '../../../registry/records/layouts/instance-slot.ts';
+import { instanceKey } from '../../../registry/records/layouts/key-layout.ts';
 import { ConsulSource } from '../../../sync/consul/main.ts';
 import { KubernetesSource } from '../../../sync/kubernetes/main.ts';
 import type { Source } from '../../../sync/source.ts';

@@ -4,10 +4,10 @@
 import { silentLogger } from '../../../common/log.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Random } from '../../../common/runtime/random.ts';
-import { BootstrapNames } from '../../../dns/bootstrap.ts';
-import { Responder } from '../../../dns/responder.ts';
+import { Responder } from '../../../dns/respond/responder.ts';
 import { createStats } from '../../../dns/stats.ts';
-import { createZone } from '../../../dns/zone.ts';
+import { BootstrapNames } from '../../../dns/zone/bootstrap.ts';
+import { createZone } from '../../../dns/zone/zone.ts';
 import { Balancer } from '../../../proxy/balance/balancer.ts';
 import type { InstanceLoad } from '../../../proxy/balance/instance-load.ts';
 import type { Resolver } from '../../../registry/resolve/resolver.ts';

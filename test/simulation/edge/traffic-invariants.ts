@@ -2,7 +2,7 @@
 // and its balancer must make of them. invariants.ts checks which instances the reader knows.
 
 import { type Random, seededRandom } from '../../../common/runtime/random.ts';
-import type { Instance } from '../../../registry/model/instance.ts';
+import type { Instance } from '../../../registry/records/instances/instance.ts';
 import type { Resolver } from '../../../registry/resolve/resolver.ts';
 import { demand } from '../journal.ts';
 import { lastRulesExcuses } from './excuses.ts';

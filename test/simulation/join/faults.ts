@@ -6,12 +6,11 @@ import { digestsIn, keyDigest } from '../../../access/trust/authority.ts';
 import type { TokenRecord } from '../../../access/trust/join-records.ts';
 import type { Random } from '../../../common/runtime/random.ts';
 import { always } from '../../../common/x509/issue-certificate.ts';
-import { rotationKey } from '../../../registry/model/key-kinds.ts';
+import { rotationKey } from '../../../registry/records/key-kinds.ts';
 import { withLimits } from '../../harness/limited-authority.ts';
 import { SimCore } from './core.ts';
 import { SimHost } from './host.ts';
-import type { Machine, World } from './machine.ts';
-import { dataDir } from './machine.ts';
+import { dataDir, type Machine, type World } from './machine.ts';
 import type { Site, Token } from './site.ts';
 
 const hourMs = 3_600_000;

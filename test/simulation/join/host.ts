@@ -6,8 +6,7 @@ import type { FollowedClient } from '../../../access/join/host-upkeep.ts';
 import { JoinedHost } from '../../../access/join/joined-host.ts';
 import { joinedEndpoints } from '../../../access/trust/join-records.ts';
 import { formatToken } from '../../../access/trust/join-token.ts';
-import type { MachineEnvironment } from '../../../access/trust/machine-files.ts';
-import { endpointsOf, endpointUrl } from '../../../access/trust/machine-files.ts';
+import { endpointsOf, endpointUrl, type MachineEnvironment } from '../../../access/trust/machine-files.ts';
 import { isDenied } from '../../../common/client/is-denied.ts';
 import { mayWrite } from '../../../common/client/may-write.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
@@ -18,14 +17,13 @@ import { decorated } from '../../../common/wire/api/decorated-service.ts';
 import { isApiError } from '../../../common/wire/api/errors.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
-import { instancePrefix } from '../../../registry/model/instance-slot.ts';
-import { nodeKey } from '../../../registry/model/key-layout.ts';
-import { agentHolder, formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
+import { instancePrefix } from '../../../registry/records/layouts/instance-slot.ts';
+import { nodeKey } from '../../../registry/records/layouts/key-layout.ts';
+import { agentHolder, formatLeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
 import { lost, SimConnection } from './connection.ts';
 import { balancer } from './core.ts';
 import { keyOf } from './handshake.ts';
-import type { MachineProcess, World } from './machine.ts';
-import { dataDir, Machine } from './machine.ts';
+import { dataDir, Machine, type MachineProcess, type World } from './machine.ts';
 import type { Token } from './site.ts';
 
 /** Readers take the third for `billing`. */

@@ -8,10 +8,15 @@ import { forgetHosts, revokeToken } from '../../../access/join/end-access.ts';
 import { JoinStore } from '../../../access/join/join-store.ts';
 import { noteGrant } from '../../../access/join/note-grant.ts';
 import { digestOf, lineageIn } from '../../../access/trust/authority.ts';
-import type { HostRights, TokenRecord } from '../../../access/trust/join-records.ts';
-import { hostRecordKey, joinedEndpoints, tokenDigest, tokenRecordKey } from '../../../access/trust/join-records.ts';
-import type { JoinToken } from '../../../access/trust/join-token.ts';
-import { tokenIdOf } from '../../../access/trust/join-token.ts';
+import {
+  type HostRights,
+  hostRecordKey,
+  joinedEndpoints,
+  type TokenRecord,
+  tokenDigest,
+  tokenRecordKey,
+} from '../../../access/trust/join-records.ts';
+import { type JoinToken, tokenIdOf } from '../../../access/trust/join-token.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { silentLogger } from '../../../common/log.ts';
@@ -20,7 +25,7 @@ import { newSecret } from '../../../common/runtime/random.ts';
 import { decorated } from '../../../common/wire/api/decorated-service.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
 import { encode } from '../../../common/wire/protobuf/codec.ts';
-import { authorityKey, joinPrefix, rotationKey } from '../../../registry/model/key-kinds.ts';
+import { authorityKey, joinPrefix, rotationKey } from '../../../registry/records/key-kinds.ts';
 import { MemberRow } from '../../../server/commands/generated/commands.ts';
 import { givenAuthority } from '../../../server/join/first-secrets.ts';
 import { loadMeta } from '../../../server/mvcc/mvcc-loader.ts';
@@ -32,11 +37,9 @@ import { encodeIdentity } from '../../../server/storage/log-identity.ts';
 import { createLog } from '../../../server/storage/wal/open-log.ts';
 import { Breach } from '../journal.ts';
 import { lost } from './connection.ts';
-import type { CoreSettings } from './core.ts';
-import { asUser, SimCore } from './core.ts';
+import { asUser, type CoreSettings, SimCore } from './core.ts';
 import type { SimHost } from './host.ts';
-import type { World } from './machine.ts';
-import { afterWrites, dataDir, Machine } from './machine.ts';
+import { afterWrites, dataDir, Machine, type World } from './machine.ts';
 import { SimPeers } from './peers.ts';
 import { Truth } from './truth.ts';
 

@@ -2,27 +2,27 @@
 // them. It uses none of the product's decisions. final-rules.ts has those that must hold after the faults.
 
 import { rootName } from '../../../access/etcd-roles/wanted-access.ts';
-import type { Authority } from '../../../access/trust/authority.ts';
-import { digestOf } from '../../../access/trust/authority.ts';
-import type { CoreRecord, HostRecord, RemovalRecord, TokenRecord } from '../../../access/trust/join-records.ts';
+import { type Authority, digestOf } from '../../../access/trust/authority.ts';
 import {
+  type CoreRecord,
   coreRecordKey,
+  type HostRecord,
   hostRecordKey,
   parseJoinRecord,
+  type RemovalRecord,
   removalKey,
+  type TokenRecord,
   tokenRecordKey,
 } from '../../../access/trust/join-records.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
-import type { DatacenterRecord } from '../../../registry/model/datacenter-record.ts';
-import { parseDatacenter } from '../../../registry/model/datacenter-record.ts';
-import { authorityKey, datacentersPrefix, hostsPrefix, servicesPrefix } from '../../../registry/model/key-kinds.ts';
-import { nodeKey } from '../../../registry/model/key-layout.ts';
-import { leaseRecordsOf } from '../../../registry/model/lease-record.ts';
+import { authorityKey, datacentersPrefix, hostsPrefix, servicesPrefix } from '../../../registry/records/key-kinds.ts';
+import { nodeKey } from '../../../registry/records/layouts/key-layout.ts';
+import { leaseRecordsOf } from '../../../registry/records/leases/lease-record.ts';
+import { type DatacenterRecord, parseDatacenter } from '../../../registry/records/routing/datacenter-record.ts';
 import { demand } from '../journal.ts';
-import type { SimCore } from './core.ts';
-import { asUser } from './core.ts';
+import { asUser, type SimCore } from './core.ts';
 import { orderExcuses, removalExcuses, returnExcuses } from './excuses.ts';
 import { leafOf } from './handshake.ts';
 import type { Site } from './site.ts';

@@ -7,7 +7,7 @@ import { register } from 'node:module';
 import { isMainThread } from 'node:worker_threads';
 import { type Edit, editing } from '../../harness/edited-modules.ts';
 
-const kinds = 'registry/model/key-kinds';
+const kinds = 'registry/records/key-kinds';
 const endless = "{ owners: ['acl/mode'] }";
 
 /** `report`: what the simulator must say. It says that of all leaks that grow at the end of one run. */

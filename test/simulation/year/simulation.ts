@@ -14,19 +14,19 @@ import { randomMark, seededRandom } from '../../../common/runtime/random.ts';
 import { decorated } from '../../../common/wire/api/decorated-service.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
 import { changeInstance } from '../../../dashboard/instance-actions.ts';
-import { changeKey } from '../../../dashboard/key-changes.ts';
+import { changeKey } from '../../../dashboard/keys/key-changes.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
-import { drainedTtlSeconds } from '../../../registry/model/drained-instances.ts';
-import { dayMs } from '../../../registry/model/key-ends.ts';
+import { drainedTtlSeconds } from '../../../registry/records/drains/drained-instances.ts';
+import { dayMs } from '../../../registry/records/key-ends.ts';
 import {
   aclVersionKey,
   callersPrefix,
   kindOf,
   retiredPrefix,
   servicesPrefix,
-} from '../../../registry/model/key-kinds.ts';
-import { digestOf } from '../../../registry/model/token-digest.ts';
-import { formatRetirement } from '../../../registry/model/vacancy.ts';
+} from '../../../registry/records/key-kinds.ts';
+import { digestOf } from '../../../registry/records/names/token-digest.ts';
+import { formatRetirement } from '../../../registry/records/reports/vacancy.ts';
 import { givenAuthority } from '../../../server/join/first-secrets.ts';
 import { startSweep } from '../../../server/node/start-sweep.ts';
 import { QuickTimeline } from '../edge/quick-timeline.ts';

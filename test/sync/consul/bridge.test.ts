@@ -5,19 +5,19 @@ import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
+import { bridgeProgress, concernedBridges } from '../../../registry/presence/bridge-progress.ts';
+import { drainedKey } from '../../../registry/records/drains/drained-instances.ts';
+import { serviceNames } from '../../../registry/records/instances/instance.ts';
+import { instanceSlot } from '../../../registry/records/layouts/instance-slot.ts';
+import { instanceKey } from '../../../registry/records/layouts/key-layout.ts';
 import {
   copiedServicesPrefix,
   exportMeta,
   formatCopiedNode,
   identityKey,
   parseIdentity,
-} from '../../../registry/model/consul-bridge.ts';
-import { drainedKey } from '../../../registry/model/drained-instances.ts';
-import { serviceNames } from '../../../registry/model/instance.ts';
-import { instanceSlot } from '../../../registry/model/instance-slot.ts';
-import { instanceKey } from '../../../registry/model/key-layout.ts';
-import { parseSyncStatus, syncStatusKey } from '../../../registry/model/sync-records.ts';
-import { bridgeProgress, concernedBridges } from '../../../registry/presence/bridge-progress.ts';
+} from '../../../registry/records/sync/consul-bridge.ts';
+import { parseSyncStatus, syncStatusKey } from '../../../registry/records/sync/sync-records.ts';
 import { healthOf } from '../../../sync/consul/consul-rows.ts';
 import { ConsulSource } from '../../../sync/consul/main.ts';
 import { SyncCopy } from '../../../sync/sync-copy.ts';

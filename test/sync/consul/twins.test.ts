@@ -1,7 +1,7 @@
 // What crosses the bridge while a host runs both agents, and the order of the writes to Consul.
 
 import test from 'ava';
-import type { Instance } from '../../../registry/model/instance.ts';
+import type { Instance } from '../../../registry/records/instances/instance.ts';
 import type { ConsulEntry } from '../../../sync/consul/consul-rows.ts';
 import { exportPlan } from '../../../sync/consul/exports.ts';
 import { crossingOf } from '../../../sync/consul/twins.ts';

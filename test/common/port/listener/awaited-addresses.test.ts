@@ -1,8 +1,8 @@
 import test from 'ava';
 import { AwaitedAddresses } from '../../../../common/port/listener/awaited-addresses.ts';
 import { seededRandom } from '../../../../common/runtime/random.ts';
-import { TaskList } from '../../../../common/runtime/task-list.ts';
-import { ProblemList } from '../../../../registry/model/problem-list.ts';
+import { TaskList } from '../../../../common/runtime/tasks/task-list.ts';
+import { ProblemList } from '../../../../registry/records/nodes/problem-list.ts';
 import { RecordingLogger } from '../../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../../harness/simulated-clock.ts';
 

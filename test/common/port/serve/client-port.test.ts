@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
 import { silentLogger } from '../../../../common/log.ts';
 import { type ClientPort, type ClientPortOptions, listen } from '../../../../common/port/serve/client-port.ts';
-import { loadCLibrary } from '../../../../common/runtime/c-library.ts';
+import { loadCLibrary } from '../../../../common/runtime/process/c-library.ts';
 import { StartError } from '../../../../common/runtime/role.ts';
 import { eventually } from '../../../harness/eventually.ts';
 import { SimulatedClock } from '../../../harness/simulated-clock.ts';

@@ -3,7 +3,7 @@
 
 import test from 'ava';
 import { RequestQueue, startsPerTurnMax } from '../../../../common/port/serve/request-queue.ts';
-import { SharedTurns } from '../../../../common/runtime/shared-turns.ts';
+import { SharedTurns } from '../../../../common/runtime/tasks/shared-turns.ts';
 import { clientPreface } from '../../../../common/wire/http2/frame.ts';
 import { eventually } from '../../../harness/eventually.ts';
 import { SimulatedClock } from '../../../harness/simulated-clock.ts';

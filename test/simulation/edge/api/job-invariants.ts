@@ -1,8 +1,8 @@
 // Judges the jobs that run under locks and semaphores: how many run at once, when they must stop, and
 // when they must not. `#whyOverlapping` has every reason for which one too many may run.
 
-import { locksPrefix } from '../../../../registry/model/key-kinds.ts';
-import { dataKey, lockedKey, sessionKey } from '../../../../registry/model/kv-layout.ts';
+import { locksPrefix } from '../../../../registry/records/key-kinds.ts';
+import { dataKey, lockedKey, sessionKey } from '../../../../registry/records/kv/kv-layout.ts';
 import type { ExcuseName } from '../../excuse-counts.ts';
 import type { ApiHost } from './api-host.ts';
 import { noticeExcuses, overlapExcuses, sessionExcuses, stopExcuses } from './excuses.ts';

@@ -1,7 +1,7 @@
 // What the store and the kernels must have once the faults are over, and no port lingers any more.
 
 import { type GuardRecords, unconfirmedNodes } from '../../../../network/intentions/review.ts';
-import type { DeclaredCaller } from '../../../../registry/model/guard-records.ts';
+import type { DeclaredCaller } from '../../../../registry/records/intentions/guard-records.ts';
 import { demand } from '../../journal.ts';
 import type { GuardedHost } from './guarded-host.ts';
 import type { IntentionOperator } from './operator.ts';

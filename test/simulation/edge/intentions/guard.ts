@@ -12,7 +12,7 @@ import {
   type Sender,
 } from '../../../../network/intentions/plan.ts';
 import { Verdicts } from '../../../../network/intentions/verdict.ts';
-import type { Place } from '../../../../registry/model/guard-records.ts';
+import type { Place } from '../../../../registry/records/intentions/guard-records.ts';
 import type { SimProcess } from '../../process.ts';
 import type { Site } from '../machine.ts';
 

@@ -13,7 +13,7 @@ import type { Gate } from '../../../../network/intentions/gate.ts';
 import { type GuardLink, HostIntentions } from '../../../../network/intentions/host-intentions.ts';
 import { registryDefaults } from '../../../../registry/catalog/registry-options.ts';
 import { HostRegistry, type HostRegistryOptions } from '../../../../registry/host-registry.ts';
-import type { DeclaredCaller } from '../../../../registry/model/guard-records.ts';
+import type { DeclaredCaller } from '../../../../registry/records/intentions/guard-records.ts';
 import { type Life, Machine, type Signal, type Site } from '../machine.ts';
 import { leaseTtlMs } from '../rules.ts';
 import { SimGuard } from './guard.ts';

@@ -1,8 +1,8 @@
 // Lets every program try every instance after each change of a kernel, a proxy or the store, and judges
 // the results. A fact has *spread* once both hosts have been in contact for the stated time after it.
 
-import type { StoredIntention } from '../../../../registry/model/intention.ts';
-import { servicesPrefix } from '../../../../registry/model/key-kinds.ts';
+import type { StoredIntention } from '../../../../registry/records/intentions/intention.ts';
+import { servicesPrefix } from '../../../../registry/records/key-kinds.ts';
 import type { ExcuseName } from '../../excuse-counts.ts';
 import { demand } from '../../journal.ts';
 import type { Machine, Site } from '../machine.ts';

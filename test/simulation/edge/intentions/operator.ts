@@ -8,8 +8,8 @@ import { type RequestOp, TxnRequest } from '../../../../common/wire/api/generate
 import type { Service } from '../../../../common/wire/api/generated/service.ts';
 import { get, put, remove } from '../../../../common/wire/api/txn.ts';
 import { type GuardRecords, guardRecordsOf, unconfirmedNodes } from '../../../../network/intentions/review.ts';
-import type { Intention, StoredIntention } from '../../../../registry/model/intention.ts';
-import { intentionsPrefix } from '../../../../registry/model/key-kinds.ts';
+import type { Intention, StoredIntention } from '../../../../registry/records/intentions/intention.ts';
+import { intentionsPrefix } from '../../../../registry/records/key-kinds.ts';
 import { pick } from '../api/world.ts';
 import { type Life, Machine } from '../machine.ts';
 import { callerNames, guardedServices, networks } from './rules.ts';

@@ -2,7 +2,7 @@
 // grounds an intention allows it. The grounds follow from the manual, and use nothing of the product.
 
 import type { Sender } from '../../../../network/intentions/plan.ts';
-import type { Intention } from '../../../../registry/model/intention.ts';
+import type { Intention } from '../../../../registry/records/intentions/intention.ts';
 import type { GuardedHost } from './guarded-host.ts';
 import { hostUser, networks, outsiders, users } from './rules.ts';
 

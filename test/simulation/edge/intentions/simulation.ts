@@ -3,7 +3,7 @@
 
 import { type Random, seededRandom } from '../../../../common/runtime/random.ts';
 import { lingerMs } from '../../../../network/intentions/port-claims.ts';
-import { sightingStepMs } from '../../../../registry/model/guard-records.ts';
+import { sightingStepMs } from '../../../../registry/records/intentions/guard-records.ts';
 import type { ExcuseCounts } from '../../excuse-counts.ts';
 import { demand, Journal } from '../../journal.ts';
 import { SimulationFailure } from '../../simulation.ts';

@@ -2,7 +2,7 @@
 // operator change intentions.
 
 import type { Random } from '../../../../common/runtime/random.ts';
-import type { DeclaredCaller } from '../../../../registry/model/guard-records.ts';
+import type { DeclaredCaller } from '../../../../registry/records/intentions/guard-records.ts';
 import { pick } from '../api/world.ts';
 import type { Site } from '../machine.ts';
 import type { GuardedHost, Registration } from './guarded-host.ts';

@@ -1,0 +1,300 @@
+// `service drain` and `node drain`: take instances out of the answers without stopping them, and
+// return when nobody gets them any more, and the requests of proxies there are over.
+
+import { isDenied } from '../../common/client/is-denied.ts';
+import { printableLine } from '../../common/printable-text.ts';
+import { shellWord } from '../../common/shell-word.ts';
+import { goneForMs } from '../../registry/journal/explanation.ts';
+import type { BridgeProgress } from '../../registry/presence/bridge-progress.ts';
+import {
+  type DrainMark,
+  marksToUndo,
+  processOf,
+  withoutTwins,
+} from '../../registry/records/drains/drained-instances.ts';
+import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
+import { isStoppedInConsul, whyStaysOut } from '../../registry/records/instances/verdict.ts';
+import { drainedNodesPrefix } from '../../registry/records/key-kinds.ts';
+import { nodeOfSlot } from '../../registry/records/layouts/instance-slot.ts';
+import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { isSyncNode } from '../../registry/records/names/node-name.ts';
+import { isHiddenBy } from '../../registry/records/routing/split.ts';
+import { serversService } from '../../registry/records/sync/consul-bridge.ts';
+import { ExitError, exitCodes } from '../exit-error.ts';
+import { readShutOutHosts, shutOutText } from '../reads/admission-read.ts';
+import { readJournalIfPossible } from '../reads/journal-read.ts';
+import { readNodes } from '../reads/node-read.ts';
+import { type ListedInstance, readRegistry, readRows } from '../reads/registry-read.ts';
+import { readRoutingIfAllowed } from '../reads/routing-read.ts';
+import { findInstance } from '../service/find-instance.ts';
+import { usageError } from '../service-arguments.ts';
+import type { Session } from '../session.ts';
+import { defineVerb, durationFlag, flag } from '../verb.ts';
+import { type MarkChange, type Marked, markDrained, markNode, readMarks } from './drain-marks.ts';
+import { awaitDrain, type OpenKind, openText } from './drain-wait.ts';
+
+const options = {
+  undo: flag('return the instance again'),
+  connections: flag('also wait for idle connections of routes, virtual addresses, tunnels and WebSockets'),
+  'requests-only': flag('wait for no connection, even if its client seems to wait for an answer'),
+  timeout: durationFlag('30s', 'how long to wait for DNS responders, proxies and their requests', {
+    minMs: 0,
+    maxMs: 3_600_000,
+  }),
+} as const;
+
+const details =
+  'Returns when every DNS responder and proxy has confirmed that it no longer returns the instance, the TTL of\n' +
+  'older answers has passed, and no client of a proxy waits for an answer there, in any protocol. After --timeout,\n' +
+  'it names what is missing and exits with 1. Idle connections stay, and are named, unless --connections waits for them.\n' +
+  'It also waits for the other datacenters, and names those that it cannot read. During a move from Consul, it exits\n' +
+  'with 1 while Consul returns the instance, and says how to end that.\n';
+
+export const serviceDrain = defineVerb({
+  name: 'service drain',
+  usage: 'NAME ID [flags]',
+  summary: 'makes an instance unavailable, and waits until no client gets it',
+  details: `${details}It lasts until --undo or until the instance is deregistered, for at most 30 days.`,
+  options,
+  async run({ args, values, session }) {
+    const [service, id, ...more] = args;
+    if (!service || !id || more.length > 0) {
+      throw usageError('service drain needs two arguments, the name of the service and the id of the instance');
+    }
+    const { instances, slot } = await findInstance(session, service, id);
+    const found = instances.find((each) => each.instance.slot === slot);
+    const request = { ...values, what: `${service}/${id}`, command: 'rollcall service drain' };
+    if (found === undefined) await (values.undo ? undo : drain)(session, [{ service, slot }], request);
+    else if (values.undo) await undoProcess(session, found.instance, request);
+    else {
+      const served = servedBy([found.instance]);
+      await drain(session, [found.instance], { ...request, served, verify: () => refuseSuccessor(session, found) });
+    }
+    return 0;
+  },
+});
+
+export const nodeDrain = defineVerb({
+  name: 'node drain',
+  usage: 'NODE [flags]',
+  summary: 'makes all instances on a node unavailable, and waits until no client gets them',
+  details: `${details}It lasts until --undo, also over restarts and for instances that are registered later.`,
+  options,
+  async run({ args, values, session }) {
+    const [node, ...more] = args;
+    if (!node || more.length > 0) throw usageError('node drain needs one argument, the name of the node');
+    const isThere = (it: Instance): boolean => it.node === node || it.sourceNode?.toLowerCase() === node.toLowerCase();
+    const instancesThere = async (): Promise<readonly Instance[]> =>
+      withoutTwins((await readInstances(session)).filter(isThere));
+    const before = await instancesThere();
+    if (before.length === 0 && !(await isKnownNode(session, node))) {
+      throw new ExitError(exitCodes.error, `node "${node}" has no instances`);
+    }
+    const command = `rollcall node drain${values.undo ? ' --undo' : ''}`;
+    const isMarked = await markNodeIfAllowed(session, node, { isDrained: !values.undo, command });
+    // Their own marks are what readers confirm, and all that releases before 0.3 know.
+    const own = await instancesThere();
+    const what = `${own.length} ${own.length === 1 ? 'instance' : 'instances'} on ${node}`;
+    const request = { ...values, what, command: 'rollcall node drain', served: servedBy(before) };
+    if (values.undo) await undo(session, await marksOfNode(session, node, own), request);
+    else await drain(session, own, request);
+    if (!isMarked && !values.undo) {
+      session.out.complain(`Warning: ${mayNotMark}, so only the present instances are drained`);
+    }
+    return 0;
+  },
+});
+
+const mayNotMark = 'only root on a core node and the role operator may drain a whole node or undo that';
+
+/** The user of a host may only drain its instances. It fails to take back what another user has ordered. */
+async function markNodeIfAllowed(session: Session, node: string, change: MarkChange): Promise<boolean> {
+  try {
+    await markNode(session, node, change);
+    return true;
+  } catch (error) {
+    if (!isDenied((error as Error).cause)) throw error;
+    if (change.isDrained) return false;
+    const { rows } = await readRows(session, drainedNodesPrefix());
+    if (!rows.some(({ key }) => key.toString() === drainedNodesPrefix() + node)) return false;
+    throw new ExitError(exitCodes.error, `${node} stays drained: ${mayNotMark}`);
+  }
+}
+
+/** A node without instances may be drained in advance, or while it is switched off. */
+async function isKnownNode(session: Session, node: string): Promise<boolean> {
+  const entries = await readJournalIfPossible(session, session.clock.wallMs() - goneForMs);
+  return (await readNodes(session, { instances: [], entries })).some((listed) => listed.node === node);
+}
+
+/** Also those of instances that the node has lost since. They would apply when those return. */
+async function marksOfNode(session: Session, node: string, own: readonly Instance[]): Promise<readonly Marked[]> {
+  const keys = new Set(own.map(({ service, slot }) => `${service}/${slot}`));
+  const isOfHost = ({ isOfImport, process }: DrainMark): boolean =>
+    isOfImport && process?.split('/')[0] === node.toLowerCase();
+  return (await readMarks(session)).filter(
+    (mark) => keys.has(`${mark.service}/${mark.slot}`) || nodeOfSlot(mark.slot) === node || isOfHost(mark),
+  );
+}
+
+async function readInstances(session: Session, service?: string): Promise<readonly Instance[]> {
+  return (await readRegistry(session, service)).instances.map(({ instance }) => instance);
+}
+
+/** A key that was written just before the mark has not inherited it. */
+async function refuseSuccessor(session: Session, { instance, key, lease }: ListedInstance): Promise<void> {
+  const inService = (await readRegistry(session, instance.service)).instances;
+  const all = inService.some((it) => it.key === key) ? inService : (await readRegistry(session)).instances;
+  const isSame = (it: ListedInstance): boolean => it.lease === lease && processOf(it.instance) === processOf(instance);
+  const successor = all.find((it) => lease !== 0n && isSame(it) && isServing(it.instance))?.instance;
+  if (successor === undefined) return;
+  const text = `it has been registered again meanwhile, and is not drained as ${successor.service}/${successor.slot}`;
+  throw new ExitError(exitCodes.error, printableLine(`${text}; drain that`));
+}
+
+function servedBy(instances: readonly Instance[]): readonly string[] {
+  return [...new Set(instances.filter(isServing).map(({ service }) => service))];
+}
+
+/** Never rejects, because the marks are set. */
+async function warnOfLastInstances(session: Session, { served = [] }: DrainRequest): Promise<void> {
+  if (served.length === 0) return;
+  const instances = await readInstances(session, served.length === 1 ? served[0] : undefined).catch(() => undefined);
+  if (instances === undefined) return;
+  const left = new Set(servedBy(instances).map(labelOfService));
+  for (const service of served.filter((name) => !left.has(labelOfService(name)))) {
+    session.out.complain(`Warning: this drains the last available instance of ${service}; --undo takes that back`);
+  }
+}
+
+/** The instances that are left may be hidden, or so new that some callers could only use the drained ones. */
+async function reviewRest(session: Session, drained: readonly Marked[]): Promise<void> {
+  const { rules } = (await readRoutingIfAllowed(session)).table;
+  for (const service of new Set(drained.map((it) => it.service))) {
+    const split = rules.splitOf(labelOfService(service));
+    const isGuarded = drained.some((it) => it.service === service && 'isGuarded' in it && it.isGuarded);
+    if (!isGuarded && split.length === 0) continue;
+    const available = (await readInstances(session, service)).filter(isServing);
+    const left = available.filter((instance) => !isHiddenBy(split, instance));
+    if (left.length === 0 && available.length > 0) {
+      session.out.complain(
+        printableLine(`Warning: the split hides every available instance of ${service} that is left`),
+      );
+    }
+    if (!isGuarded) continue;
+    const [first = [], ...others] = left.map(await readShutOutHosts(session, service));
+    const hosts = first.filter((host) => others.every((each) => each.includes(host)));
+    if (hosts.length === 0) continue;
+    const text = `only new instances of ${service} are left, and ${shutOutText(hosts)}, or use --undo`;
+    throw new ExitError(exitCodes.error, printableLine(text));
+  }
+}
+
+async function undoProcess(session: Session, instance: Instance, request: DrainRequest): Promise<void> {
+  if (instance.isNodeDrained) {
+    const advice = `"rollcall node drain ${instance.drainedNode ?? instance.node} --undo" takes that back`;
+    throw new ExitError(exitCodes.error, `${request.what} is drained with its whole node; ${advice}`);
+  }
+  const slots = new Set((await readInstances(session, instance.service)).map(({ slot }) => slot));
+  await undo(session, marksToUndo(await readMarks(session, instance.service), instance, slots), request);
+  const after = (await readInstances(session, instance.service)).find(({ slot }) => slot === instance.slot);
+  if (after === undefined || !(after.isTwinInMaintenance || isStoppedInConsul(after))) return;
+  const why = whyStaysOut({ ...after, isTwinInMaintenance: true, node: after.sourceNode ?? after.node });
+  session.out.complain(`Warning: ${request.what} stays out: ${why}`);
+}
+
+interface DrainRequest {
+  readonly timeout: number;
+  readonly connections?: boolean;
+  readonly requestsOnly?: boolean;
+  /** For messages. */
+  readonly what: string;
+  readonly command: string;
+  /** The services that had an available instance among the drained ones. */
+  readonly served?: readonly string[];
+  /** Runs when everybody has confirmed the drain. */
+  readonly verify?: () => Promise<void>;
+}
+
+function namesOf(marked: readonly Marked[]): { service: string; id: string }[] {
+  return marked.map((it) => ({ service: it.service, id: 'id' in it ? it.id : it.slot }));
+}
+
+async function undo(session: Session, marks: readonly Marked[], { command, what }: DrainRequest): Promise<void> {
+  await markDrained(session, marks, { isDrained: false, command: `${command} --undo` });
+  session.out.write(`no longer drained: ${what}\n`, { isDrained: false, instances: namesOf(marks) });
+}
+
+async function drain(session: Session, instances: readonly Marked[], request: DrainRequest): Promise<void> {
+  const { timeout, what, command } = request;
+  if (request.connections && request.requestsOnly) throw usageError('give --connections or --requests-only, not both');
+  const allKinds: readonly OpenKind[] = ['requests', 'waiting', 'connections'];
+  const kinds = allKinds.slice(0, request.connections ? 3 : request.requestsOnly ? 1 : 2);
+  const revision = await markDrained(session, instances, { isDrained: true, command });
+  await warnOfLastInstances(session, request);
+  // They are given all the time that there is, but may as well be idle, so they do not fail the drain.
+  const awaited = kinds.at(-1) === 'waiting' ? [...kinds, 'unsure' as const] : kinds;
+  const progress = await awaitDrain(session, { instances, revision }, { timeoutMs: timeout, kinds: awaited });
+  const { confirmed: count, missing } = progress;
+  if (missing.length > 0) {
+    const rest = 'the drain stays in force, and the same command waits again; restart what does not answer';
+    const gone = missing.find(isSyncNode);
+    const advice =
+      gone === undefined
+        ? ''
+        : `; "rollcall doctor" says what keeps the bridge; if Consul is gone for good: rollcall node forget ${gone}`;
+    throw new ExitError(
+      exitCodes.error,
+      `not confirmed by ${missing.join(', ')}: clients may still get ${what}; ${rest}${advice}`,
+    );
+  }
+  const requests = openText(progress, ...kinds);
+  if (requests !== '') {
+    const rest = 'the drain stays in force, and the same command waits again';
+    const isDoubtful = kinds.at(-1) === 'waiting' && openText(progress, 'waiting') !== '';
+    const advice = isDoubtful ? '; if such connections never become idle, use --requests-only' : '';
+    throw new ExitError(exitCodes.error, `still in progress: ${requests}; ${rest}${advice}`);
+  }
+  if (progress.listings.length > 0) {
+    for (const line of listingLines(progress.listings)) session.out.complain(line);
+    const rest = 'the drain stays in force here; take it out there, and run the same command again';
+    throw new ExitError(exitCodes.error, `Consul's clients still get ${what}; ${rest}`);
+  }
+  await request.verify?.();
+  await reviewRest(session, instances);
+  const ofKubernetes = kubernetesLine(instances.filter((it) => 'id' in it));
+  if (ofKubernetes !== undefined) session.out.complain(ofKubernetes);
+  const readers = count === 1 ? '1 DNS responder or proxy has' : `${count} DNS responders and proxies have`;
+  session.out.write(`drained ${what}: ${readers} confirmed it\n`, {
+    isDrained: true,
+    instances: namesOf(instances),
+    confirmed: count,
+  });
+  const connections = openText(progress, 'waiting', 'connections');
+  if (connections !== '') session.out.write(`still open: ${connections}\n`);
+}
+
+const linesMax = 20;
+
+/** What a drain says about the other registries that still return an instance, and what to do. */
+function listingLines(listings: BridgeProgress['listings']): readonly string[] {
+  const lines = listings.map(({ by, id, node, service }) => {
+    const advice = {
+      agent: `run on that host: consul maint -enable${id === serversService ? '' : ` -service ${shellWord(id)}`}`,
+      catalog: "make one of its checks critical in Consul's catalog, or deregister it there",
+      bridge: 'a bridge has exported it; run that bridge with --export, or remove its exports',
+    }[by];
+    return printableLine(`Consul returns ${service}/${id} on its node ${node}; ${advice}`);
+  });
+  return lines.length > linesMax ? [...lines.slice(0, linesMax), `and ${lines.length - linesMax} more`] : lines;
+}
+
+/** A pod leaves its Service before it is stopped, so its drain need not wait for that. */
+function kubernetesLine(instances: readonly Instance[]): string | undefined {
+  const origins = [
+    ...new Set(instances.flatMap(({ origin = '' }) => (origin.startsWith('Kubernetes ') ? origin : []))),
+  ];
+  if (origins.length === 0) return undefined;
+  const what = origins.length === 1 ? `the ${origins[0]}` : `${origins.length} Kubernetes Services`;
+  return printableLine(`Warning: clients of ${what} are not drained; Kubernetes does that when you delete a pod`);
+}

@@ -1,0 +1,75 @@
+// `node list`: the nodes of the registry, and the agents that have failed or have just left.
+
+import { nearestNames } from '../../common/config/nearest.ts';
+import { printableLine } from '../../common/printable-text.ts';
+import { isServing } from '../../registry/records/instances/instance.ts';
+import { failedTtlSeconds } from '../../registry/records/leases/failed-records.ts';
+import { failure } from '../exit-error.ts';
+import { timeText } from '../format/wall-time.ts';
+import { readJournalIfPossible } from '../reads/journal-read.ts';
+import { suggestion } from '../reads/known-names.ts';
+import { readNodes } from '../reads/node-read.ts';
+import { readRegistry } from '../reads/registry-read.ts';
+import { usageError } from '../service-arguments.ts';
+import { printService } from '../service-output.ts';
+import { defineVerb, noOptions, type Verb } from '../verb.ts';
+
+export const nodeList = defineVerb({
+  name: 'node list',
+  usage: '[flags]',
+  summary: 'lists the nodes with their instances, and the agents that have failed or have left in the last day',
+  options: noOptions,
+  async run({ args, session }) {
+    if (args.length > 0) throw usageError('node list takes no arguments');
+    const instances = (await readRegistry(session)).instances.map(({ instance }) => instance);
+    const entries = await readJournalIfPossible(session, session.clock.wallMs() - failedTtlSeconds * 1_000);
+    const rows = await readNodes(session, { instances, entries });
+    printService(session, {
+      header: ['NODE', 'ADDRESS', 'STATUS', 'SINCE', session.words('PASSING'), 'TOTAL', 'PROBLEM', 'RELEASE'],
+      rows: rows.map(({ node, address, status, end, since, passing, total, cause, release }) => [
+        node,
+        address || '-',
+        status === 'gone' ? session.words(status, end === 'deregistered' ? 'leftNode' : 'failedNode') : status,
+        timeText(since),
+        String(passing),
+        String(total),
+        cause || '-',
+        release ?? '-',
+      ]),
+      json: rows,
+    });
+    return 0;
+  },
+});
+
+/** `node show`: one row of `node list`, and the instances on that node. */
+export const nodeShow: Verb = defineVerb({
+  name: 'node show',
+  usage: 'NODE',
+  summary: 'shows the status of a node, and its instances',
+  options: noOptions,
+  async run({ args: [name, ...more], session }) {
+    if (!name || more.length > 0) throw usageError('node show needs one argument, the name of the node');
+    const all = (await readRegistry(session)).instances.map(({ instance }) => instance);
+    const entries = await readJournalIfPossible(session, session.clock.wallMs() - failedTtlSeconds * 1_000);
+    const nodes = await readNodes(session, { instances: all, entries });
+    const row = nodes.find(({ node }) => node === name);
+    if (row === undefined) {
+      const names = nodes.map(({ node }) => node);
+      throw failure(`there is no node "${name}"${suggestion(nearestNames(name, names, 3))}`);
+    }
+    const instances = all
+      .filter(({ node }) => node === name)
+      .map((it) => ({ service: it.service, id: it.id, port: it.port, isAvailable: isServing(it) }));
+    const status = [row.status, row.address, row.cause].filter(Boolean).join(', ');
+    if (session.printer.format !== 'json') session.out.write(`${printableLine(`${name}: ${status}`)}\n`);
+    printService(session, {
+      header: ['SERVICE', 'ID', 'PORT', 'AVAILABLE'],
+      rows: instances.map(({ service, id, port, isAvailable }) => [service, id, `${port}`, isAvailable ? 'yes' : 'no']),
+      json: { ...row, instances },
+    });
+    const further = session.printer.format === 'json' ? [] : (row.rejected?.slice(1) ?? []);
+    for (const text of further) session.out.write(`${printableLine(`also rejected: ${text}`)}\n`);
+    return 0;
+  },
+});

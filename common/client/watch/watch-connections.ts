@@ -1,0 +1,86 @@
+// What the answers to keepalives prove, at no cost. Such an answer shows that its member works and
+// has a leader, so the watch streams on its connection need no probes, and are up to date.
+
+import type { Clock } from '../../runtime/clock.ts';
+
+/** How far a member with a leader is taken to lag, with its watches. A core node reports more (lag-report.ts). */
+const lagMs = 1_000;
+
+/** Every change that was acknowledged before `atMs` has this revision or an earlier one. */
+export interface DatedRevision {
+  readonly atMs: number;
+  readonly revision: number;
+}
+
+export interface WatchProof {
+  /** When all members with watches of this client were last known to work, on the monotonic clock. */
+  watchesProvenAtMs(): number;
+  /** The watches that were open at this time have since got all that was acknowledged before it. */
+  watchesCurrentAtMs(): number;
+  /** Whether a member with watches has said in its last answer that it lags. */
+  watchesLag(): boolean;
+  /** From the latest answer to a keepalive. */
+  datedRevision(): DatedRevision | undefined;
+}
+
+interface Carrier {
+  streams: number;
+  renewedAtMs: number;
+  currentAtMs: number;
+  isLagging?: boolean;
+}
+
+export class WatchConnections implements WatchProof {
+  readonly #clock: Clock;
+  readonly #byConnection = new Map<object, Carrier>();
+  #currentAtMs = Number.NEGATIVE_INFINITY;
+  #dated: DatedRevision | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Call the result once, when the watch stream has ended. */
+  add(connection: object): () => void {
+    const never = Number.NEGATIVE_INFINITY;
+    const entry = this.#byConnection.get(connection) ?? { streams: 0, renewedAtMs: never, currentAtMs: never };
+    this.#byConnection.set(connection, entry);
+    entry.streams++;
+    return () => {
+      if (--entry.streams === 0) this.#byConnection.delete(connection);
+    };
+  }
+
+  /** An answer may have waited in a buffer, so only the time of its request says how old it is. */
+  renewed(connection: object, { revision, sentMs }: { readonly revision: number; readonly sentMs: number }): void {
+    const atMs = sentMs - lagMs;
+    if (revision > 0) this.#dated = { atMs, revision };
+    const entry = this.#byConnection.get(connection);
+    if (entry === undefined) return;
+    entry.renewedAtMs = this.#clock.monotonicMs();
+    entry.isLagging = revision === 0;
+    if (!entry.isLagging) entry.currentAtMs = Math.max(entry.currentAtMs, atMs);
+    this.#currentAtMs = Math.max(this.#currentAtMs, this.#earliest('currentAtMs'));
+  }
+
+  watchesProvenAtMs(): number {
+    return this.#earliest('renewedAtMs');
+  }
+
+  watchesCurrentAtMs(): number {
+    return this.#currentAtMs;
+  }
+
+  watchesLag(): boolean {
+    return [...this.#byConnection.values()].some(({ isLagging }) => isLagging);
+  }
+
+  datedRevision(): DatedRevision | undefined {
+    return this.#dated;
+  }
+
+  #earliest(field: 'renewedAtMs' | 'currentAtMs'): number {
+    const times = Array.from(this.#byConnection.values(), (entry) => entry[field]);
+    return times.length === 0 ? Number.NEGATIVE_INFINITY : Math.min(...times);
+  }
+}

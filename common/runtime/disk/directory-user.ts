@@ -1,0 +1,16 @@
+// Adapter: finds a process that works in a data directory. A running agent keeps files there open.
+
+import { readdirSync, readlinkSync, realpathSync } from 'node:fs';
+import { attempt } from '../attempt.ts';
+
+/** The id of another process that has a file below `directory` open, as far as this one may see. */
+export function directoryUser(directory: string): string | undefined {
+  const below = `${realpathSync(directory)}/`;
+  const isInside = (link: string): boolean => attempt(() => readlinkSync(link))?.startsWith(below) === true;
+  const others = (attempt(() => readdirSync('/proc')) ?? []).filter(
+    (it) => /^\d+$/.test(it) && it !== `${process.pid}`,
+  );
+  return others.find((pid) =>
+    attempt(() => readdirSync(`/proc/${pid}/fd`))?.some((it) => isInside(`/proc/${pid}/fd/${it}`)),
+  );
+}

@@ -1,0 +1,94 @@
+// The records of who changed a key on a dashboard. Each is written in the transaction of its change,
+// and so has its revision. The hash is that of the changed key, which may be long and have any bytes.
+//
+//     /rollcall-kv/edits/HASH/1767225600000-41   {"key":"L3Jv…","at":1767225600000,"by":"alice","verb":"changed"}
+
+import { hash } from 'node:crypto';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import { jsonIn } from '../../common/runtime/json-in.ts';
+import { unless } from '../../common/wire/api/errors.ts';
+import {
+  type KeyValue,
+  RangeRequest,
+  RangeRequestSortOrder,
+  RangeRequestSortTarget,
+  type RequestOp,
+} from '../../common/wire/api/generated/messages.ts';
+import { put, remove } from '../../common/wire/api/txn.ts';
+import { actorCharsMax } from '../../registry/records/journal/journal-entry.ts';
+import { entryEditsPrefix, plainEditsPrefix } from '../../registry/records/key-kinds.ts';
+import { scopeOf } from '../../registry/records/key-owner.ts';
+import { fieldsOf } from '../../registry/records/stored-json.ts';
+import type { KeyAccess } from './key-access.ts';
+import { editVerbs, type KeyEdit } from './key-messages.ts';
+
+/** Below each of the two prefixes. */
+export const editsMax = 1_000;
+const listedMax = 50;
+/** More than one, because writers at the same time remove the same record. */
+const removedMax = 16;
+
+const prefixes = { entry: entryEditsPrefix, plain: plainEditsPrefix } as const;
+export type EditedScope = keyof typeof prefixes;
+
+export interface NewEdit extends Pick<KeyEdit, 'atMs' | 'by' | 'verb'> {
+  readonly key: Buffer;
+  readonly scope: EditedScope;
+}
+
+/** The operations that record a change, and make room for that. Rejects if the client may not read records. */
+export async function recordOperations(
+  { service, call }: KeyAccess,
+  { atMs, by, key, scope, verb }: NewEdit,
+): Promise<readonly RequestOp[]> {
+  const oldest = { ...byRevision(prefixes[scope], 'ASCEND', removedMax), keysOnly: true };
+  const { count, header, kvs } = await service.range(oldest, call());
+  const own = `${prefixOfKey(scope, key)}${atMs}-${header?.revision}`;
+  const excess = kvs.slice(0, Math.max(0, count + 1 - editsMax));
+  const record = { key: key.toString('base64url'), at: atMs, by: by.slice(0, actorCharsMax), verb };
+  return [put(own, JSON.stringify(record)), ...excess.map((kv) => remove(kv.key))];
+}
+
+/** Newest first. */
+export async function editsOfKey(access: KeyAccess, key: Buffer): Promise<readonly KeyEdit[]> {
+  const scope = scopeOf(key);
+  return scope === 'own' ? [] : readEdits(access, prefixOfKey(scope, key), listedMax);
+}
+
+/** The latest changes of the keys that the client `sees`, newest first. */
+export async function latestEdits(
+  access: KeyAccess,
+  scopes: readonly EditedScope[],
+  sees: (key: Buffer) => boolean,
+): Promise<readonly KeyEdit[]> {
+  const lists = await Promise.all(scopes.map((scope) => readEdits(access, prefixes[scope], editsMax)));
+  return lists
+    .flat()
+    .filter(({ key }) => sees(Buffer.from(key, 'base64url')))
+    .sort((a, b) => b.revision - a.revision)
+    .slice(0, listedMax);
+}
+
+function prefixOfKey(scope: EditedScope, key: Buffer): string {
+  return `${prefixes[scope]}${hash('sha256', key).slice(0, 32)}/`;
+}
+
+function byRevision(prefix: string, order: 'ASCEND' | 'DESCEND', limit: number): RangeRequest {
+  const sorting = { sortTarget: RangeRequestSortTarget.MOD, sortOrder: RangeRequestSortOrder[order] };
+  return RangeRequest.create({ ...prefixRange(prefix), ...sorting, limit });
+}
+
+/** None for a client that may not read them. */
+async function readEdits({ service, call }: KeyAccess, prefix: string, limit: number): Promise<readonly KeyEdit[]> {
+  const page = await unless(['permissionDenied'], () => service.range(byRevision(prefix, 'DESCEND', limit), call()));
+  return page?.kvs.flatMap((kv) => parseEdit(kv) ?? []) ?? [];
+}
+
+/** Undefined if the value is not a record. */
+function parseEdit({ value, modRevision }: KeyValue): KeyEdit | undefined {
+  const { at, by, key, verb: named } = fieldsOf(jsonIn(value));
+  const verb = editVerbs.find((each) => each === named);
+  if (typeof key !== 'string' || typeof at !== 'number' || typeof by !== 'string' || !verb) return undefined;
+  const name = Buffer.from(key, 'base64url').toString('base64url');
+  return { key: name, revision: modRevision, atMs: at, by: by.slice(0, actorCharsMax), verb };
+}

@@ -1,0 +1,60 @@
+// Converts addresses from the registry to octets. An IP address is converted directly.
+// HostAddresses resolves host names outside the zone; names within the zone lead to their
+// addresses in the catalog.
+
+import { addressOctets } from '../../common/host/address-octets.ts';
+import { byId, byTagName, wholeService } from '../../registry/resolve/selector.ts';
+import { labelsAbove, nameFromText } from '../wire/name.ts';
+import { withoutDatacenter } from './consul-names.ts';
+import type { Sources } from './owner.ts';
+import { zoneOf } from './zone.ts';
+
+/**
+ * How many own names may refer to each other: `db` -> `host-a.node.D` -> an address. This also ends
+ * loops.
+ */
+const stepsMax = 3;
+
+/** How many addresses of an own name are followed. */
+const addressesPerStepMax = 4;
+
+/** Undefined while the host name `address` has not been resolved; empty if it has no addresses. */
+export function octetsOf(sources: Sources, address: string, steps = 0): readonly Buffer[] | undefined {
+  const octets = addressOctets(address);
+  if (octets !== undefined) return [octets];
+  const name = nameFromText(address);
+  const zone = zoneOf(sources.zone, name);
+  if (zone === undefined) return sources.hosts.octets(address.toLowerCase());
+  if (steps === stepsMax) return [];
+  const next = ownAddresses(
+    sources,
+    withoutDatacenter(labelsAbove(name, zone.apex)!, sources.remote ?? zone.datacenter),
+  ).slice(0, addressesPerStepMax);
+  return next.flatMap((each) => octetsOf(sources, each, steps + 1) ?? []);
+}
+
+/**
+ * The addresses of `host-a.node`, `web-1.web.instance`, `web.service`, `geo-db.query` or `n1.peer` in
+ * the catalog and the member list.
+ */
+function ownAddresses({ bootstrap, registry }: Sources, labels: readonly string[]): readonly string[] {
+  const [first = ''] = labels;
+  const [kind, service] = labels.toReversed();
+  if (service !== undefined && (kind === 'service' || (kind === 'instance' && labels.length === 3))) {
+    const above = labels.slice(0, -2).join('.');
+    const selector = kind === 'instance' ? byId(above) : above === '' ? wholeService : byTagName(above);
+    const { serving } = registry.selectHere(service, selector);
+    return serving.slice(0, addressesPerStepMax).map(({ instance }) => instance.address);
+  }
+  if (service !== undefined && kind === 'query') {
+    registry.hasQueryAddress = true;
+    const serving = registry.execute(labels.slice(0, -1).join('.'))?.selection.serving ?? [];
+    return serving.slice(0, addressesPerStepMax).map(({ instance }) => instance.address);
+  }
+  const isMember = labels.length === 2 && (kind === 'peer' || kind === 'client');
+  const address = isMember ? bootstrap.address(kind, first) : undefined;
+  const nodeName = labels.slice(0, -1).join('.');
+  const nodes = kind === 'node' ? registry.list({ node: nodeName, isTyped: true }) : undefined;
+  const node = registry.seenNode(nodes?.nodeNamed(nodeName))?.address;
+  return [address, node].filter((each) => each !== undefined);
+}

@@ -1,0 +1,137 @@
+// The names below `virtual`. Each is the twin of another name, exists if that does, and has one A
+// record whatever the health of its instances, unless they use only UDP or have no port. A datacenter may follow,
+// and except for queries a port.
+//
+//   web.virtual, v2.web.virtual   for web.service, v2.web.service
+//   web-1.web.instance.virtual    for web-1.web.instance
+//   geo-db.query.virtual          for geo-db.query
+//   _proxy.virtual                the address at which `doctor` tests the way to the proxy
+
+import { testLabel } from '../../network/virtual/machine-setup.ts';
+import type { VirtualAddresses } from '../../network/virtual/virtual-addresses.ts';
+import type { VirtualName } from '../../network/virtual/virtual-name.ts';
+import type { Selection } from '../../registry/catalog/selection.ts';
+import { dnsLabel } from '../../registry/records/names/dns-label.ts';
+import { isTemplate } from '../../registry/records/routing/prepared-query.ts';
+import { byId, byTag } from '../../registry/resolve/selector.ts';
+import type { Name } from '../wire/name.ts';
+import { ExtendedError, Rcode, RecordType } from '../wire/protocol.ts';
+import type { Refusal } from './answer.ts';
+import { bare, emptyOwner, type Owner, owner, type Sources } from './owner.ts';
+import { queryOwner } from './query-owners.ts';
+import { instanceOwner, serviceOwner } from './service-owners.ts';
+import { addressRecord } from './service-records.ts';
+
+/** What the responder needs of `VirtualAddresses`. */
+export type AddressSource = Pick<VirtualAddresses, 'addressOf' | 'admits' | 'allocate' | 'setup'>;
+
+interface Meaning {
+  readonly name: VirtualName;
+  readonly selection: Selection;
+  readonly isOfTemplate?: boolean;
+}
+
+/** The virtual addresses for one query. */
+export class VirtualLookup {
+  /** Set if the query gets this instead of an answer. */
+  refusal: Refusal | undefined;
+  readonly #addresses: AddressSource;
+  readonly #client: string;
+  readonly #isLook: boolean;
+
+  /** `isLook`: the query comes from the dashboard, which neither takes an address nor keeps one in use. */
+  constructor(addresses: AddressSource, client: string, isLook: boolean) {
+    this.#addresses = addresses;
+    this.#client = client;
+    this.#isLook = isLook;
+  }
+
+  get testAddress(): string | undefined {
+    return this.#addresses.setup?.range.testAddress;
+  }
+
+  /** Another machine has another table, in which the same address may be another service. */
+  admits(mayWait: boolean): boolean {
+    const admitted = this.#addresses.admits(this.#client, mayWait);
+    if (admitted === true) return true;
+    const refusal = { rcode: Rcode.REFUSED, extendedError: ExtendedError.PROHIBITED };
+    this.refusal ??= admitted === false ? refusal : { ...refusal, until: admitted };
+    return false;
+  }
+
+  /** Undefined if the name has none yet. */
+  addressOf({ isOfTemplate = false, name }: Meaning, mayWait: boolean): string | undefined {
+    const address = this.#addresses.addressOf(name, !this.#isLook);
+    if (address !== undefined || this.#isLook || this.refusal !== undefined) return address;
+    const refusal = { rcode: Rcode.SERVFAIL, extendedError: ExtendedError.NOT_READY };
+    this.refusal = mayWait ? { ...refusal, until: this.#addresses.allocate(name, { isOfTemplate }) } : refusal;
+    return undefined;
+  }
+}
+
+/** `labels` are the labels above `virtual`. The answers depend on the client, so none is cached. */
+export function virtualOwner(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {
+  const { registry, virtual, zone } = sources;
+  if (!virtual?.admits(registry.mayWait)) return undefined;
+  const ownerOf = (find: () => string | undefined): Owner =>
+    owner(undefined, (type) => {
+      if (type !== RecordType.A) return [];
+      const address = find();
+      return address === undefined ? 'unknown' : bare([addressRecord(name, address, zone.ttlSeconds)], type);
+    });
+  if (labels.length === 0) return emptyOwner(undefined);
+  if (labels.length === 1 && labels[0] === testLabel) return ownerOf(() => virtual.testAddress);
+  const meaning = kindMeaning(sources, labels) ?? serviceMeaning(sources, labels);
+  if (meaning !== undefined && !carriesTcp(meaning)) return emptyOwner(undefined);
+  if (meaning !== undefined && !hasPort(meaning)) return plainOwner(twinOf(sources, name, labels));
+  if (meaning !== undefined) return ownerOf(() => virtual.addressOf(meaning, registry.mayWait));
+  // Names above others, and those in the form of RFC 2782, exist without an address.
+  return twinOf(sources, name, labels) && emptyOwner(undefined);
+}
+
+/** A service may be called `query` or `instance` too. Its tags count if these find nothing. */
+function kindMeaning({ port, registry }: Sources, labels: readonly string[]): Meaning | undefined {
+  const [kind, below] = [labels.at(-1), labels.slice(0, -1)];
+  const { datacenter } = registry;
+  if (kind === 'instance' && below.length === 2) {
+    const [id, service] = below as [string, string];
+    const selection = registry.select(service, byId(dnsLabel(id)), port);
+    return selection.size > 0 ? { name: { service, id, portName: port, datacenter }, selection } : undefined;
+  }
+  const found = kind === 'query' && below.length > 0 && port === undefined && registry.execute(below.join('.'));
+  if (!found || found.selection.size === 0) return undefined;
+  const isOfTemplate = isTemplate(found.execution.query);
+  return { name: { service: below.join('.'), isQuery: true, datacenter }, selection: found.selection, isOfTemplate };
+}
+
+function serviceMeaning({ port, registry }: Sources, labels: readonly string[]): Meaning | undefined {
+  const [service, tag] = [labels.at(-1)!, labels.slice(0, -1).join('.') || undefined];
+  const selection = service.startsWith('_') ? undefined : registry.select(service, byTag(tag), port);
+  if (selection === undefined || selection.size === 0) return undefined;
+  return { name: { service, tag, portName: port, datacenter: registry.datacenter }, selection };
+}
+
+/** A name without a port also leads to each named port, by its number. */
+function carriesTcp({ name, selection }: Meaning): boolean {
+  for (const { instance } of selection.members()) {
+    const others = name.portName === undefined ? (instance.ports ?? []) : [];
+    if ([instance, ...others].some(({ protocol = instance.protocol }) => protocol.toLowerCase() !== 'udp')) return true;
+  }
+  return false;
+}
+
+function hasPort({ selection }: Meaning): boolean {
+  for (const { instance } of selection.members()) if (instance.port !== 0) return true;
+  return false;
+}
+
+/** The proxy could not dial instances without a port, so their clients connect directly. */
+function plainOwner(twin: Owner | undefined): Owner | undefined {
+  return twin && owner(undefined, (type) => (type === RecordType.A ? twin.records(type) : []));
+}
+
+function twinOf(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {
+  const [kind, below] = [labels.at(-1), labels.slice(0, -1)];
+  const ofKind = kind === 'query' ? queryOwner : kind === 'instance' ? instanceOwner : undefined;
+  return ofKind?.(sources, name, below) ?? serviceOwner(sources, name, labels);
+}

@@ -1,0 +1,144 @@
+// The instances that somebody has drained (`service drain`), by marks of their own. An agent writes
+// the records of its instances again whenever it likes, so a status in the record would not last.
+// A mark belongs to a process: ../../DESIGN.md has the rules by which it covers more than one key.
+//
+// Worked example: the mark `drained/db/consul.sync~host-a:db~…` has the process `host-a/db`. It covers
+// the copy that a bridge has imported, and also `services/db/host-a~db~…` when that host has moved.
+
+import type { KeyValue } from '../../../common/wire/api/generated/messages.ts';
+import type { Instance } from '../instances/instance.ts';
+import { allDrainedPrefix, defaultPrefix } from '../key-kinds.ts';
+import { idOfSlot, nodeOfSlot } from '../layouts/instance-slot.ts';
+import { instanceKeyBelow, parseKey } from '../layouts/key-layout.ts';
+import { labelOfService } from '../names/dns-label.ts';
+import { isSyncNode } from '../names/node-name.ts';
+import { parseFields } from '../stored-json.ts';
+
+/** `/rollcall/registry/drained/`, or with a service the prefix of its marks. */
+export function drainedPrefix(service?: string, prefix: string = defaultPrefix): string {
+  const all = allDrainedPrefix(prefix);
+  return service === undefined ? all : `${all}${service}/`;
+}
+
+/** The mark of `/rollcall/services/web/host-a~web-1~…` is `…/drained/web/host-a~web-1~…`. */
+export function drainedKey(service: string, slot: string, prefix: string = defaultPrefix): string {
+  return `${drainedPrefix(service, prefix)}${slot}`;
+}
+
+/** The key of the instance; undefined if `key` is not a mark. */
+export function keyOfDrained(key: string, prefix: string = defaultPrefix): string | undefined {
+  return instanceKeyBelow(drainedPrefix(undefined, prefix), key, prefix);
+}
+
+/** A mark that everybody has forgotten ends after 30 days. */
+export const drainedTtlSeconds = 30 * 86_400;
+
+type Identity = Pick<Instance, 'id' | 'node' | 'sourceNode'>;
+
+/** The name under which both registries know the process of an instance. Consul ignores case. */
+export function processOf({ id, node, sourceNode = node }: Identity): string {
+  return `${sourceNode}/${id}`.toLowerCase();
+}
+
+/** Equals `processOf`, unless the id is long or has a slash. Undefined for a slot without a node. */
+export function processOfSlot(slot: string): string | undefined {
+  const [node, id] = [nodeOfSlot(slot), idOfSlot(slot)];
+  return node && (isImportedSlot(slot) ? id.replace(':', '/').toLowerCase() : processOf({ node, id }));
+}
+
+function isImportedSlot(slot: string): boolean {
+  return isSyncNode(nodeOfSlot(slot) ?? '') && idOfSlot(slot).includes(':');
+}
+
+/** Leaves out each copy from Consul whose process is also registered here. */
+export function withoutTwins(instances: readonly Instance[]): readonly Instance[] {
+  const nameOf = (instance: Instance): string => `${labelOfService(instance.service)} ${processOf(instance)}`;
+  const own = new Set(instances.filter(({ sourceNode }) => sourceNode === undefined).map(nameOf));
+  return instances.filter((instance) => instance.sourceNode === undefined || !own.has(nameOf(instance)));
+}
+
+export interface DrainMark {
+  readonly service: string;
+  readonly slot: string;
+  readonly process: string | undefined;
+  /** It was set for a copy of an instance of Consul. */
+  readonly isOfImport: boolean;
+  readonly value: Buffer;
+  readonly modRevision: number;
+}
+
+/** Undefined if the key is not that of a mark. */
+export function parseMark(
+  { key, modRevision, value }: Pick<KeyValue, 'key' | 'value' | 'modRevision'>,
+  prefix?: string,
+): DrainMark | undefined {
+  const place = parseKey(keyOfDrained(key.toString(), prefix) ?? '', prefix);
+  if (place.kind !== 'instance') return undefined;
+  const { service, id: slot } = place;
+  const [ofSlot, { process }] = [processOfSlot(slot), parseFields(value)];
+  // A host may write its own marks, and must not drain another host with them.
+  const isBelieved = typeof process === 'string' && process.split('/')[0] === ofSlot?.split('/')[0];
+  return {
+    service,
+    slot,
+    process: isBelieved ? process : ofSlot,
+    isOfImport: isImportedSlot(slot),
+    value,
+    modRevision,
+  };
+}
+
+/** Two instances of one host may share an id, so a mark covers another key only across the bridge. */
+export function covers(mark: DrainMark, instance: Identity & Pick<Instance, 'service' | 'slot'>): boolean {
+  if (mark.slot === instance.slot && mark.service === instance.service) return true;
+  const isAcross = mark.isOfImport || instance.sourceNode !== undefined;
+  return (
+    isAcross &&
+    mark.process === processOf(instance) &&
+    labelOfService(mark.service) === labelOfService(instance.service)
+  );
+}
+
+/** The marks that end with the drain of an instance: also those of keys that its process has had before. */
+export function marksToUndo(
+  marks: readonly DrainMark[],
+  instance: Parameters<typeof covers>[1],
+  slots: ReadonlySet<string>,
+): readonly DrainMark[] {
+  return marks.filter(
+    (mark) => covers(mark, instance) || (mark.process === processOf(instance) && !slots.has(mark.slot)),
+  );
+}
+
+/**
+ * The value of a mark: when it was set, in ms since the epoch, and over which time its readers
+ * spread their confirmations.
+ */
+export function formatDrainedMark(sinceMs: number, spreadMs = 0, instance?: Identity): string {
+  return JSON.stringify({
+    since: sinceMs,
+    ...(spreadMs > 0 && { spreadMs }),
+    process: instance && processOf(instance),
+  });
+}
+
+const hint = '"hasMark":true';
+
+/** The record of an instance that begins with a mark. That has another watch, which may be behind. */
+export function withMarkHint(value: string): string {
+  return `{${hint},${value.slice(1)}`;
+}
+
+export function hasMarkHint(value: Buffer): boolean {
+  return value.toString('latin1', 1, 1 + hint.length) === hint;
+}
+
+/** 0 for the marks of releases before 0.3. */
+export function spreadOfMark(value: Buffer | undefined): number {
+  return Number(/"spreadMs":(\d{1,9})/.exec(value?.toString() ?? '')?.[1] ?? 0);
+}
+
+export function drained(instance: Instance, value: Buffer): Instance {
+  const since = Number(/"since":(\d{1,15})/.exec(value.toString())?.[1] ?? Number.NaN);
+  return { ...instance, status: 'draining', ...(Number.isNaN(since) ? {} : { since }) };
+}

@@ -1,0 +1,80 @@
+// The keys with which the parts of Rollcall coordinate the registry: who the keeper is, how far it
+// has come, which leases have instances, which instances are held, and what agents must remember.
+
+import { agentsPrefix, defaultPrefix, indexedPrefix } from '../key-kinds.ts';
+
+/** `/rollcall/registry/`, the prefix of all keys that are neither nodes nor instances. */
+export function registryPrefix(prefix: string = defaultPrefix): string {
+  return `${prefix}registry/`;
+}
+
+/**
+ * Whether the keeper with this value in its key has yet to deal with changes from before its
+ * election. Keepers before version 0.3 do not say so.
+ */
+export function isCatchingUp(value: Buffer): boolean {
+  return value.includes('"isCatchingUp":true');
+}
+
+/** Whether the keeper with this value in its key writes labels and address hints. Those of 0.2 do not. */
+export function keepsIndexes(value: Buffer): boolean {
+  return value.includes('"keepsIndexes":true');
+}
+
+/** Exists once a keeper has written this index completely. Only the keeper's key follows these. */
+export function indexedKey(index: 'addresses' | 'labels', prefix: string = defaultPrefix): string {
+  return indexedPrefix(prefix) + index;
+}
+
+/** What the agent of this node cannot keep on its disk. Outlives its lease. */
+export function agentMemoryKey(node: string, prefix: string = defaultPrefix): string {
+  return agentsPrefix(prefix) + node;
+}
+
+const msPerLease = 4;
+/** A smaller fleet has no such key. */
+const leasesMin = 512;
+const jitterMsMax = 600_000;
+
+/**
+ * Over which time hosts spread a report that all of them may want to write at once. The keeper derives it from the
+ * number of leases, so the whole fleet writes at most 250 reports of a kind in a second.
+ *
+ * Worked example: 10,000 leases -> "65536". It stays until there are more than 16,384, or fewer than 4,096.
+ *
+ * `toldMs`: what the key says. Every host gets each change of it, so it changes rarely.
+ */
+export function jitterMsFor(leases: number, toldMs: number | undefined): number {
+  const neededMs = leases < leasesMin ? 0 : leases * msPerLease;
+  if (toldMs !== undefined && neededMs <= toldMs && leases * msPerLease >= toldMs / 4) return toldMs;
+  return neededMs && Math.min(jitterMsMax, 2 ** Math.ceil(Math.log2(neededMs)));
+}
+
+/** 0 for a value that is no number. */
+export function parseJitterMs(value: Buffer | undefined): number {
+  return Math.min(jitterMsMax, Math.max(0, Number(value?.toString()) || 0));
+}
+
+export function formatProgress(revision: number): string {
+  return String(revision);
+}
+
+/** NaN if it is not a revision. */
+export function progressOf(value: Buffer): number {
+  const text = value.toString();
+  return /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
+}
+
+export function formatLeaseCount(revision: number, count: number): string {
+  return `${revision} ${count}`;
+}
+
+/**
+ * The value of the progress key: the revision up to which the keeper has dealt with all changes. Beside it is the
+ * number of leases at that revision, by which a new reader can tell whether one has expired since. Undefined unless it
+ * was written together with this progress. Keepers before 0.4 do not write it.
+ */
+export function leaseCountOf(value: Buffer | undefined, decided: number): number | undefined {
+  const [, revision, count] = /^(\d{1,15}) (\d{1,9})$/.exec(value?.toString() ?? '') ?? [];
+  return Number(revision) === decided ? Number(count) : undefined;
+}
