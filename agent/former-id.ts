@@ -9,9 +9,8 @@ import { isUuid } from '../common/runtime/uuid.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { readKeys } from '../registry/publish/record-calls.ts';
-import { syncsPrefix } from '../registry/records/key-kinds.ts';
 import { parseNodeValue } from '../registry/records/nodes/node.ts';
-import { copiedNodes, syncListPrefix, syncPrefix } from '../registry/records/sync/sync-records.ts';
+import { copiedNodes, syncListPrefix, syncPrefix, syncRecords } from '../registry/records/sync/sync-records.ts';
 import type { DataFiles } from './store/data-files.ts';
 
 const fileName = 'node-id.json';
@@ -52,13 +51,13 @@ export function lookForFormerId(options: FormerIdOptions): Task {
 
 /** Reads one key of each sync to learn its name, so the size of the fleet does not matter. */
 async function copiedId(service: Service, node: string): Promise<string | undefined> {
-  const { key: start, rangeEnd } = prefixRange(syncsPrefix);
+  const { key: start, rangeEnd } = syncRecords.range;
   const keys: string[] = [];
   for (let key = start; keys.length < syncsMax; ) {
     const request = RangeRequest.create({ key, rangeEnd, limit: 1, keysOnly: true });
     const [first] = (await service.range(request, outgoingCall({ timeoutMs }))).kvs;
     if (first === undefined) break;
-    const [sync = ''] = first.key.toString().slice(syncsPrefix.length).split('/');
+    const [sync = ''] = syncRecords.nameOf(first.key).split('/');
     keys.push(syncListPrefix(sync, copiedNodes) + node);
     key = prefixRange(syncPrefix(sync)).rangeEnd;
   }

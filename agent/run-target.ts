@@ -19,7 +19,7 @@ import { readClientTls } from '../common/tls/client-tls.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { hasGuardPlan } from '../network/intentions/guard/guard-files.ts';
 import { withFormatGuard } from '../registry/records/format-guard.ts';
-import { keeperKey } from '../registry/records/key-kinds.ts';
+import { keeperRecord } from '../registry/records/keeper/keeper-keys.ts';
 import type { ServiceDefinition } from './definitions/service-definition.ts';
 import { AgentPublication } from './exec/agent-publication.ts';
 import { chooseWay, type HostSecurity, type WayEvidence } from './exec/choose-way.ts';
@@ -195,7 +195,7 @@ function readToken(path: string): string {
 async function isClusterOpen({ environment, values }: TargetParts): Promise<boolean> {
   const client = createRoleClient(values, { ...environment, log: silentLogger }, { follow: false });
   try {
-    const request = RangeRequest.create({ key: Buffer.from(keeperKey()), serializable: true });
+    const request = RangeRequest.create({ key: Buffer.from(keeperRecord.key()), serializable: true });
     await client.range(request, outgoingCall({ timeoutMs: clusterProbeMs }));
     return true;
   } catch {

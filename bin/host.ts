@@ -23,7 +23,7 @@ import { parseRange, type VirtualRange } from '../network/virtual/range.ts';
 import { Handover } from '../proxy/handover/handover.ts';
 import * as proxy from '../proxy/main.ts';
 import { withSlash } from '../registry/catalog/registry-options.ts';
-import { defaultPrefix } from '../registry/records/key-kinds.ts';
+import { defaultPrefix } from '../registry/records/declaration.ts';
 import { ownNodeName } from '../registry/records/names/node-name.ts';
 import { withFounderToken } from './founder-token.ts';
 import { intentionsOpener } from './host-intentions.ts';

@@ -6,7 +6,7 @@ import type { Origin } from '../common/config/assignment.ts';
 import { propertyName } from '../common/config/option.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { foreignOptions } from '../registry/catalog/foreign-options.ts';
-import { formatKey } from '../registry/records/key-kinds.ts';
+import { formatRecord } from '../registry/records/format-guard.ts';
 import { ExitError, RemoteError } from './exit-error.ts';
 import { NoAgent } from './local-agent.ts';
 import { createSession, type Session, type SessionEnvironment } from './session.ts';
@@ -58,7 +58,7 @@ async function lacksCluster({ host, session }: Reading): Promise<boolean> {
   if (host.access === 'denied' || hasJoined(host)) return true;
   if (host.used.has('endpoints') || host.used.has('discovery-srv')) return false;
   try {
-    const request = RangeRequest.create({ key: Buffer.from(formatKey()), serializable: true });
+    const request = RangeRequest.create({ key: Buffer.from(formatRecord.key()), serializable: true });
     await session.client.forEndpoint(session.endpoints[0]!).range(request, session.call(session.global.dialTimeout));
     return false;
   } catch {

@@ -1,13 +1,25 @@
-// Says in the journal who changed the registry with a client command, and with which one.
+// Changes the registry for a client command, and says in the journal who did that, and with which command.
 
+import { type ConflictPolicy, retryOnConflict } from '../common/client/conflicts.ts';
 import { ownUserName } from '../common/host/own-user-name.ts';
-import { type Compare, type RequestOp, TxnRequest, type TxnResponse } from '../common/wire/api/generated/messages.ts';
+import type { Patch, RecordKeys, StoredRecord } from '../common/records/record-keys.ts';
+import { backoffMs } from '../common/runtime/backoff.ts';
+import { sleep } from '../common/runtime/wait.ts';
+import {
+  type Compare,
+  type KeyValue,
+  type RequestOp,
+  TxnRequest,
+  type TxnResponse,
+} from '../common/wire/api/generated/messages.ts';
+import { isUnchanged, remove } from '../common/wire/api/txn.ts';
 import { keyOfDrained } from '../registry/records/drains/drained-instances.ts';
 import { noteOperation, withOptionalNote } from '../registry/records/journal/change-note.ts';
 import { nodeOfSlot } from '../registry/records/layouts/instance-slot.ts';
 import { parseKey } from '../registry/records/layouts/key-layout.ts';
 import { ownNodeName } from '../registry/records/names/node-name.ts';
-import { orExit } from './exit-error.ts';
+import { storeOf } from './cluster-call.ts';
+import { failure, orExit } from './exit-error.ts';
 import type { Session } from './session.ts';
 
 /** Carries out the operations, with a note if the cluster takes it. Resolves with whether the conditions held. */
@@ -45,4 +57,55 @@ function userOf({ env, global }: Session): string {
   const person = ownUserName(env);
   const [user = ''] = global.user.split(':');
   return user === '' ? person : `${person} (as ${user})`;
+}
+
+/** Each conflict means that another command has succeeded, so this many may run together. */
+const attemptsMax = 50;
+const pauses = { minMs: 20, maxMs: 500 } as const;
+
+/** A record that operators own. */
+export interface Setting<T> {
+  readonly kind: RecordKeys<T, 'error'>;
+  readonly name: string;
+  /** `the rules of web` */
+  readonly subject: string;
+  /** For the journal, which finds out by itself what has changed. */
+  readonly why?: string | undefined;
+  readonly isAlwaysWritten?: boolean | undefined;
+}
+
+/** `update` with a note for the journal. */
+export function updateSetting<T>(
+  session: Session,
+  { isAlwaysWritten, kind, name, subject, why = '' }: Setting<T>,
+  patchOf: (stored: StoredRecord<T> | undefined) => Patch<T>,
+): Promise<{ readonly before: T | undefined; readonly after: T | undefined }> {
+  const { call, service } = storeOf(session);
+  const txn = ({ compare, success }: TxnRequest) => txnWithNote(session, success, why, compare);
+  const options = { ...conflictsOf(session, subject), isAlwaysWritten };
+  return kind.update({ service: { ...service, txn }, call }, name, patchOf, options);
+}
+
+/** Deletes the key, also if its value is unreadable, unless `check` throws. Resolves with that value. */
+export async function removeSetting<T>(
+  session: Session,
+  { kind, name, subject, why = '' }: Setting<T>,
+  check: (stored: KeyValue | undefined) => void = () => {},
+): Promise<Buffer | undefined> {
+  const key = kind.key(name);
+  const { stored } = await retryOnConflict(conflictsOf(session, subject), async () => {
+    const stored = await kind.getRaw(storeOf(session), name);
+    check(stored);
+    const isDone = await changeWithNote(session, [remove(key)], why, [isUnchanged(key, stored?.modRevision ?? 0)]);
+    return isDone ? { stored } : undefined;
+  });
+  return stored?.value;
+}
+
+function conflictsOf({ clock, random }: Session, subject: string): ConflictPolicy {
+  return {
+    attemptsMax,
+    pause: (attempt) => sleep(clock, backoffMs(attempt, { ...pauses, random })),
+    exhausted: () => failure(`others keep changing ${subject}; this command has changed nothing`),
+  };
 }

@@ -18,7 +18,7 @@ import type { DnsNeighbor } from '../common/runtime/role.ts';
 import { apiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { rowsAt } from '../registry/overview/past.ts';
-import { defaultPrefix } from '../registry/records/key-kinds.ts';
+import { defaultPrefix } from '../registry/records/declaration.ts';
 import { labelOfService } from '../registry/records/names/dns-label.ts';
 import { withoutSecrets } from '../registry/records/secret-fields.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';

@@ -31,7 +31,7 @@ import { formatInstance, givenNameOf, type Instance } from '../registry/records/
 import { parseInstanceValue } from '../registry/records/instances/instance-value.ts';
 import { noteOperation, withOptionalNote } from '../registry/records/journal/change-note.ts';
 import { instanceKey, parseInstance, servicePrefix } from '../registry/records/layouts/key-layout.ts';
-import { heldKey, parseHeldRecord } from '../registry/records/leases/held-record.ts';
+import { heldKey, holdRecords } from '../registry/records/leases/held-record.ts';
 import type { PageCaller } from './dashboard.ts';
 import type { DrainState, ServiceDetails } from './messages.ts';
 import { toChangeInstance } from './page-needs.ts';
@@ -76,7 +76,7 @@ export async function permitAction(
   { service, slot, verb }: Pick<InstanceAction, 'service' | 'slot' | 'verb'>,
 ): Promise<(key: Buffer) => void> {
   const [stored, held] = await Promise.all([instanceKey, heldKey].map((keyOf) => read(client, keyOf(service, slot))));
-  const parsed = parseInstanceValue(stored?.value ?? (held && parseHeldRecord(held.value)?.value) ?? '', {
+  const parsed = parseInstanceValue(stored?.value ?? (held && holdRecords.parse(held.value)?.value) ?? '', {
     service,
     id: slot,
   });

@@ -9,8 +9,9 @@ import type { Handler, Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { isApiError } from '../common/wire/api/errors.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import { dataPrefix, defaultPrefix } from '../registry/records/key-kinds.ts';
+import { defaultPrefix } from '../registry/records/declaration.ts';
 import { entryName, scopeOf } from '../registry/records/key-owner.ts';
+import { kvRecords } from '../registry/records/kv/kv-layout.ts';
 import type { PageCaller } from './dashboard.ts';
 import type { KeyRights } from './keys/key-access.ts';
 import { toChangeKey, toSeeAnyBelow, toSeeKey } from './page-needs.ts';
@@ -108,7 +109,7 @@ function keyRights(caller: PageCaller, host: HostKeys | undefined): KeyRights {
   return {
     sees: (key) => isOffered(host, key) && toSeeKey(key).every(sees),
     maySeeBelow(prefix) {
-      const isOwn = scopeOf(prefix) === 'own' && !dataPrefix.startsWith(prefix.toString('latin1'));
+      const isOwn = scopeOf(prefix) === 'own' && !kvRecords.prefix.startsWith(prefix.toString('latin1'));
       return isOwn ? toSeeKey(prefix).every(may) : may(toSeeAnyBelow(prefix));
     },
     mayChange: (key) =>
@@ -126,7 +127,7 @@ function notOffered(key: Buffer): ApiError {
   if (entryName(key) !== undefined) {
     return new ApiError(Status.FAILED_PRECONDITION, "this host forwards keys to Consul: use Consul's page for them");
   }
-  const message = `a host shows only keys below ${defaultPrefix} and ${dataPrefix}; the dashboard of a core node shows all`;
+  const message = `a host shows only keys below ${defaultPrefix} and ${kvRecords.prefix}; the dashboard of a core node shows all`;
   return new ApiError(Status.PERMISSION_DENIED, message);
 }
 

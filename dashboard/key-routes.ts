@@ -9,8 +9,8 @@ import { ApiError, Status } from '../common/wire/api/status.ts';
 import { get } from '../common/wire/api/txn.ts';
 import { keyOfFolder, validValues } from '../registry/kv/kept-records.ts';
 import { historiesBelow, purgeKeys, sendAll } from '../registry/kv/kept-store.ts';
-import { entryVersionsPrefix, plainVersionsPrefix } from '../registry/records/key-kinds.ts';
 import { entryName, scopeOf } from '../registry/records/key-owner.ts';
+import { entryVersionRecords, plainVersionRecords } from '../registry/records/kv/history-records.ts';
 import { type KeyRoutesOptions, keyDoor } from './key-door.ts';
 import { contentOf, type KeyAccess } from './keys/key-access.ts';
 import { changeKey, type KeyAction } from './keys/key-changes.ts';
@@ -85,7 +85,7 @@ async function actionOf(verb: KeyAction['verb'], context: Context, bodies: BodyR
 const listedMax = 100;
 /** Each costs a read, because it may have been created again. */
 const checkedMax = 5_000;
-const areas = { entry: entryVersionsPrefix, plain: plainVersionsPrefix } as const;
+const areas = { entry: entryVersionRecords.prefix, plain: plainVersionRecords.prefix } as const;
 
 /** Lists the deleted keys whose last value is kept. The tree of keys does not have them any more. */
 async function deletedKeys(

@@ -1,14 +1,11 @@
 // What a browser gets before anybody has signed in: the way to the page, and the name of the datacenter.
 // Only hosts are given that name, so a core node repeats what their records say.
 
-import { prefixRange } from '../common/client/prefix-range.ts';
 import { setJsonBody } from '../common/port/routes/json-answer.ts';
 import type { Handler, Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
-import { RangeRequest } from '../common/wire/api/generated/messages.ts';
-import { nodesPrefix } from '../registry/records/key-kinds.ts';
 import { defaultDatacenter } from '../registry/records/names/dns-label.ts';
-import { parseNodeValue } from '../registry/records/nodes/node.ts';
+import { nodeRecords } from '../registry/records/nodes/node.ts';
 import type { KeyAccess } from './keys/key-access.ts';
 import type { Home } from './messages.ts';
 
@@ -43,14 +40,10 @@ export function addCoreEntrance(router: Routes, access: KeyAccess, clock: Clock)
 }
 
 /** Only a running agent counts. In any other record, a missing name does not mean the default. */
-async function reportedNames({ call, service }: KeyAccess): Promise<Home['names']> {
-  const request = RangeRequest.create({ ...prefixRange(nodesPrefix()), limit: recordsMax, serializable: true });
-  const { kvs } = await service.range(request, call());
-  const names = kvs.flatMap(({ lease, value }) => {
-    const parsed = parseNodeValue(value, 'node');
-    return lease === 0n || 'problem' in parsed || parsed.node.external
-      ? []
-      : (parsed.node.datacenter ?? defaultDatacenter);
-  });
+async function reportedNames(store: KeyAccess): Promise<Home['names']> {
+  const nodes = await nodeRecords.list(store, { limit: recordsMax, serializable: true });
+  const names = nodes.flatMap(({ lease, record }) =>
+    lease === 0n || record.external ? [] : (record.datacenter ?? defaultDatacenter),
+  );
   return [...new Set(names)].sort().slice(0, namesMax);
 }

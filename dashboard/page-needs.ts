@@ -1,25 +1,29 @@
 // What the client of a page needs for each thing that it can see or do. Each need is stated for Consul's ACLs and
 // for etcd's permissions, so hosts and core nodes ask the same question. Pure.
 
-import { labelledKinds, type Need, toRead, toReadAll, toWrite, wholeCatalog } from '../access/acl/rights.ts';
+import { type Need, toRead, toReadAll, toWrite, wholeCatalog } from '../access/acl/rights.ts';
 import { keyLabel } from '../access/acl/route-needs.ts';
-import * as kinds from '../registry/records/key-kinds.ts';
+import { denialRecords, labelledKinds } from '../registry/records/access/acl-records.ts';
 import { entryName } from '../registry/records/key-owner.ts';
+import { eventRecords } from '../registry/records/kv/kv-layout.ts';
+import { kindOf, ownPrefixes } from '../registry/records/record-kinds.ts';
+import { subscriptionRecords } from '../registry/records/reports/proxy-reports.ts';
+import { queryRecords } from '../registry/records/routing/prepared-query.ts';
 
 /** Raw records that have other names than those of services and nodes. */
 const otherNames: ReadonlyMap<string | undefined, readonly Need[]> = new Map([
-  [kinds.eventsPrefix, [toReadAll('event')]],
+  [eventRecords.prefix, [toReadAll('event')]],
   // The id of a query is enough to execute it.
-  [kinds.queriesPrefix(), [toWrite('acl')]],
-  [kinds.denialsPrefix, labelledKinds.map(toReadAll)],
+  [queryRecords.prefix, [toWrite('acl')]],
+  [denialRecords.prefix, labelledKinds.map(toReadAll)],
 ]);
 
 /** Rollcall's own records name other keys and services, so they are only for readers of their whole tree. */
 export function toSeeKey(key: Buffer): readonly Need[] {
   const [text, entry] = [key.toString('latin1'), entryName(key)];
-  const own = entry === undefined ? kinds.ownPrefixes.find((prefix) => text.startsWith(prefix)) : undefined;
+  const own = entry === undefined ? ownPrefixes.find((prefix) => text.startsWith(prefix)) : undefined;
   if (own === undefined) return [{ ...toRead('key', keyLabel(entry ?? text)), stored: { level: 'read', key: text } }];
-  const needs = [...wholeCatalog, toRead('acl'), ...(otherNames.get(kinds.kindOf(text)?.prefix) ?? [])];
+  const needs = [...wholeCatalog, toRead('acl'), ...(otherNames.get(kindOf(text)?.prefix) ?? [])];
   return needs.map((need) => ({ ...need, stored: { level: 'read', key: own, below: 'all' } }));
 }
 
@@ -44,5 +48,5 @@ export function toChangeInstance(service: string, key: string | Buffer, below?: 
 export const toSeeTraffic: Need = {
   ...toRead('service'),
   isAny: true,
-  stored: { level: 'write', key: kinds.looksPrefix(), below: 'all' },
+  stored: { level: 'write', key: subscriptionRecords.prefix, below: 'all' },
 };

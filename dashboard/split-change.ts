@@ -3,16 +3,13 @@
 
 import type { Need } from '../access/acl/rights.ts';
 import { registeredNames } from '../access/acl/sight.ts';
+import { InvalidUpdate, type Patch, type StoredRecord, UnreadableRecord } from '../common/records/record-keys.ts';
 import { jsonIn } from '../common/runtime/json-in.ts';
-import { RangeRequest, TxnRequest } from '../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import { isUnchanged, put, remove } from '../common/wire/api/txn.ts';
-import { noteOperation, withOptionalNote } from '../registry/records/journal/change-note.ts';
-import { rulesPrefix } from '../registry/records/key-kinds.ts';
+import { noteOperation, storeWithNote } from '../registry/records/journal/change-note.ts';
 import { labelOfService } from '../registry/records/names/dns-label.ts';
 import { everyService } from '../registry/records/routing/routing-keys.ts';
-import { parseRules, type ServiceRules } from '../registry/records/routing/service-rules.ts';
-import { parseFields } from '../registry/records/stored-json.ts';
+import { rulesRecords, type ServiceRules } from '../registry/records/routing/service-rules.ts';
 import { asAnswered } from '../registry/resolve/selector.ts';
 import { splitRefusals } from '../registry/resolve/split-review.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
@@ -39,28 +36,22 @@ export async function changeSplit(caller: PageCaller, view: View, { label, split
   if (!isOffered(view)) throw refused('a host may not change splits: use the dashboard of a core node');
   const entry = label === labelOfService(label) ? catalog.service(label) : undefined;
   if (entry === undefined) throw new ApiError(Status.NOT_FOUND, 'this service has no instance');
-  const key = Buffer.from(rulesPrefix() + label);
-  const [stored] = (await caller.service.range(RangeRequest.create({ key }), caller.call())).kvs;
   const common = catalog.routing.rules.splitOf(everyService);
-  const before = rulesIn(stored?.value ?? '{}').split ?? common;
-  const conflict = new ApiError(Status.ABORTED, 'the split has changed in the meantime: cancel, and look at it again');
-  if (JSON.stringify(before) !== was) throw conflict;
-  const shares = rulesIn(JSON.stringify({ split: jsonIn(split) ?? null })).split!;
   const instances = [...asAnswered(entry, catalog.routing.policyOf(label)).members()].map(({ instance }) => instance);
-  const causes =
-    shares.length > 0 ? splitRefusals(shares, instances, before) : splitRefusals(common, instances, common);
-  if (causes.length > 0) throw refused(`${causes.join('; ')}; only "rollcall service split --force" overrides this`);
-  const value = JSON.stringify({ ...parseFields(stored?.value), split: shares.length > 0 ? shares : undefined });
-  rulesIn(value);
-  const [compare, operation] = [
-    [isUnchanged(key, stored?.modRevision ?? 0)],
-    value === '{}' ? remove(key) : put(key, value),
-  ];
-  const note = noteOperation(view.hello.name, { by: caller.name, why: 'on the dashboard' });
-  const { succeeded } = await withOptionalNote(note, (notes) =>
-    caller.service.txn(TxnRequest.create({ compare, success: [operation, ...notes] }), caller.call()),
-  );
-  if (!succeeded) throw conflict;
+  const conflict = new ApiError(Status.ABORTED, 'the split has changed in the meantime: cancel, and look at it again');
+  const patchOf = (stored: StoredRecord<ServiceRules> | undefined): Patch<ServiceRules> => {
+    const before = stored?.record.split ?? common;
+    if (JSON.stringify(before) !== was) throw conflict;
+    const shares = rulesRecords.parse(JSON.stringify({ split: jsonIn(split) ?? null })).split!;
+    const causes =
+      shares.length > 0 ? splitRefusals(shares, instances, before) : splitRefusals(common, instances, common);
+    if (causes.length > 0) throw refused(`${causes.join('; ')}; only "rollcall service split --force" overrides this`);
+    return { split: shares.length > 0 ? shares : undefined };
+  };
+  const store = storeWithNote(caller, noteOperation(view.hello.name, { by: caller.name, why: 'on the dashboard' }));
+  await rulesRecords.update(store, label, patchOf, { exhausted: () => conflict }).catch((error: unknown) => {
+    throw error instanceof UnreadableRecord || error instanceof InvalidUpdate ? refused(error.message) : error;
+  });
 }
 
 /** The user of a host has no right to rules. */
@@ -69,13 +60,7 @@ function isOffered({ hello: { access, datacenter, role } }: View): boolean {
 }
 
 function needsOf({ registry }: View, label: string): Need[] {
-  return registeredNames(registry.catalog, label).map((name) => toChangeInstance(name, rulesPrefix() + label));
-}
-
-function rulesIn(value: Buffer | string): ServiceRules {
-  const parsed = parseRules(value);
-  if ('problem' in parsed) throw refused(parsed.problem);
-  return parsed.value;
+  return registeredNames(registry.catalog, label).map((name) => toChangeInstance(name, rulesRecords.key(label)));
 }
 
 function refused(message: string): ApiError {

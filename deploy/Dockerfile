@@ -1,7 +1,7 @@
 # Build stage: compiles, then drops what only building needs.
 FROM node:24-bookworm-slim AS build
 WORKDIR /build
-COPY package.json package-lock.json tsconfig.json ./
+COPY .npmrc package.json package-lock.json tsconfig.json ./
 COPY common common
 COPY registry registry
 COPY access access

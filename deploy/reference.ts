@@ -19,7 +19,8 @@ import { options as runOptions } from '../agent/run-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { markdownTable } from '../common/config/option-text.ts';
 import { grouped } from '../common/runtime/grouped.ts';
-import { type KeyKind, keyKinds } from '../registry/records/key-kinds.ts';
+import type { RecordKind } from '../registry/records/declaration.ts';
+import { recordKinds } from '../registry/records/record-kinds.ts';
 import { metricTables } from './metrics-reference.ts';
 import { settingTables } from './settings-reference.ts';
 
@@ -73,24 +74,24 @@ function pageWith(path: string, tables: ReadonlyMap<string, string>): GeneratedF
 
 /** Keys that hold an operator's data get a row each. Of Rollcall's own state, an operator needs only the writers. */
 function kindTables(): Map<string, string> {
-  const isState = ({ restore, secrets }: KeyKind): boolean => restore === 'never' && secrets.length === 0;
+  const isState = ({ restore, secrets }: RecordKind): boolean => restore === 'never' && secrets.length === 0;
   return new Map([
-    ['kinds of keys', kindTable(keyKinds.filter((kind) => !isState(kind)))],
-    ['keys of state', groupTable('written by', keyKinds.filter(isState), ({ writers }) => writers.join(', '))],
-    ['ends of keys', groupTable('when each key is deleted', keyKinds, ({ end }) => end.text)],
+    ['kinds of keys', kindTable(recordKinds.filter((kind) => !isState(kind)))],
+    ['keys of state', groupTable('written by', recordKinds.filter(isState), ({ writers }) => writers.join(', '))],
+    ['ends of keys', groupTable('when each key is deleted', recordKinds, ({ lifetime }) => lifetime.text)],
   ]);
 }
 
-function kindTable(kinds: readonly KeyKind[]): string {
+function kindTable(kinds: readonly RecordKind[]): string {
   const rows = kinds.map((kind) => {
-    const { content, encoding, rest, writers } = kind;
+    const { description, encoding, rest, writers } = kind;
     const secrets = kind.secrets.map((name) => `; the field \`${name}\` is secret`).join('');
-    return `| \`${kind.prefix}${rest}\` | ${encoding} | ${writers.join(', ')} | ${kind.restore} | ${content}${secrets} |\n`;
+    return `| \`${kind.prefix}${rest}\` | ${encoding} | ${writers.join(', ')} | ${kind.restore} | ${description}${secrets} |\n`;
   });
   return `| key | value | written by | restore | content |\n|---|---|---|---|---|\n${rows.sort().join('')}`;
 }
 
-function groupTable(title: string, kinds: readonly KeyKind[], groupOf: (kind: KeyKind) => string): string {
+function groupTable(title: string, kinds: readonly RecordKind[], groupOf: (kind: RecordKind) => string): string {
   const rows = [...grouped(kinds, groupOf)].map(([group, own]) => {
     const keys = own.map(({ prefix, rest }) => `\`${prefix}${rest}\``);
     return `| ${group} | ${keys.sort().join(', ')} |\n`;

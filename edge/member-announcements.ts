@@ -4,13 +4,13 @@
 
 import { type MemberNews, memberListText } from '../common/client/endpoints/member-news.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
-import { type FollowedKeys, followKeys } from '../common/client/watch/follow-keys.ts';
+import type { FollowedKeys } from '../common/client/watch/follow-keys.ts';
 import { WatchStream } from '../common/client/watch/watch-stream.ts';
 import type { Timer } from '../common/runtime/clock.ts';
 import { Task, type TaskEnvironment } from '../common/runtime/tasks/task.ts';
 import * as m from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import { keeperKey, membersKey } from '../registry/records/key-kinds.ts';
+import { keeperRecord, memberListRecord } from '../registry/records/keeper/keeper-keys.ts';
 
 const periodMs = 1_000;
 const retry = { minMs: periodMs, maxMs: 10_000 } as const;
@@ -42,13 +42,10 @@ export class MemberAnnouncements {
     const run = (): Promise<number> => this.#announce().then(() => periodMs);
     this.#task = new Task(options, { name: 'announce the member list', retry, run });
     this.#task.want(periodMs);
-    this.#announced = followKeys({
+    this.#announced = memberListRecord.under(options.prefix).follow({
       ...options,
       deniedPauseMs,
-      prefix: membersKey(options.prefix),
-      isOneKey: true,
       stream: new WatchStream(service, { clock, random, silenceMs }),
-      parse: ({ value }) => value.toString(),
       onChange: () => this.#tell(),
       onConnection: () => this.#tell(),
     });
@@ -79,9 +76,8 @@ export class MemberAnnouncements {
     const { members } = await service.memberList(m.MemberListRequest.create({ linearizable: true }), call());
     const text = memberListText(members);
     if (text === this.#announced.values.get('')) return;
-    const { kvs } = await service.range(m.RangeRequest.create({ key: Buffer.from(keeperKey(prefix)) }), call());
-    if (kvs[0] === undefined || !isKeeper()) return;
-    const [key, value] = [Buffer.from(membersKey(prefix)), Buffer.from(text)];
-    await service.put(m.PutRequest.create({ key, value, lease: kvs[0].lease }), call());
+    const keeper = await keeperRecord.under(prefix).get({ service, call });
+    if (keeper === undefined || !isKeeper()) return;
+    await memberListRecord.under(prefix).put({ service, call }, '', text, keeper.lease);
   }
 }

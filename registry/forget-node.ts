@@ -1,28 +1,28 @@
 // Removes the records of a failed host before their time is over, for the command and for Consul's
-// API. The last values of its node and instances belong to one lease; key-kinds.ts says what else
+// API. The last values of its node and instances belong to one lease; record-kinds.ts says what else
 // outlives a host. A host that is not failed yet can be marked instead.
 
 import { eachKey, type ReadPage } from '../common/client/pages.ts';
-import { prefixRange } from '../common/client/prefix-range.ts';
+import { objectIn } from '../common/runtime/json-in.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import { grantDiscoveryLease } from '../common/wire/api/discovery-lease.ts';
 import { isApiError, unless } from '../common/wire/api/errors.ts';
 import {
   LeaseGrantRequest,
   LeaseRevokeRequest,
-  PutRequest,
   RangeRequest,
   TxnRequest,
 } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { hasLease, hasValue, isAbsent, onlyIf, putWith, remove } from '../common/wire/api/txn.ts';
 import { goneForMs } from './journal/explanation.ts';
-import { batchesSince, parseBatch } from './journal/journal-batch.ts';
 import { endSessionsOf, moveSessionsOf } from './kv/node-sessions.ts';
+import { batchesSince, journalRecords } from './records/journal/journal-batch.ts';
 import type { JournalEntry } from './records/journal/journal-entry.ts';
-import { failedNodesPrefix, forgottenNodesPrefix, keyKinds, ownKeys } from './records/key-kinds.ts';
 import { nodeKey } from './records/layouts/key-layout.ts';
-import { formatLeaseRecord, leaseRecordsOf, parseLeaseRecord } from './records/leases/lease-record.ts';
+import { leaseRecords } from './records/leases/lease-record.ts';
+import { failedNodeRecords, forgottenNodeRecords } from './records/nodes/node.ts';
+import { ownKeys, recordKinds } from './records/record-kinds.ts';
 
 /** Of one node; within etcd's limit for the operations of a transaction. */
 const leasesMax = 60;
@@ -30,20 +30,19 @@ const pageKeys = 200;
 
 /** Resolves with the prefixes of the records that stay, because this user may not delete them. */
 export async function forgetNode(service: Service, node: string, call: () => Call): Promise<readonly string[]> {
-  const { kvs } = await service.range(RangeRequest.create({ key: Buffer.from(failedNodesPrefix() + node) }), call());
-  const id = kvs[0]?.lease;
+  const id = (await failedNodeRecords.getRaw({ service, call }, node))?.lease;
   if (id !== undefined)
     await unless(['leaseNotFound'], () => service.leaseRevoke(LeaseRevokeRequest.create({ id }), call()));
   // Commands also show what only the journal remembers.
   await unless(['noSpace'], async () => {
     const lease = (await grantDiscoveryLease(service, LeaseGrantRequest.create({ ttl: goneForMs / 1000 }), call())).id;
-    await service.put(PutRequest.create({ key: Buffer.from(forgottenNodesPrefix() + node), lease }), call());
+    await forgottenNodeRecords.put({ service, call }, node, '', lease);
   });
   // Without the right to Consul's KV, the sweep ends them.
   await unless(['permissionDenied'], () => endSessionsOf({ service, call }, node));
   const kept: string[] = [];
   // The record of a joined host goes together with its user (join/end-access.ts).
-  for (const kind of keyKinds.filter(({ end, writers }) => end.withHost && writers.includes('agent'))) {
+  for (const kind of recordKinds.filter(({ lifetime, writers }) => lifetime.withHost && writers.includes('agent'))) {
     const request = TxnRequest.create({ compare: [isAbsent(nodeKey(node))], success: [remove(ownKeys(kind, node))] });
     try {
       await service.txn(request, call());
@@ -62,14 +61,9 @@ export async function forgetNode(service: Service, node: string, call: () => Cal
  * it has no lease any more.
  */
 export async function markAsLeft(service: Service, node: string, call: () => Call): Promise<boolean> {
-  const { kvs } = await service.range(
-    RangeRequest.create({ ...prefixRange(leaseRecordsOf(node)), limit: leasesMax }),
-    call(),
-  );
-  const success = kvs.flatMap(({ key, lease, value }) => {
-    const record = parseLeaseRecord(value);
-    if (record === undefined) return [];
-    const marked = Buffer.from(formatLeaseRecord({ ...record, dropExpired: true, hasLeft: true }));
+  const leases = await leaseRecords.list({ service, call }, { below: `${node}~`, limit: leasesMax });
+  const success = leases.map(({ key, lease, value }) => {
+    const marked = Buffer.from(JSON.stringify({ ...objectIn(value), dropExpired: true, hasLeft: true }));
     return onlyIf([hasLease(key, lease), hasValue(key, value)], putWith({ key, value: marked, ignoreLease: true }));
   });
   const { responses } = await service.txn(TxnRequest.create({ success }), call());
@@ -84,12 +78,13 @@ export async function wasMember(
   node: string,
   { call, wallMs }: { readonly call: () => Call; readonly wallMs: number },
 ): Promise<boolean> {
-  const { kvs } = await service.range(RangeRequest.create({ key: Buffer.from(forgottenNodesPrefix() + node) }), call());
-  const isLater = (entry: JournalEntry): boolean => entry.node === node && entry.revision > (kvs[0]?.modRevision ?? 0);
+  const forgotten = await forgottenNodeRecords.get({ service, call }, node);
+  const isLater = (entry: JournalEntry): boolean =>
+    entry.node === node && entry.revision > (forgotten?.modRevision ?? 0);
   let isKnown = false;
   const pages: ReadPage = (request) => service.range(request, call());
   await eachKey(pages, { ...batchesSince(wallMs - goneForMs), limit: pageKeys }, ({ value }) => {
-    isKnown ||= value.includes(node) && parseBatch(value).entries.some(isLater);
+    isKnown ||= value.includes(node) && journalRecords.parse(value).entries.some(isLater);
   });
   return isKnown;
 }

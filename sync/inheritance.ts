@@ -5,14 +5,8 @@ import { heldLeases } from '../registry/publish/held-leases.ts';
 import type { Publication } from '../registry/publish/reconcile.ts';
 import { keysOfLease, readKeys } from '../registry/publish/record-calls.ts';
 import type { Inheritance } from '../registry/publish/registrar-options.ts';
-import { copiedQueriesPrefix } from '../registry/records/routing/routing-keys.ts';
-import {
-  parseSyncStatus,
-  type SyncStatus,
-  syncHolder,
-  syncPrefix,
-  syncStatusKey,
-} from '../registry/records/sync/sync-records.ts';
+import { copiedQueriesPrefix } from '../registry/records/routing/prepared-query.ts';
+import { type SyncStatus, syncHolder, syncPrefix, syncStatusRecords } from '../registry/records/sync/sync-records.ts';
 import { recordOf, type SyncedRecord, storedInstance } from './synced-records.ts';
 
 /** The values of so many keys are in memory at a time, beside their texts. */
@@ -44,10 +38,10 @@ export async function readInheritance(
     const keys = await keysOfLease(service, lease.leaseId);
     for (let start = 0; start < keys.length; start += keysAtOnce) {
       for (const [key, stored] of await readKeys(service, keys.slice(start, start + keysAtOnce))) {
-        if (key === syncStatusKey(node)) status = parseSyncStatus(stored.value);
+        if (key === syncStatusRecords.key(node)) status = syncStatusRecords.parse(stored.value);
         const value = stored.value.toString();
         const instance = storedInstance(key, value);
-        const isListed = listPrefixes.some((prefix) => key.startsWith(prefix)) && key !== syncStatusKey(node);
+        const isListed = listPrefixes.some((prefix) => key.startsWith(prefix)) && key !== syncStatusRecords.key(node);
         if (instance === undefined && !isListed) continue;
         const { leaseId, modRevision } = stored;
         const record = instance && recordOf(instance, value);

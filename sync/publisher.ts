@@ -9,8 +9,8 @@ import { Registrar } from '../registry/publish/registrar.ts';
 import { noLeaseJournal } from '../registry/publish/retired-leases.ts';
 import { parseKey } from '../registry/records/layouts/key-layout.ts';
 import { taskProblems } from '../registry/records/nodes/problem-list.ts';
-import { copiedQueriesPrefix } from '../registry/records/routing/routing-keys.ts';
-import { formatSyncStatus, syncHolder, syncStatusKey } from '../registry/records/sync/sync-records.ts';
+import { copiedQueriesPrefix } from '../registry/records/routing/prepared-query.ts';
+import { syncHolder, syncStatusRecords } from '../registry/records/sync/sync-records.ts';
 import { additionsFirst, type WriteCounters } from './additions-first.ts';
 import type { SyncInheritance } from './inheritance.ts';
 import type { Feed, FeedListener, Source } from './source.ts';
@@ -235,12 +235,12 @@ export class Publisher {
       problems,
       problemCount: problems.length,
     };
-    const value = formatSyncStatus({
+    const value = syncStatusRecords.format({
       ...status,
       exports: source.exports || undefined,
       reportsDrains: source.reportsDrains || undefined,
     });
-    return [syncStatusKey(node), { value, essence: value }];
+    return [syncStatusRecords.key(node), { value, essence: value }];
   }
 }
 

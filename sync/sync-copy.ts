@@ -16,7 +16,7 @@ import { TxnRequest } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { createdAt, eitherOr, putWith, remove } from '../common/wire/api/txn.ts';
 import { Election, type Term } from '../registry/keeper/election.ts';
-import { syncLeaderKey } from '../registry/records/sync/sync-records.ts';
+import { syncLeaderRecords } from '../registry/records/sync/sync-records.ts';
 import type { WriteCounters } from './additions-first.ts';
 import { readInheritance } from './inheritance.ts';
 import { Publisher, type PublisherOptions } from './publisher.ts';
@@ -145,7 +145,7 @@ export class SyncCopy {
     const election = new Election({
       ...this.#options,
       office: {
-        key: syncLeaderKey(node),
+        key: syncLeaderRecords.key(node),
         title: `the leader of ${node}`,
         leaseTtlSeconds: electionTtlSeconds,
         fields: { always: { copy: this.#id }, atFirst: {} },
@@ -191,7 +191,7 @@ export class SyncCopy {
 
   #asLeader(term: Fence['term']): Service {
     const { node, service } = this.#options;
-    return fenced(service, { key: syncLeaderKey(node), term });
+    return fenced(service, { key: syncLeaderRecords.key(node), term });
   }
 
   #identify(identity: string | undefined): void {
@@ -228,7 +228,7 @@ export class SyncCopy {
     if (clock.monotonicMs() < this.#replacedAtMs + replaceEveryMs) return;
     this.#replacedAtMs = clock.monotonicMs();
     log.warn('replacing the leader, which cannot read the source', { reason: status?.trouble });
-    const request = TxnRequest.create({ success: [remove(syncLeaderKey(node))] });
+    const request = TxnRequest.create({ success: [remove(syncLeaderRecords.key(node))] });
     try {
       await this.#asLeader(async () => before).txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
     } catch (error) {

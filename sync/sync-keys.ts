@@ -5,13 +5,11 @@ import { messageOf } from '../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { KeyValue } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import { parseFields } from '../registry/records/stored-json.ts';
 import {
-  parseSyncStatus,
   type SyncStatus,
-  syncLeaderKey,
+  syncLeaderRecords,
   syncPrefix,
-  syncStatusKey,
+  syncStatusRecords,
 } from '../registry/records/sync/sync-records.ts';
 
 export interface SyncKeysOptions extends RoleEnvironment {
@@ -37,18 +35,21 @@ export class SyncKeys {
   constructor(options: SyncKeysOptions) {
     const { copyId, log, node, onChange } = options;
     const prefix = syncPrefix(node);
-    const [leader, status] = [syncLeaderKey(node), syncStatusKey(node)].map((key) => key.slice(prefix.length));
+    const [leader, status] = [syncLeaderRecords.key(node), syncStatusRecords.key(node)].map((key) =>
+      key.slice(prefix.length),
+    );
     this.#keys = followKeys({
       ...options,
       prefix,
       parse: (kv, name) => {
-        if (name === leader && parseFields(kv.value).copy !== copyId) this.rivalRevision = kv.createRevision;
+        if (name === leader && syncLeaderRecords.parse(kv.value).copy !== copyId)
+          this.rivalRevision = kv.createRevision;
         return name === leader || name === status ? kv : undefined;
       },
       onChange: (names) => {
         this.term = this.#keys.values.get(leader!)?.createRevision;
         if (names === undefined) this.reads++;
-        this.status = parseSyncStatus(this.#keys.values.get(status!)?.value);
+        this.status = syncStatusRecords.parse(this.#keys.values.get(status!)?.value);
         onChange();
       },
       onConnection: (state, error) => {

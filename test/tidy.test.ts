@@ -64,12 +64,13 @@ const all = sources();
  */
 const order: Readonly<Record<string, string>> = {
   '.': 'common registry access network edge dashboard server|agent|dns|proxy|sync|cli|ui bin deploy',
-  common: 'runtime host files config x509 tls metrics http wire snapshot client port consul|kubernetes',
+  common: 'runtime host files config x509 tls metrics http wire snapshot client records port consul|kubernetes',
   'common/wire': 'protobuf api http2 grpc',
   'common/port': 'listener routes operations gateway v2-api serve',
   'common/runtime': 'limits tasks disk|process',
   'common/client': 'endpoints auth calls|watch',
-  'registry/records': 'names instances kv|nodes|intentions|keeper layouts drains|reports|routing|sync leases journal',
+  'registry/records':
+    'names instances nodes|keeper|access layouts drains|reports|routing|sync intentions|leases journal kv',
   dashboard: 'keys|usage',
   registry: 'records sites kv presence sweep keeper journal catalog publish|resolve|follow usage queries overview',
   access: 'trust acl login etcd-roles identity join',

@@ -1,7 +1,7 @@
 // The one decision about what a client may see and do. The API, DNS, metrics, events, commands and both kinds
 // of dashboard find out who their client is, and then ask only this. DESIGN.md has the rules. Pure.
 
-import type { AclMode } from './acl-records.ts';
+import type { AclMode } from '../../registry/records/nodes/acl-report.ts';
 import type { Need, Rules } from './rights.ts';
 
 export interface AccessFacts {

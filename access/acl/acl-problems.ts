@@ -1,12 +1,12 @@
 // Where hosts do not enforce what the cluster says, or the cluster has lost what it said. Pure.
 
-import { aclPrefix } from '../../registry/records/key-kinds.ts';
+import { aclRecords } from '../../registry/records/access/acl-records.ts';
 import { type AclReport, aclModes } from '../../registry/records/nodes/acl-report.ts';
 import { modeTexts } from './acl-records.ts';
 import type { AclTable } from './acl-table.ts';
 
 export const lostAdvice =
-  `restore them with "rollcall snapshot restore FILE --online --prefix ${aclPrefix}", ` +
+  `restore them with "rollcall snapshot restore FILE --online --prefix ${aclRecords.prefix}", ` +
   'or run "rollcall acl enable" or "rollcall acl disable"';
 
 export interface AclReporter extends AclReport {

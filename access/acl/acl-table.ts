@@ -1,20 +1,22 @@
 // The ACLs in memory: records by their ids, tokens by their digests, and the rights of each token. Pure.
 
-import { aclModeKey, aclPrefix, aclVersionKey } from '../../registry/records/key-kinds.ts';
-import { aclModes } from '../../registry/records/nodes/acl-report.ts';
 import {
   type AclList,
-  type AclMode,
   type AclRecords,
-  anonymousToken,
+  aclModeRecord,
+  aclRecords,
+  aclVersionRecord,
   type BindingRule,
-  builtInPolicies,
+  type Kind,
+  type Level,
   type Links,
   type Policy,
   parseAclRecord,
   type Token,
-} from './acl-records.ts';
-import { type Grant, type Kind, type Level, Rights } from './rights.ts';
+} from '../../registry/records/access/acl-records.ts';
+import { type AclMode, aclModes } from '../../registry/records/nodes/acl-report.ts';
+import { anonymousToken, builtInPolicies } from './acl-records.ts';
+import { type Grant, Rights } from './rights.ts';
 
 export interface AclRow {
   readonly key: string;
@@ -59,10 +61,10 @@ export class AclTable {
 
   /** `row` is undefined for a deletion. */
   apply(key: string, row: AclRow | undefined): void {
-    const [list = '', id = ''] = key.slice(aclPrefix.length).split('/');
+    const [list = '', id = ''] = aclRecords.nameOf(key).split('/');
     const [mode, revision] = [aclModes.find((each) => each === row?.value), row?.modRevision ?? 0];
-    if (key === aclModeKey) [this.mode, this.modeRevision] = [row && (mode ?? 'enforce'), revision];
-    else if (key === aclVersionKey) [this.#notedMode, this.revision] = [mode, revision];
+    if (key === aclModeRecord.key()) [this.mode, this.modeRevision] = [row && (mode ?? 'enforce'), revision];
+    else if (key === aclVersionRecord.key()) [this.#notedMode, this.revision] = [mode, revision];
     else if (Object.hasOwn(this.#lists, list)) this.#set(list as AclList, id, row);
   }
 
@@ -141,12 +143,18 @@ export class AclTable {
 
   /** The rows that give this table, for its saved copy. */
   rows(): readonly AclRow[] {
-    const rows: AclRow[] = [{ ...builtIn, key: aclVersionKey, value: '', modRevision: this.revision }];
-    if (this.mode) rows.push({ ...builtIn, key: aclModeKey, value: this.mode, modRevision: this.modeRevision });
+    const rows: AclRow[] = [{ ...builtIn, key: aclVersionRecord.key(), value: '', modRevision: this.revision }];
+    if (this.mode)
+      rows.push({ ...builtIn, key: aclModeRecord.key(), value: this.mode, modRevision: this.modeRevision });
     for (const [list, records] of Object.entries(this.#lists)) {
       for (const [id, stored] of records) {
         const { createRevision, modRevision, ...record } = stored ?? builtIn;
-        rows.push({ key: `${aclPrefix}${list}/${id}`, value: JSON.stringify(record), createRevision, modRevision });
+        rows.push({
+          key: `${aclRecords.prefix}${list}/${id}`,
+          value: JSON.stringify(record),
+          createRevision,
+          modRevision,
+        });
       }
     }
     return rows;

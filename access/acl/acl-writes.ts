@@ -6,10 +6,16 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import { type RequestOp, TxnRequest, type TxnResponse } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
-import { aclModeKey, aclVersionKey } from '../../registry/records/key-kinds.ts';
-import { type AclList, type AclMode, type AclRecords, aclKey } from './acl-records.ts';
+import {
+  type AclList,
+  type AclRecords,
+  aclKey,
+  aclModeRecord,
+  aclVersionRecord,
+  tokenUseRecords,
+} from '../../registry/records/access/acl-records.ts';
+import type { AclMode } from '../../registry/records/nodes/acl-report.ts';
 import type { AclRow } from './acl-table.ts';
-import { lastUseKey } from './acl-use.ts';
 
 const timeoutMs = 10_000;
 
@@ -34,14 +40,17 @@ export async function writeAcls(
   service: Service,
   { after, basis = [], changes, lastMode }: AclWrite,
 ): Promise<number | undefined> {
-  const compare = [isUnchanged(aclVersionKey, after), ...basis.map((row) => isUnchanged(row.key, row.modRevision))];
+  const compare = [
+    isUnchanged(aclVersionRecord.key(), after),
+    ...basis.map((row) => isUnchanged(row.key, row.modRevision)),
+  ];
   const noted = changes.findLast((change) => 'mode' in change)?.mode ?? lastMode ?? '';
   const commit = async (...version: RequestOp[]): Promise<TxnResponse> => {
     const success = [...version, ...changes.flatMap(operationsOf)];
     return service.txn(TxnRequest.create({ compare, success }), outgoingCall({ timeoutMs }));
   };
   try {
-    const { header, succeeded } = await commit(put(aclVersionKey, Buffer.from(noted)));
+    const { header, succeeded } = await commit(put(aclVersionRecord.key(), Buffer.from(noted)));
     return succeeded ? header!.revision : undefined;
   } catch (error) {
     // A revocation must not need room. So it leaves the version as it is.
@@ -51,11 +60,11 @@ export async function writeAcls(
 }
 
 function operationsOf(change: AclChange): readonly RequestOp[] {
-  if ('mode' in change) return [put(aclModeKey, Buffer.from(change.mode))];
+  if ('mode' in change) return [put(aclModeRecord.key(), Buffer.from(change.mode))];
   if ('put' in change) {
     const value = JSON.stringify({ ...change.put, createRevision: undefined, modRevision: undefined });
     return [put(aclKey(change.list, change.put.id), Buffer.from(value))];
   }
-  const use = change.list === 'tokens' ? [remove(lastUseKey(change.remove))] : [];
+  const use = change.list === 'tokens' ? [remove(tokenUseRecords.key(change.remove))] : [];
   return [remove(aclKey(change.list, change.remove)), ...use];
 }

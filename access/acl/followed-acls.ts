@@ -11,10 +11,10 @@ import { type Changes, toldTo } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { aclModeKey, aclPrefix } from '../../registry/records/key-kinds.ts';
-import type { AclReport } from '../../registry/records/nodes/acl-report.ts';
+import { aclModeRecord, aclRecords } from '../../registry/records/access/acl-records.ts';
+import type { AclMode, AclReport } from '../../registry/records/nodes/acl-report.ts';
 import { lostAdvice } from './acl-problems.ts';
-import { type AclMode, modeTexts } from './acl-records.ts';
+import { modeTexts } from './acl-records.ts';
 import { AclTable, aclRowOf } from './acl-table.ts';
 import type { DefaultToken, SavedAcls } from './saved-acls.ts';
 
@@ -165,7 +165,7 @@ export class FollowedAcls {
       tasks,
       taskName: 'read the ACLs',
       log: silentLogger,
-      prefix: aclPrefix,
+      prefix: aclRecords.prefix,
       onSnapshot: (kvs, revision) => {
         this.firstRevision ??= revision;
         const digest = this.#options.defaultDigest();
@@ -177,7 +177,9 @@ export class FollowedAcls {
         this.#take();
       },
       onChange: (events) => {
-        const isLost = events.some(({ kv, type }) => type === EventEventType.DELETE && String(kv!.key) === aclModeKey);
+        const isLost = events.some(
+          ({ kv, type }) => type === EventEventType.DELETE && String(kv!.key) === aclModeRecord.key(),
+        );
         if (isLost) this.table = new AclTable(this.table.rows());
         for (const { kv, type } of events) {
           this.#stored.apply(kv!.key.toString(), type === EventEventType.PUT ? aclRowOf(kv!) : undefined);
@@ -225,7 +227,7 @@ export class FollowedAcls {
     }
     // A user from before ACLs may have been limited to some services.
     const outcome = this.mode === 'off' ? 'so this process enforces none' : 'so this process gets no changes of them';
-    this.#log('warn', `its user may not read the ACLs in ${aclPrefix}, ${outcome}`);
+    this.#log('warn', `its user may not read the ACLs in ${aclRecords.prefix}, ${outcome}`);
     this.#attempt?.end(this.knowledge === 'missing' ? error : undefined);
     if (this.#trouble === 'denied') return;
     this.#trouble = 'denied';

@@ -9,7 +9,7 @@ import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.t
 import { hiddenName, shownName } from '../../common/runtime/limits/holder-names.ts';
 import { type Limit, nearShare, usedShare } from '../../common/runtime/limits/limit-list.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { parseAclRecord, type Token } from './acl-records.ts';
+import { parseAclRecord, type Token } from '../../registry/records/access/acl-records.ts';
 import type { Stored } from './acl-table.ts';
 
 /** Of tokens, and separately of logouts. */

@@ -10,26 +10,9 @@
 // `app/x` may be written, `app/secret/a` read, `app/secret/b` neither, and the tree `app/` not deleted.
 
 import { hash } from 'node:crypto';
+import { type Kind, type Level, levels, type Rule, singleKinds } from '../../registry/records/access/acl-records.ts';
 import { labelOfService, labelStart } from '../../registry/records/names/dns-label.ts';
 import { datacenterLimits } from '../../registry/records/routing/datacenter-record.ts';
-
-export const labelledKinds = ['agent', 'event', 'key', 'node', 'query', 'service', 'session'] as const;
-/** Their label is empty. */
-export const singleKinds = ['acl', 'keyring', 'mesh', 'operator', 'peering'] as const;
-export type Kind = (typeof labelledKinds)[number] | (typeof singleKinds)[number];
-
-/** In the order in which one beats the other. */
-export const levels = ['read', 'list', 'write', 'deny'] as const;
-export type Level = (typeof levels)[number];
-
-export interface Rule {
-  readonly kind: Kind;
-  readonly label: string;
-  readonly isPrefix: boolean;
-  readonly level: Level;
-  /** In the text of its policy. */
-  readonly line?: number;
-}
 
 export interface Grant extends Rule {
   /** For people: `policy "app" of role "web"`. */

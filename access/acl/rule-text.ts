@@ -6,8 +6,15 @@
 
 import { FileProblem } from '../../common/files/file-problem.ts';
 import { hclTokens, type Token } from '../../common/files/hcl-tokens.ts';
+import {
+  type Kind,
+  type Level,
+  labelledKinds,
+  levels,
+  type Rule,
+  singleKinds,
+} from '../../registry/records/access/acl-records.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';
-import { type Kind, type Level, labelledKinds, levels, type Rule, singleKinds } from './rights.ts';
 
 export const rulesCharsMax = 256 * 1024;
 const rulesMax = 5000;

@@ -8,8 +8,7 @@ import { inBackground } from '../../common/wire/api/background-call.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { eitherOr, hasValue, put } from '../../common/wire/api/txn.ts';
-import { denialsPrefix } from '../../registry/records/key-kinds.ts';
-import { type Denial, lastUseKey } from './acl-use.ts';
+import { type Denial, denialRecords, tokenUseRecords } from '../../registry/records/access/acl-records.ts';
 
 const dayMs = 86_400_000;
 const soonMs = 2_000;
@@ -94,11 +93,11 @@ export class UseReports {
       service.txn(m.TxnRequest.create({ success }), outgoingCall({ metadata: inBackground, timeoutMs }));
     const counted = this.#counted;
     if (counted > this.#written)
-      await run([put(denialsPrefix + reporter, JSON.stringify([...this.#denials.values()]))]);
+      await run([put(denialRecords.key(reporter), JSON.stringify([...this.#denials.values()]))]);
     this.#written = counted;
     while (this.#unwritten.size > 0 && !this.#task.isStopped) {
       const part = [...this.#unwritten].slice(0, tokensPerWrite);
-      await run(part.map(([accessor, day]) => unlessStored(lastUseKey(accessor), dayText(day))));
+      await run(part.map(([accessor, day]) => unlessStored(tokenUseRecords.key(accessor), dayText(day))));
       for (const [accessor, day] of part) if (this.#unwritten.get(accessor) === day) this.#unwritten.delete(accessor);
     }
   }

@@ -1,28 +1,71 @@
 // What a token of Consul's ACLs may see of each stored record. A kind of key without a rule is hidden.
 // visible-registry.ts applies this to reads and watches. Pure.
 
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
 import { jsonIn } from '../../common/runtime/json-in.ts';
-import { parseMark } from '../../registry/records/drains/drained-instances.ts';
+import { drainRecords, nodeDrainRecords, parseMark } from '../../registry/records/drains/drained-instances.ts';
+import { formatRecord } from '../../registry/records/format-guard.ts';
 import { givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
-import { parseInstanceValue } from '../../registry/records/instances/instance-value.ts';
+import { instanceRecords, parseInstanceValue } from '../../registry/records/instances/instance-value.ts';
+import {
+  callerRecords,
+  guardEndpointRecords,
+  guardReportRecords,
+} from '../../registry/records/intentions/guard-records.ts';
+import { intentionRecords } from '../../registry/records/intentions/intention.ts';
+import { journalRecords } from '../../registry/records/journal/journal-batch.ts';
 import { unpackEntry } from '../../registry/records/journal/journal-entry.ts';
-import * as kinds from '../../registry/records/key-kinds.ts';
+import {
+  backlogRecord,
+  indexRecords,
+  jitterRecord,
+  keeperRecord,
+  leaseCountRecord,
+  memberListRecord,
+  progressRecord,
+} from '../../registry/records/keeper/keeper-keys.ts';
+import {
+  addressRecords,
+  labelHashRecords,
+  labelRecords,
+  serviceNameRecords,
+} from '../../registry/records/keeper/service-labels.ts';
 import { idOfSlot, nodeOfSlot } from '../../registry/records/layouts/instance-slot.ts';
 import type { KeyLayout } from '../../registry/records/layouts/key-layout.ts';
-import { parseHeldRecord } from '../../registry/records/leases/held-record.ts';
+import { failedInstanceRecords } from '../../registry/records/leases/failed-records.ts';
+import { holdRecords } from '../../registry/records/leases/held-record.ts';
+import { leaseRecords } from '../../registry/records/leases/lease-record.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
-import { shownNodeOf } from '../../registry/records/nodes/node.ts';
-import { readerOfKey } from '../../registry/records/reports/reader-record.ts';
+import {
+  failedNodeRecords,
+  forgottenNodeRecords,
+  nodeRecords,
+  shownNodeOf,
+} from '../../registry/records/nodes/node.ts';
+import { kindOf, ownPrefixes } from '../../registry/records/record-kinds.ts';
+import { subscriptionRecords, trafficRecords } from '../../registry/records/reports/proxy-reports.ts';
+import { readerOfName, readerRecords } from '../../registry/records/reports/reader-record.ts';
+import { usageRecords } from '../../registry/records/reports/usage-record.ts';
+import { emptyServiceRecords, retirementRecords } from '../../registry/records/reports/vacancy.ts';
+import { datacenterRecords } from '../../registry/records/routing/datacenter-record.ts';
 import { everyService } from '../../registry/records/routing/routing-keys.ts';
+import { policyRecords } from '../../registry/records/routing/service-policy.ts';
+import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { withoutSecrets } from '../../registry/records/secret-fields.ts';
-import { type Fields, fieldsOf, parseFields, textOf } from '../../registry/records/stored-json.ts';
-import { copiedNodes } from '../../registry/records/sync/sync-records.ts';
+import { copiedNodes, syncRecords } from '../../registry/records/sync/sync-records.ts';
 import { type Need, toRead, toReadAll } from './rights.ts';
 
 export type Sees = (need: Need) => boolean;
 
 /** `rest` follows the prefix of the kind. Returns the visible part of the value; undefined hides the key. */
 type Rule = (sees: Sees, rest: string, value: Buffer) => Buffer | undefined;
+
+/** A stored object as it is. A view passes on the fields of later releases, so it does not use the schemas. */
+type Fields = Partial<Record<string, unknown>>;
+
+const fieldsOf = (value: unknown): Fields => (typeof value === 'object' && value !== null ? value : {});
+const textOf = (value: unknown): string => v.parse(field.text, value);
 
 /** Each of them doubles the spellings of a name. */
 const dashesMax = 5;
@@ -39,7 +82,6 @@ const onlyIf =
   (sees, rest, value) =>
     isShown(sees, rest, value) ? value : undefined;
 
-const never: Rule = () => undefined;
 const always = onlyIf(() => true);
 const withEverything = onlyIf(seesAll);
 const withAllNodes = onlyIf((sees) => seesNode(sees));
@@ -50,7 +92,7 @@ const ofInstance = onlyIf(seesStoredInstance);
 const rewritten =
   (change: (sees: Sees, fields: Fields, rest: string) => Fields | undefined): Rule =>
   (sees, rest, value) => {
-    const fields = parseFields(value);
+    const fields = fieldsOf(jsonIn(value));
     const changes = change(sees, fields, rest);
     if (changes === undefined) return undefined;
     if (jsonIn(value) !== undefined) return textIfChanged(fields, { ...fields, ...changes }) ?? value;
@@ -60,65 +102,55 @@ const rewritten =
 
 const nodeRecord: Rule = (sees, name, value) => {
   if (!seesNode(sees, name)) return undefined;
-  const fields = parseFields(value);
+  const fields = fieldsOf(jsonIn(value));
   return textIfChanged(fields, { ...fields, ...problemsOf(sees, fields) }) ?? value;
 };
 
 /** By the prefix of each kind. */
 export const recordRules: ReadonlyMap<string, Rule> = new Map([
-  [kinds.servicesPrefix(), ofInstance],
-  [kinds.allFailedPrefix(), ofInstance],
-  [kinds.allHeldPrefix(), onlyIf((sees, rest, value) => seesStoredInstance(sees, rest, parseHeldRecord(value)?.value))],
-  [kinds.allDrainedPrefix(), onlyIf(seesMark)],
-  [kinds.nodesPrefix(), nodeRecord],
-  [kinds.failedNodesPrefix(), nodeRecord],
-  [kinds.drainedNodesPrefix(), ofNode],
-  [kinds.forgottenNodesPrefix(), ofNode],
-  [kinds.leasesPrefix(), ofNode],
-  [kinds.syncsPrefix, onlyIf(seesSyncRecord)],
-  [kinds.journalPrefix(), rewritten(journalBatch)],
-  [kinds.readersPrefix(), rewritten(readerRecord)],
-  [kinds.callersPrefix(), rewritten(usageRecord)],
-  [kinds.trafficPrefix(), rewritten(trafficReport)],
-  [kinds.looksPrefix(), onlyIf((sees, _, value) => seesService(sees, textOf(parseFields(value).service)))],
-  [kinds.vacantPrefix(), onlyIf((sees, label, value) => seesService(sees, textOf(parseFields(value).name) || label))],
-  [kinds.retiredPrefix(), onlyIf(seesService)],
-  [kinds.policiesPrefix(), onlyIf(seesRouting)],
-  [kinds.rulesPrefix(), onlyIf(seesRouting)],
-  [kinds.intentionsPrefix(), rewritten(intentionRecord)],
-  [kinds.guardCallersPrefix, rewritten(guardCaller)],
-  [kinds.guardPlacesPrefix, onlyIf(seesGuardKey)],
-  [kinds.guardReportsPrefix, rewritten(guardReport)],
-  [kinds.datacentersPrefix(), rewritten(() => ({}))],
-  [kinds.keeperKey(), rewritten((sees, { name }) => ({ name: seesNode(sees) ? name : 'a host' }))],
-  [kinds.progressKey(), always],
-  [kinds.backlogKey(), always],
-  [kinds.jitterKey(), always],
-  [kinds.formatKey(), always],
-  [kinds.membersKey(), withAllNodes],
-  [kinds.leaseCountKey(), withAllNodes],
+  [instanceRecords.prefix, ofInstance],
+  [failedInstanceRecords.prefix, ofInstance],
+  [holdRecords.prefix, onlyIf((sees, rest, value) => seesStoredInstance(sees, rest, holdRecords.parse(value)?.value))],
+  [drainRecords.prefix, onlyIf(seesMark)],
+  [nodeRecords.prefix, nodeRecord],
+  [failedNodeRecords.prefix, nodeRecord],
+  [nodeDrainRecords.prefix, ofNode],
+  [forgottenNodeRecords.prefix, ofNode],
+  [leaseRecords.prefix, ofNode],
+  [syncRecords.prefix, onlyIf(seesSyncRecord)],
+  [journalRecords.prefix, rewritten(journalBatch)],
+  [readerRecords.prefix, rewritten(readerRecord)],
+  [usageRecords.prefix, rewritten(usageRecord)],
+  [trafficRecords.prefix, rewritten(trafficReport)],
+  [
+    subscriptionRecords.prefix,
+    onlyIf((sees, _, value) => seesService(sees, subscriptionRecords.parse(value)?.service)),
+  ],
+  [
+    emptyServiceRecords.prefix,
+    onlyIf((sees, label, value) => seesService(sees, emptyServiceRecords.parse(value, label).name)),
+  ],
+  [retirementRecords.prefix, onlyIf(seesService)],
+  [policyRecords.prefix, onlyIf(seesRouting)],
+  [rulesRecords.prefix, onlyIf(seesRouting)],
+  [intentionRecords.prefix, rewritten(intentionRecord)],
+  [callerRecords.prefix, rewritten(guardCaller)],
+  [guardEndpointRecords.prefix, onlyIf(seesGuardKey)],
+  [guardReportRecords.prefix, rewritten(guardReport)],
+  [datacenterRecords.prefix, rewritten(() => ({}))],
+  [keeperRecord.key(), rewritten((sees, { name }) => ({ name: seesNode(sees) ? name : 'a host' }))],
+  [progressRecord.key(), always],
+  [backlogRecord.key(), always],
+  [jitterRecord.key(), always],
+  [formatRecord.key(), always],
+  [memberListRecord.key(), withAllNodes],
+  [leaseCountRecord.key(), withAllNodes],
   // A reader waits for the instances of a listed name, so they must not be on hidden nodes.
-  [kinds.namesPrefix(), onlyIf((sees, name) => seesNode(sees) && (name === '' || seesService(sees, name)))],
-  [kinds.labelsPrefix(), rewritten(labelRecord)],
-  [kinds.labelHashesPrefix(), withEverything],
-  [kinds.addressesPrefix(), withEverything],
-  [kinds.indexedPrefix(), withEverything],
-  ...[
-    kinds.notesPrefix(),
-    kinds.agentsPrefix(),
-    kinds.calendarKey(),
-    kinds.wellKnownKey(),
-    kinds.datacenterNamesKey(),
-    kinds.eventsPrefix,
-    // A query may have a token.
-    kinds.queriesPrefix(),
-    kinds.aclPrefix,
-    kinds.aclModeKey,
-    kinds.aclVersionKey,
-    kinds.denialsPrefix,
-    kinds.lastUsesPrefix,
-    ...kinds.keyKinds.map(({ prefix }) => prefix).filter((prefix) => !prefix.startsWith(kinds.defaultPrefix)),
-  ].map((prefix): [string, Rule] => [prefix, never]),
+  [serviceNameRecords.prefix, onlyIf((sees, name) => seesNode(sees) && (name === '' || seesService(sees, name)))],
+  [labelRecords.prefix, rewritten(labelRecord)],
+  [labelHashRecords.prefix, withEverything],
+  [addressRecords.prefix, withEverything],
+  [indexRecords.prefix, withEverything],
 ]);
 
 /** The part of the value that may be seen, which is the same buffer if that is all. Undefined if the key is hidden. */
@@ -128,10 +160,10 @@ export function visibleValue(
   foreignLayouts: readonly KeyLayout[] = [],
 ): Buffer | undefined {
   const text = key.toString();
-  const kind = kinds.kindOf(text);
+  const kind = kindOf(text);
   if (kind !== undefined)
     return recordRules.get(kind.prefix)?.(sees, text.slice(kind.prefix.length), withoutSecrets(key, value));
-  if (kinds.ownPrefixes.some((ours) => text.startsWith(ours))) return undefined;
+  if (ownPrefixes.some((ours) => text.startsWith(ours))) return undefined;
   const reading = foreignLayouts.find(({ prefix }) => text.startsWith(prefix))?.read(text, value);
   return reading?.kind === 'instance' && seesInstance(sees, reading.instance) ? value : undefined;
 }
@@ -164,7 +196,7 @@ function shownNodeOfSlot(slot: string): string | undefined {
 }
 
 function seesMark(sees: Sees, rest: string, value: Buffer): boolean {
-  const mark = parseMark({ key: Buffer.from(kinds.allDrainedPrefix() + rest), value, modRevision: 0 });
+  const mark = parseMark({ key: Buffer.from(drainRecords.key(rest)), value, modRevision: 0 });
   if (mark === undefined) return false;
   const node = shownNodeOfSlot(mark.slot) ?? mark.process?.split('/')[0];
   return sees(toReadAnySpelling(mark.service)) && seesNode(sees, node);
@@ -222,7 +254,7 @@ function journalEntry(sees: Sees, packed: Fields): Fields | undefined {
 }
 
 function readerRecord(sees: Sees, fields: Fields, rest: string): Fields | undefined {
-  if (!seesNode(sees, readerOfKey(Buffer.from(kinds.readersPrefix() + rest)).node)) return undefined;
+  if (!seesNode(sees, readerOfName(rest).node)) return undefined;
   const position = ({ follows, open }: Fields): Fields => ({
     follows: follows && Object.fromEntries(Object.entries(fieldsOf(follows)).filter(([it]) => seesService(sees, it))),
     open: instanceRows(sees, open),

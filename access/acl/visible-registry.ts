@@ -19,7 +19,8 @@ import { apiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { methods, type Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
-import { defaultPrefix, formatKey } from '../../registry/records/key-kinds.ts';
+import { defaultPrefix } from '../../registry/records/declaration.ts';
+import { formatRecord } from '../../registry/records/format-guard.ts';
 import type { KeyLayout } from '../../registry/records/layouts/key-layout.ts';
 import { type Sees, visibleValue } from './visible-records.ts';
 
@@ -95,7 +96,7 @@ async function readVisible(
   const limit = request.limit > 0 && !countOnly ? request.limit : Number.POSITIVE_INFINITY;
   const answer = m.RangeResponse.create({ kvs: [] });
   // The answer needs a header even if it can have no key.
-  let rest = part ?? { key: Buffer.from(formatKey()), rangeEnd: noBytes };
+  let rest = part ?? { key: Buffer.from(formatRecord.key()), rangeEnd: noBytes };
   let revision = Math.max(0, request.revision);
   for (let pages = 0; pages < pagesMax; pages++) {
     const pageKeys = Math.min(pageKeysMax, Math.max(limit + 1, pages === 0 ? 0 : pageKeysMin));
@@ -135,7 +136,7 @@ export async function readTogether(
   const isRead = compare.length + failure.length === 0 && success.every(({ requestRange }) => requestRange);
   if (!isRead) throw apiError('permissionDenied');
   if (success.length > operationsMax) throw apiError('tooManyOps');
-  const { header } = await range(m.RangeRequest.create({ key: Buffer.from(formatKey()), countOnly: true }));
+  const { header } = await range(m.RangeRequest.create({ key: Buffer.from(formatRecord.key()), countOnly: true }));
   const responses: m.ResponseOp[] = [];
   for (const { requestRange } of success) {
     const answer = await range({ ...requestRange!, revision: requestRange!.revision || (header?.revision ?? 0) });

@@ -3,13 +3,20 @@
 //
 //     viewer   operator   operator:web   deployer   deployer:web   editor:app/   editor:/config/   editor:*
 
+import type { Parsed } from '../../common/runtime/json-in.ts';
 import { treeOf } from '../../registry/kv/kept-records.ts';
-import { drainedPrefix } from '../../registry/records/drains/drained-instances.ts';
+import { defaultPrefix } from '../../registry/records/declaration.ts';
+import { drainedPrefix, nodeDrainRecords } from '../../registry/records/drains/drained-instances.ts';
 import { serviceNames } from '../../registry/records/instances/instance.ts';
 import { guardPrefix } from '../../registry/records/intentions/guard-records.ts';
-import * as kinds from '../../registry/records/key-kinds.ts';
+import { intentionRecords } from '../../registry/records/intentions/intention.ts';
+import { noteRecords } from '../../registry/records/journal/change-note.ts';
+import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
+import { ownPrefixes } from '../../registry/records/record-kinds.ts';
+import { subscriptionRecords } from '../../registry/records/reports/proxy-reports.ts';
 import { policyName } from '../../registry/records/routing/routing-keys.ts';
-import type { Parsed } from '../../registry/records/routing-value.ts';
+import { policyRecords } from '../../registry/records/routing/service-policy.ts';
+import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { below, only, readBelow, type WantedAccess, type WantedPermission } from './wanted-access.ts';
 
 const rolePrefix = 'rollcall-';
@@ -20,17 +27,17 @@ const roleCharsMax = 300;
  * have secrets, and etcd cannot hide a field.
  */
 export const viewedPrefixes: readonly string[] = [
-  ...['services/', 'nodes/', 'registry/', 'journal/', 'answering/', 'usage/'].map((area) => kinds.defaultPrefix + area),
-  kinds.policiesPrefix(),
-  kinds.rulesPrefix(),
-  kinds.intentionsPrefix(),
+  ...['services/', 'nodes/', 'registry/', 'journal/', 'answering/', 'usage/'].map((area) => defaultPrefix + area),
+  policyRecords.prefix,
+  rulesRecords.prefix,
+  intentionRecords.prefix,
   guardPrefix,
 ];
 
 /** `foreignPrefixes` are those of other systems' layouts. */
 export function permissionsOfRole(role: string, foreignPrefixes: readonly string[] = []): Parsed<WantedPermission[]> {
-  const viewer = [...[...viewedPrefixes, ...foreignPrefixes].map(readBelow), below(kinds.looksPrefix())];
-  const operator = [...viewer, below(`${kinds.notesPrefix()}cli-`)];
+  const viewer = [...[...viewedPrefixes, ...foreignPrefixes].map(readBelow), below(subscriptionRecords.prefix)];
+  const operator = [...viewer, below(`${noteRecords.prefix}cli-`)];
   if (role === 'viewer') return { value: viewer };
   const [, name, scope] =
     (role.length <= roleCharsMax && /^(operator|deployer|editor)(?::(\P{C}+))?$/u.exec(role)) || [];
@@ -38,11 +45,11 @@ export function permissionsOfRole(role: string, foreignPrefixes: readonly string
   if (name === undefined || name === 'editor')
     return { problem: 'expected viewer, operator, operator:SERVICE, deployer, deployer:SERVICE or editor:PREFIX' };
   const settings = [
-    kinds.rulesPrefix(),
-    ...(name === 'deployer' ? [kinds.policiesPrefix(), kinds.intentionsPrefix()] : []),
+    rulesRecords.prefix,
+    ...(name === 'deployer' ? [policyRecords.prefix, intentionRecords.prefix] : []),
   ];
   if (scope === undefined) {
-    const written = [drainedPrefix(), kinds.drainedNodesPrefix(), ...settings].map(below);
+    const written = [drainedPrefix(), nodeDrainRecords.prefix, ...settings].map(below);
     // A role has one permission for each range.
     return { value: [...operator.filter(({ key }) => !settings.includes(key.toString())), ...written] };
   }
@@ -58,10 +65,10 @@ function editorOf(prefix: string): Parsed<WantedPermission[]> {
   const editing = (keys: string): Parsed<WantedPermission[]> => ({
     value: [keys, treeOf(Buffer.from(keys))].map(below),
   });
-  if (prefix === '*') return editing(kinds.dataPrefix);
+  if (prefix === '*') return editing(kvRecords.prefix);
   if (prefix.endsWith('*')) return { problem: 'a prefix needs no "*" at its end' };
-  if (!prefix.startsWith('/')) return editing(kinds.dataPrefix + prefix);
-  const isOurs = kinds.ownPrefixes.some((own) => own.startsWith(prefix) || prefix.startsWith(own));
+  if (!prefix.startsWith('/')) return editing(kvRecords.key(prefix));
+  const isOurs = ownPrefixes.some((own) => own.startsWith(prefix) || prefix.startsWith(own));
   return isOurs ? { problem: "this prefix has Rollcall's own keys" } : editing(prefix);
 }
 

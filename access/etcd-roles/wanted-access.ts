@@ -1,25 +1,19 @@
 // The users and roles with which each part of Rollcall can do its work and nothing else. Keys of
 // instances begin with the service, so a role for all services of one host is impossible: an agent
 // needs a permission for each service that its host runs.
-// registry/records/key-kinds.ts says who writes each kind of key.
+// registry/records/record-kinds.ts says who writes each kind of key.
 //
 // Agents and readers may also read the prefixes of other systems' layouts, such as /skydns/local/*.
 // A role that is set to read such a prefix cannot tell that a name is unknown without that right.
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import { PermissionType } from '../../common/wire/api/generated/messages.ts';
-import {
-  authorityKey,
-  defaultPrefix,
-  type KeyKind,
-  keyKinds,
-  ownKeys,
-  type Writer,
-} from '../../registry/records/key-kinds.ts';
+import { authorityRecord, type SharedRights } from '../../registry/records/access/join-records.ts';
+import { defaultPrefix, type RecordKind, type Writer } from '../../registry/records/declaration.ts';
 import { instancePrefix } from '../../registry/records/layouts/instance-slot.ts';
 import { nodeKey } from '../../registry/records/layouts/key-layout.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
-import type { SharedRights } from '../trust/join-records.ts';
+import { ownKeys, recordKinds } from '../../registry/records/record-kinds.ts';
 
 export interface WantedPermission extends KeyRange {
   readonly permType: number;
@@ -99,7 +93,11 @@ export function joinedHostAccess(
   rights: Omit<ClientRights, 'external'>,
 ): WantedAccess {
   const { roles, users } = agentAccess(new Map([[node, new Set(services)]]), { ...rights, external: new Map() });
-  const authority = { ...only(authorityKey), permType: PermissionType.READ, text: `read ${authorityKey}` };
+  const authority = {
+    ...only(authorityRecord.key()),
+    permType: PermissionType.READ,
+    text: `read ${authorityRecord.key()}`,
+  };
   return { roles: new Map([...roles].map(([role, permissions]) => [role, [...permissions, authority]])), users };
 }
 
@@ -147,8 +145,8 @@ export function agentAccess(agents: AgentServices, rights: ClientRights): Wanted
   return { roles, users: [...roles.keys()].map((name) => ({ name, role: name })) };
 }
 
-function kindsOf(writer: Writer): readonly KeyKind[] {
-  return keyKinds.filter(({ writers }) => writers.includes(writer));
+function kindsOf(writer: Writer): readonly RecordKind[] {
+  return recordKinds.filter(({ writers }) => writers.includes(writer));
 }
 
 /** Whole areas, so that these users need no new right for a new kind of key. */

@@ -2,10 +2,9 @@
 // It takes the place of a member with the same name, but only of one that the leader has found dead.
 // The caller takes the step, reads again, and asks again. Pure; refusals are thrown.
 
-import type { CoreRecord } from '../trust/join-records.ts';
-import { coreRecordKey, withoutPlace } from '../trust/join-records.ts';
-import type { CoreRequest } from '../trust/join-routes.ts';
-import { JoinDelayed, JoinRefused } from '../trust/join-routes.ts';
+import { type CoreRecord, coreRecords } from '../../registry/records/access/join-records.ts';
+import { withoutPlace } from '../trust/join-records.ts';
+import { type CoreRequest, JoinDelayed, JoinRefused } from '../trust/join-routes.ts';
 import { tokenIdOf } from '../trust/join-token.ts';
 import type { Received } from './host-case.ts';
 import { hasUsed, judgeToken } from './judge-token.ts';
@@ -80,7 +79,7 @@ export function admitCore(facts: CoreCase): CoreStep {
     refuseLive(facts);
     return {
       writes: {
-        [coreRecordKey(name)]: { ...record, memberId: namesake.id.toString(16), wantsVote: false },
+        [coreRecords.key(name)]: { ...record, memberId: namesake.id.toString(16), wantsVote: false },
         ...spending,
       },
     };
@@ -88,13 +87,13 @@ export function admitCore(facts: CoreCase): CoreStep {
   if (facts.notLeader !== undefined) throw facts.notLeader;
   const leaving = inTheWay(facts, namesake, peerUrls);
   if (leaving === undefined) {
-    return own?.memberId === withoutPlace ? { add: own } : { writes: { [coreRecordKey(name)]: record, ...spending } };
+    return own?.memberId === withoutPlace ? { add: own } : { writes: { [coreRecords.key(name)]: record, ...spending } };
   }
   // First, so that its owner knows later that no operator has removed it.
   const [owner, placed] = [...records.cores].find(([, { memberId }]) => memberId === leaving.id.toString(16)) ?? [];
   const mayAskAgain = owner !== undefined && (owner === name ? isMember : leaving.name === '');
   if (!mayAskAgain || placed?.givesWay) return { remove: leaving };
-  return { writes: { [coreRecordKey(owner)]: { ...placed, givesWay: true } } };
+  return { writes: { [coreRecords.key(owner)]: { ...placed, givesWay: true } } };
 }
 
 function spendingOf({ isRemoved, nowMs, records, request }: CoreCase, own: CoreRecord | undefined): Change['writes'] {

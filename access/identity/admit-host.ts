@@ -2,9 +2,14 @@
 // says whether it renews, is renamed, or is a stranger who needs a token. The caller takes the step, reads
 // again, and asks again, so a request may end between any two steps. Pure; refusals are thrown.
 
-import { failedNodesPrefix } from '../../registry/records/key-kinds.ts';
+import {
+  type HostRecord,
+  hostRecords,
+  joinTokenRecords,
+  type TokenRecord,
+} from '../../registry/records/access/join-records.ts';
 import { isSyncNode, syncNode } from '../../registry/records/names/node-name.ts';
-import { type HostRecord, hostRecordKey, type TokenRecord, tokenRecordKey } from '../trust/join-records.ts';
+import { failedNodeRecords } from '../../registry/records/nodes/node.ts';
 import { type HostRequest, JoinDelayed, JoinRefused } from '../trust/join-routes.ts';
 import { tokenIdOf } from '../trust/join-token.ts';
 import {
@@ -43,7 +48,7 @@ export function admitHost(facts: HostCase): HostStep {
   const next = { ...host, tokenTurn: turn + 1 };
   if (secret !== undefined && tokenIdOf(secret) !== host.tokenId) return changeToken(facts, token, next);
   return request.endsTurn === true && request.tokenTurn !== undefined
-    ? { writes: { [hostRecordKey(holder)]: next }, signIfFull: host }
+    ? { writes: { [hostRecords.key(holder)]: next }, signIfFull: host }
     : renew(facts, host);
 }
 
@@ -85,7 +90,7 @@ function renew({ request, signer }: HostCase, host: HostRecord): HostStep {
   const used = request.uses ?? (request.canChangeKey === true ? host.signer : signer);
   return used === host.signer
     ? { sign: host }
-    : { writes: { [hostRecordKey(request.node)]: { ...host, signer: used } } };
+    : { writes: { [hostRecords.key(request.node)]: { ...host, signer: used } } };
 }
 
 function changeToken(facts: HostCase, token: ShownToken, host: HostRecord): Change {
@@ -98,7 +103,7 @@ function changeToken(facts: HostCase, token: ShownToken, host: HostRecord): Chan
     throw new JoinDelayed(`"${node}" may also run on another machine, so it keeps its rights for now`);
   const rights = { granted: grantedIn(role, node, host), formerRights: combined(host.formerRights, host) };
   return {
-    writes: { [hostRecordKey(node)]: { ...host, ...termsOf(token), ...rights }, ...token.spending },
+    writes: { [hostRecords.key(node)]: { ...host, ...termsOf(token), ...rights }, ...token.spending },
     line: ['a host has the rights of another token now', { node, tokenId: token.id }],
   };
 }
@@ -141,7 +146,7 @@ function displacement(
   if (namesake.toLowerCase() !== node.toLowerCase() || before?.delegate !== undefined)
     throw belongsToOther(node, namesake);
   const isNew = before !== undefined && Math.abs(nowMs - before.joinedMs) < startingMs;
-  if (isNew && !records.has(failedNodesPrefix() + namesake))
+  if (isNew && !records.has(failedNodeRecords.key(namesake)))
     throw new JoinDelayed(`another host has just taken the name "${node}"`);
   return { writes: removal(records, namesake, 'replaced', nowMs) };
 }
@@ -159,9 +164,9 @@ function succeedSync({ nowMs, records, request: { key, node }, signer }: HostCas
   }
   const formerRights = { services: ['*'], kv: false, queries: true };
   const host: HostRecord = { key, signer, ...termsOf(token), joinedMs: nowMs, formerRights };
-  const revoked = isInUse ? { [tokenRecordKey(lastId)]: { ...last, revokedMs: nowMs } } : {};
+  const revoked = isInUse ? { [joinTokenRecords.key(lastId)]: { ...last, revokedMs: nowMs } } : {};
   return {
-    writes: { [hostRecordKey(node)]: host, ...token.spending, ...revoked },
+    writes: { [hostRecords.key(node)]: host, ...token.spending, ...revoked },
     line: ['a host has joined', { node, tokenId: token.id }],
   };
 }

@@ -1,8 +1,8 @@
 // What a core node knows about its cluster without asking it, and how news change that. From it, the node
 // signs its own certificates, and gives its peers the keys that they lack, so neither needs a leader. Pure.
 
-import type { Authority, AuthorityKeys } from '../trust/authority.ts';
-import { digestOf, provedBy, signerIndex, unlimited } from '../trust/authority.ts';
+import type { Authority } from '../../registry/records/access/join-records.ts';
+import { type AuthorityKeys, digestOf, provedBy, signerIndex, unlimited } from '../trust/authority.ts';
 import type { CoreAnswer } from '../trust/join-routes.ts';
 
 export interface CoreState {

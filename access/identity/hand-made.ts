@@ -1,27 +1,11 @@
 // The list of certificates of the cluster's CA that clients use and nothing renews. `cert create` works
 // without the cluster, so core nodes learn of one only when it connects. Pure.
 
-import { parseFields } from '../../registry/records/stored-json.ts';
-import { type Authority, digestOf } from '../trust/authority.ts';
+import type { Authority, HandMade } from '../../registry/records/access/join-records.ts';
+import { digestOf } from '../trust/authority.ts';
 
 export const handMadeMax = 500;
 const inUseForMs = 30 * 86_400_000;
-
-export interface HandMade {
-  readonly name: string;
-  readonly serial: string;
-  /** The digest of its CA. */
-  readonly signer: string;
-  readonly endMs: number;
-  /** The address and time of a use on the last day on which it was used. */
-  readonly from: string;
-  readonly seenMs: number;
-}
-
-export function parseHandMade(value: Buffer | undefined): readonly HandMade[] {
-  const list = value && parseFields(value.toString()).certificates;
-  return Array.isArray(list) ? list.filter((each) => typeof each?.name === 'string') : [];
-}
 
 /** The latest use of each certificate that is valid and was used lately, newest first. */
 export function stillInUse(uses: readonly HandMade[], { lineage, trusted }: Authority, nowMs: number): HandMade[] {

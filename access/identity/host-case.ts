@@ -1,8 +1,13 @@
 // What the decisions about a host are given, what they return, and the parts that they share. Pure.
 
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
+import {
+  type HostRecord,
+  type HostRights,
+  hostRecords,
+  removalRecords,
+} from '../../registry/records/access/join-records.ts';
 import type { HolderPlace } from '../../registry/records/leases/lease-record.ts';
-import { type HostRecord, type HostRights, hostRecordKey, removalKey } from '../trust/join-records.ts';
 import { type HostRequest, JoinRefused } from '../trust/join-routes.ts';
 import { rightsOf } from './host-rights.ts';
 import type { Applicant, ValidToken } from './judge-token.ts';
@@ -49,7 +54,12 @@ export function isValid(token: ShownToken): token is ValidToken {
 
 export function claimOf(node: string, host: HostRecord): Change['writes'] {
   const label = node === foldedName(node) ? {} : { [claimKey(node)]: { node } };
-  return { [hostRecordKey(node)]: host, [removalKey(node)]: undefined, [claimOfKey(host.key)]: { node }, ...label };
+  return {
+    [hostRecords.key(node)]: host,
+    [removalRecords.key(node)]: undefined,
+    [claimOfKey(host.key)]: { node },
+    ...label,
+  };
 }
 
 export function refuseLive({ live, request: { node } }: HostCase, ownName?: string): void {

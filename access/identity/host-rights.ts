@@ -4,21 +4,21 @@
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
-import { kindOf } from '../../registry/records/key-kinds.ts';
+import {
+  type HostRecord,
+  type HostRights,
+  hostRecords,
+  removalRecords,
+  type SharedRights,
+} from '../../registry/records/access/join-records.ts';
 import { instancePrefix } from '../../registry/records/layouts/instance-slot.ts';
 import { parseKey } from '../../registry/records/layouts/key-layout.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
-import { copiedQueriesPrefix } from '../../registry/records/routing/routing-keys.ts';
+import { kindOf } from '../../registry/records/record-kinds.ts';
+import { copiedQueriesPrefix } from '../../registry/records/routing/prepared-query.ts';
 import { agentUser, joinedHostAccess, linkAccess, type WantedAccess } from '../etcd-roles/wanted-access.ts';
-import {
-  allowsService,
-  type HostRecord,
-  type HostRights,
-  hostRecordKey,
-  removalKey,
-  type SharedRights,
-} from '../trust/join-records.ts';
+import { allowsService } from '../trust/join-records.ts';
 import type { Change, KnownRecords } from './known-records.ts';
 
 export const noRights: HostRights = { services: [], kv: false };
@@ -137,9 +137,9 @@ export function afterGrant(records: KnownRecords, node: string, served: HostReco
   if (host?.key === served.key && host.tokenId === served.tokenId) return undefined;
   if (host !== undefined) {
     const formerRights = combined(host.formerRights, served, served.granted);
-    return { writes: { [hostRecordKey(node)]: { ...host, formerRights } } };
+    return { writes: { [hostRecords.key(node)]: { ...host, formerRights } } };
   }
   if (isSyncNode(node)) return undefined;
   const { key, cause, services } = records.removals.get(node) ?? { key: served.key, cause: 'replaced' };
-  return { writes: { [removalKey(node)]: { key, cause, services, atMs: nowMs } } };
+  return { writes: { [removalRecords.key(node)]: { key, cause, services, atMs: nowMs } } };
 }

@@ -1,9 +1,13 @@
 // Decides whether a secret admits a stranger, and counts the uses of tokens that have a limit. Pure.
 
-import type { HostRecord, TokenRecord } from '../trust/join-records.ts';
-import { tokenDigest, tokenRecordKey, tokenState } from '../trust/join-records.ts';
+import {
+  type HostRecord,
+  joinTokenRecords,
+  type MachineKind,
+  type TokenRecord,
+} from '../../registry/records/access/join-records.ts';
+import { tokenDigest, tokenState } from '../trust/join-records.ts';
 import { JoinRefused, UnknownSecret } from '../trust/join-routes.ts';
-import type { MachineKind } from '../trust/join-token.ts';
 import { tokenIdOf } from '../trust/join-token.ts';
 import type { Change, KnownRecords } from './known-records.ts';
 
@@ -50,7 +54,7 @@ export function judgeToken(
   const problem = problemOf({ ...record, usedBy: others }, nowMs);
   if (problem !== undefined) return new JoinRefused(`the token ${id} ${problem}; ${remedy}`);
   const spent = { ...record, usedBy: [...others, { ...shared, from, [kind]: key.slice(0, keyChars) }] };
-  return { id, record, spending: record.usesMax === undefined ? {} : { [tokenRecordKey(id)]: spent } };
+  return { id, record, spending: record.usesMax === undefined ? {} : { [joinTokenRecords.key(id)]: spent } };
 }
 
 /** The use of a removed host must not admit a core node at its address. */
@@ -59,7 +63,7 @@ export function closingUse(records: KnownRecords, { key, tokenId }: HostRecord):
   const open = token?.usedBy?.find(({ core, host }) => core === undefined && host === key.slice(0, keyChars));
   if (token?.kind !== 'core' || open === undefined) return {};
   const usedBy = token.usedBy!.map((use) => (use === open ? { ...use, core: closed } : use));
-  return { [tokenRecordKey(tokenId)]: { ...token, usedBy } };
+  return { [joinTokenRecords.key(tokenId)]: { ...token, usedBy } };
 }
 
 /** Whether this core node is among those that have used a token with a limit. */

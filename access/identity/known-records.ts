@@ -2,21 +2,25 @@
 // that counts only if none of its keys has changed since. Pure.
 
 import type { LogFields } from '../../common/log.ts';
-import { objectIn } from '../../common/runtime/json-in.ts';
+import type { RecordKeys } from '../../common/records/record-keys.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import {
-  authorityKey,
-  claimsPrefix,
-  coresPrefix,
-  hostsPrefix,
-  linksPrefix,
-  removalsPrefix,
-  tokensPrefix,
-} from '../../registry/records/key-kinds.ts';
+  type Authority,
+  authorityRecord,
+  type CoreRecord,
+  claimRecords,
+  coreRecords,
+  type HostRecord,
+  hostRecords,
+  joinTokenRecords,
+  type LinkRecord,
+  linkRecords,
+  type RemovalRecord,
+  removalRecords,
+  type TokenRecord,
+} from '../../registry/records/access/join-records.ts';
 import { dnsLabel } from '../../registry/records/names/dns-label.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
-import type { Authority } from '../trust/authority.ts';
-import type { CoreRecord, HostRecord, LinkRecord, RemovalRecord, TokenRecord } from '../trust/join-records.ts';
 
 export interface Change {
   /** By key; undefined deletes it. */
@@ -36,12 +40,12 @@ export function foldedName(node: string): string {
 
 /** Two machines that claim names with the same label both compare this key, and one of them writes it. */
 export function claimKey(node: string): string {
-  return claimsPrefix + foldedName(node);
+  return claimRecords.key(foldedName(node));
 }
 
 /** The same for two copies of a machine that claim different names with one key. */
 export function claimOfKey(key: string): string {
-  return `${claimsPrefix}~${key.slice(0, 16)}`;
+  return `${claimRecords.prefix}~${key.slice(0, 16)}`;
 }
 
 /** Sets of names by a text that they share. */
@@ -73,13 +77,13 @@ export class KnownRecords {
   readonly #revisions = new Map<string, number>();
   readonly #hostsByKey = new NameIndex();
   readonly #hostsByFold = new NameIndex();
-  readonly #lists: readonly (readonly [string, Map<string, object>])[] = [
-    [tokensPrefix, this.tokens],
-    [hostsPrefix, this.hosts],
-    [coresPrefix, this.cores],
-    [removalsPrefix, this.removals],
-    [linksPrefix, this.links],
-    [claimsPrefix, this.claims],
+  readonly #lists: readonly (readonly [RecordKeys<object>, Map<string, object>])[] = [
+    [joinTokenRecords, this.tokens],
+    [hostRecords, this.hosts],
+    [coreRecords, this.cores],
+    [removalRecords, this.removals],
+    [linkRecords, this.links],
+    [claimRecords, this.claims],
   ];
 
   constructor(kvs: readonly KeyValue[] = [], asked: readonly string[] = []) {
@@ -123,15 +127,14 @@ export class KnownRecords {
     return [...this.cores.values()].find(({ memberId }) => memberId === member.toString(16));
   }
 
-  /** `kv` is undefined for a key that was deleted. A value that is no JSON object counts as no record. */
+  /** `kv` is undefined for a key that was deleted. */
   set(key: string, kv: KeyValue | undefined): void {
-    const record = objectIn(kv?.value);
     if (kv === undefined) this.#revisions.delete(key);
     else this.#revisions.set(key, kv.modRevision);
-    if (key === authorityKey) this.authority = record as Authority | undefined;
-    const [prefix, list] = this.#lists.find(([start]) => key.startsWith(start)) ?? [];
-    if (prefix === undefined || list === undefined) return;
-    const name = key.slice(prefix.length);
+    if (key === authorityRecord.key()) this.authority = authorityRecord.parse(kv?.value);
+    const [kind, list] = this.#lists.find(([{ prefix }]) => key.startsWith(prefix)) ?? [];
+    if (kind === undefined || list === undefined) return;
+    const [name, record] = [kind.nameOf(key), kind.parse(kv?.value)];
     if (list === this.hosts) this.#index(name, false);
     if (record === undefined) list.delete(name);
     else list.set(name, record);

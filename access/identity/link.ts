@@ -4,7 +4,13 @@
 
 import { createHash, createPublicKey, X509Certificate } from 'node:crypto';
 import { validityOf } from '../../common/tls/validity.ts';
-import { expulsionKey } from '../../registry/records/key-kinds.ts';
+import {
+  expulsionRecord,
+  type HostRecord,
+  hostRecords,
+  type LinkRecord,
+  linkRecords,
+} from '../../registry/records/access/join-records.ts';
 import { dnsLabel } from '../../registry/records/names/dns-label.ts';
 import {
   type DatacenterRecord,
@@ -13,7 +19,6 @@ import {
 } from '../../registry/records/routing/datacenter-record.ts';
 import { digestsIn, keyDigest } from '../trust/authority.ts';
 import type { Question } from '../trust/join-client.ts';
-import { type HostRecord, hostRecordKey, type LinkRecord, linkKey } from '../trust/join-records.ts';
 import { type HostAnswer, JoinRefused, joinPaths, type ReaderRequest } from '../trust/join-routes.ts';
 import type { JoinToken } from '../trust/join-token.ts';
 import { endpointsOf, endpointUrl } from '../trust/machine-files.ts';
@@ -86,9 +91,11 @@ export function linkUpdate(
   salt: string,
 ): Change | undefined {
   if (link.knownTo?.every((each) => knownTo.includes(each)) !== true) {
-    return { writes: { [linkKey(name)]: { ...link, knownTo, salt }, [expulsionKey]: {} } };
+    return { writes: { [linkRecords.key(name)]: { ...link, knownTo, salt }, [expulsionRecord.key()]: {} } };
   }
-  return link.knownTo.length === knownTo.length ? undefined : { writes: { [linkKey(name)]: { ...link, knownTo } } };
+  return link.knownTo.length === knownTo.length
+    ? undefined
+    : { writes: { [linkRecords.key(name)]: { ...link, knownTo } } };
 }
 
 /** The record after this answer; `before` itself if that is still right, because hosts reconnect at each change. */
@@ -131,7 +138,7 @@ export function admitReader(
     const formerDelegate = request.keepsFormer ? former : undefined;
     if (link.delegate === delegate && link.formerDelegate === formerDelegate && link.signer === uses)
       return { sign: link };
-    return { writes: { [hostRecordKey(node)]: { ...link, delegate, formerDelegate, signer: uses } } };
+    return { writes: { [hostRecords.key(node)]: { ...link, delegate, formerDelegate, signer: uses } } };
   }
   if (secret === undefined) throw new JoinRefused('the token of this link was revoked; it needs a new one', 'removed');
   const token = judgeToken(records, secret, { ...request, kind: 'host' }, nowMs);

@@ -1,8 +1,8 @@
 // Decides about a host whose key has another name than it asks for. The machine was renamed, or one of the two
 // is a copy of the other. Pure; refusals are thrown.
 
+import type { FormerName, HostRecord } from '../../registry/records/access/join-records.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
-import type { FormerName, HostRecord } from '../trust/join-records.ts';
 import { JoinDelayed, JoinRefused } from '../trust/join-routes.ts';
 import {
   belongsToOther,

@@ -3,21 +3,22 @@
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import {
-  allDrainedPrefix,
-  allFailedPrefix,
-  allHeldPrefix,
-  departureKey,
-  drainedNodesPrefix,
-  expulsionKey,
-  failedNodesPrefix,
-  type KeyKind,
-  keyKinds,
-  leasesPrefix,
-  ownKeys,
-  servicesPrefix,
-} from '../../registry/records/key-kinds.ts';
+  departureRecord,
+  expulsionRecord,
+  hostRecords,
+  joinTokenRecords,
+  type RemovalRecord,
+  removalRecords,
+} from '../../registry/records/access/join-records.ts';
+import type { RecordKind } from '../../registry/records/declaration.ts';
+import { drainRecords, nodeDrainRecords } from '../../registry/records/drains/drained-instances.ts';
+import { instanceRecords } from '../../registry/records/instances/instance-value.ts';
 import { nodeKey } from '../../registry/records/layouts/key-layout.ts';
-import { hostRecordKey, type RemovalRecord, removalKey, tokenRecordKey } from '../trust/join-records.ts';
+import { failedInstanceRecords } from '../../registry/records/leases/failed-records.ts';
+import { holdRecords } from '../../registry/records/leases/held-record.ts';
+import { leaseRecords } from '../../registry/records/leases/lease-record.ts';
+import { failedNodeRecords } from '../../registry/records/nodes/node.ts';
+import { ownKeys, recordKinds } from '../../registry/records/record-kinds.ts';
 import { closingUse } from './judge-token.ts';
 import { type Change, claimKey, claimOfKey, foldedName, type KnownRecords } from './known-records.ts';
 
@@ -31,11 +32,11 @@ export function removal(
   const host = records.hosts.get(node);
   const isClaimed = records.claims.get(foldedName(node))?.node === node;
   return {
-    [hostRecordKey(node)]: undefined,
-    [removalKey(node)]: { key: host?.key ?? '', cause, atMs: nowMs } satisfies RemovalRecord,
+    [hostRecords.key(node)]: undefined,
+    [removalRecords.key(node)]: { key: host?.key ?? '', cause, atMs: nowMs } satisfies RemovalRecord,
     ...(isClaimed && { [claimKey(node)]: undefined }),
     ...(host !== undefined && { [claimOfKey(host.key)]: undefined }),
-    ...(cause !== 'renamed' && { [cause === 'forgotten' ? expulsionKey : departureKey]: {} }),
+    ...(cause !== 'renamed' && { [cause === 'forgotten' ? expulsionRecord.key() : departureRecord.key()]: {} }),
     ...(host !== undefined && cause !== 'renamed' && closingUse(records, host)),
   };
 }
@@ -61,12 +62,15 @@ export function revocation(records: KnownRecords, id: string, nowMs: number): Ch
   const token = records.tokens.get(id)!;
   // A sync has the keys of links, and so have ephemeral hosts that have just left.
   const expels = token.sync !== undefined || token.forgetAfterMs !== undefined;
-  const writes = { [tokenRecordKey(id)]: { revokedMs: nowMs, ...token }, ...(expels && { [expulsionKey]: {} }) };
+  const writes = {
+    [joinTokenRecords.key(id)]: { revokedMs: nowMs, ...token },
+    ...(expels && { [expulsionRecord.key()]: {} }),
+  };
   for (const node of dependents(records, id)) {
     // The instances of a sync stay for a successor with a new token.
     Object.assign(
       writes,
-      token.isReader ? removal(records, node, 'forgotten', nowMs) : { [hostRecordKey(node)]: undefined },
+      token.isReader ? removal(records, node, 'forgotten', nowMs) : { [hostRecords.key(node)]: undefined },
     );
   }
   return writes;
@@ -85,27 +89,30 @@ export function dependents(records: KnownRecords, id: string): string[] {
  */
 export function leftBehind(node: string, services: readonly string[], cause: RemovalRecord['cause']): KeyRange[] {
   // What the host has used matters after its end.
-  const isWritten = ({ end, writers }: KeyKind): boolean =>
-    (end.by === 'lease' || end.withHost === true) && (writers.includes('agent') || writers.includes('guard'));
-  const isDrain = ({ prefix }: KeyKind): boolean => prefix === allDrainedPrefix();
+  const isWritten = ({ lifetime, writers }: RecordKind): boolean =>
+    (lifetime.by === 'lease' || lifetime.withHost === true) && (writers.includes('agent') || writers.includes('guard'));
+  const isDrain = ({ prefix }: RecordKind): boolean => prefix === drainRecords.prefix;
   const isGone = cause === 'forgotten' || cause === 'ephemeral';
-  const kinds = keyKinds.filter(
+  const kinds = recordKinds.filter(
     (kind) =>
-      isWritten(kind) && kind.rest.includes('NODE') && kind.prefix !== leasesPrefix() && (isGone || !isDrain(kind)),
+      isWritten(kind) &&
+      kind.rest.includes('NODE') &&
+      kind.prefix !== leaseRecords.prefix &&
+      (isGone || !isDrain(kind)),
   );
-  const own = (kind: KeyKind): KeyRange[] =>
+  const own = (kind: RecordKind): KeyRange[] =>
     kind.rest.includes('SERVICE') ? services.map((service) => ownKeys(kind, node, service)) : [ownKeys(kind, node)];
   const written = kinds
-    .toSorted((a, b) => Number(b.prefix === servicesPrefix()) - Number(a.prefix === servicesPrefix()))
+    .toSorted((a, b) => Number(b.prefix === instanceRecords.prefix) - Number(a.prefix === instanceRecords.prefix))
     .flatMap(own);
   // A successor decides about the holds of its name, as after a restart.
   if (cause === 'replaced') return written;
   const one = (key: string): KeyRange => ({ key: Buffer.from(key), rangeEnd: Buffer.alloc(0) });
   const kept = services.flatMap((service) =>
-    [allHeldPrefix(), allFailedPrefix()].map((prefix) => `${prefix}${service}/${node}~`),
+    [holdRecords.prefix, failedInstanceRecords.prefix].map((prefix) => `${prefix}${service}/${node}~`),
   );
-  const marks = cause === 'ephemeral' ? [one(drainedNodesPrefix() + node)] : [];
-  return [...written, ...kept.map((prefix) => prefixRange(prefix)), one(failedNodesPrefix() + node), ...marks];
+  const marks = cause === 'ephemeral' ? [one(nodeDrainRecords.key(node))] : [];
+  return [...written, ...kept.map((prefix) => prefixRange(prefix)), one(failedNodeRecords.key(node)), ...marks];
 }
 
 export function expiry(records: KnownRecords, node: string, why: string, nowMs: number): Change {

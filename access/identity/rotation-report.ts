@@ -1,7 +1,7 @@
 // Which machines use the newest CA, by what each has reported itself. Pure.
 
+import type { CoreRecord } from '../../registry/records/access/join-records.ts';
 import { digestOf } from '../trust/authority.ts';
-import type { CoreRecord } from '../trust/join-records.ts';
 import type { KnownRecords } from './known-records.ts';
 
 export interface RotationReport {

@@ -3,12 +3,14 @@
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
+import type { HostRecord } from '../../registry/records/access/join-records.ts';
 import { drainedKey } from '../../registry/records/drains/drained-instances.ts';
-import { callerKey } from '../../registry/records/intentions/guard-records.ts';
-import { allFailedPrefix, allHeldPrefix, guardPlacesPrefix } from '../../registry/records/key-kinds.ts';
+import { callerKey, guardEndpointRecords } from '../../registry/records/intentions/guard-records.ts';
 import { instancePrefix } from '../../registry/records/layouts/instance-slot.ts';
+import { failedInstanceRecords } from '../../registry/records/leases/failed-records.ts';
+import { holdRecords } from '../../registry/records/leases/held-record.ts';
 import { below, only, type WantedPermission } from '../etcd-roles/wanted-access.ts';
-import { allowsService, type HostRecord } from '../trust/join-records.ts';
+import { allowsService } from '../trust/join-records.ts';
 import { guardedIn, servicesIn } from './host-rights.ts';
 
 /** A role keeps this many unused rights, so that a few jobs that come back cause no work. */
@@ -45,11 +47,13 @@ export function isRegainable(host: HostRecord, { kind, name }: NamedRight): bool
 
 export function rangesOf(node: string, { kind, name }: NamedRight): RightRanges {
   if (kind === 'guarded') {
-    const permissions = [only(callerKey(name, node)), below(`${guardPlacesPrefix}${name}/${node}~`)];
+    const permissions = [only(callerKey(name, node)), below(`${guardEndpointRecords.prefix}${name}/${node}~`)];
     return { permissions, keys: permissions, traces: [] };
   }
   const [marks, instances] = [below(drainedKey(name, `${node}~`)), below(instancePrefix(name, node))];
-  const kept = [allHeldPrefix(), allFailedPrefix()].map((prefix) => prefixRange(`${prefix}${name}/${node}~`));
+  const kept = [holdRecords.prefix, failedInstanceRecords.prefix].map((prefix) =>
+    prefixRange(`${prefix}${name}/${node}~`),
+  );
   return { permissions: [marks, instances], keys: [instances], traces: [marks, ...kept] };
 }
 

@@ -2,16 +2,21 @@
 // repeated until it has worked, whoever leads, and no step depends on the one before it. Pure.
 
 import { formatDuration } from '../../common/runtime/units.ts';
-import { authorityKey, claimsPrefix, passwordsKey, rotationKey } from '../../registry/records/key-kinds.ts';
-import { type Authority, digestOf, type Generation, hasLimits, signerIndex } from '../trust/authority.ts';
 import {
+  type Authority,
+  authorityRecord,
   type CoreRecord,
-  coreRecordKey,
+  claimRecords,
+  coreRecords,
+  type Generation,
   type HostRecord,
-  hostRecordKey,
-  joinedEndpoints,
-  removalKey,
-} from '../trust/join-records.ts';
+  hostRecords,
+  passwordsRecord,
+  removalRecords,
+  rotationRecord,
+} from '../../registry/records/access/join-records.ts';
+import { digestOf, hasLimits, signerIndex } from '../trust/authority.ts';
+import { joinedEndpoints } from '../trust/join-records.ts';
 import type { KnownMember } from './admit-core.ts';
 import { type CoreNews, type CoreState, isSameAuthority, reconciled } from './core-machine.ts';
 import type { Change, KnownRecords } from './known-records.ts';
@@ -105,11 +110,11 @@ function ownRecord({ own, self }: UpkeepFacts, stored: Authority): CoreRecord {
 function founding(facts: UpkeepFacts): Change {
   const { allowsPasswords, authority, name } = facts.own;
   // If somebody has deleted the records later, the operator may have turned passwords off before.
-  const passwords = allowsPasswords === true && authority.serial === 0 ? { [passwordsKey]: {} } : {};
+  const passwords = allowsPasswords === true && authority.serial === 0 ? { [passwordsRecord.key()]: {} } : {};
   return {
     writes: {
       ...publication(facts, authority).writes,
-      [coreRecordKey(name)]: ownRecord(facts, authority),
+      [coreRecords.key(name)]: ownRecord(facts, authority),
       ...passwords,
     },
   };
@@ -129,7 +134,7 @@ export function publication({ nowMs, records }: Pick<UpkeepFacts, 'nowMs' | 'rec
   const serial = Math.max(changed.serial, records.authority?.serial ?? 0) + 1;
   return {
     writes: {
-      [authorityKey]: { ...changed, serial, changedMs: nowMs, spreadMs: records.hosts.size * spreadPerHostMs },
+      [authorityRecord.key()]: { ...changed, serial, changedMs: nowMs, spreadMs: records.hosts.size * spreadPerHostMs },
     },
   };
 }
@@ -149,7 +154,7 @@ function* memberSteps({ ageMs, members, records }: UpkeepFacts): Generator<Upkee
   for (const [name, { givesWay, memberId, wantsVote }] of records.cores) {
     if (members.some(({ id }) => id.toString(16) === memberId)) continue;
     // A node that never had a vote may still ask for a place.
-    const key = coreRecordKey(name);
+    const key = coreRecords.key(name);
     if (ageMs(`${key} ${records.revisionOf(key)}`) > (wantsVote || givesWay ? dayMs : patienceMs))
       yield { writes: { [key]: undefined } };
   }
@@ -160,7 +165,7 @@ function* authoritySteps(facts: UpkeepFacts): Generator<UpkeepStep> {
   const stored = records.authority!;
   const isSignedAgain = (generation: Generation, at: number): boolean =>
     generation.certificate !== own.authority.lineage[at]?.certificate && hasLimits(generation);
-  if (records.has(rotationKey)) yield { rotate: true };
+  if (records.has(rotationRecord.key())) yield { rotate: true };
   else if (stored.lineage.slice(0, stored.trusted).some(isSignedAgain)) yield publication(facts, own.authority);
   else if (stored.trusted > 1 && mayRetire(facts, stored)) {
     yield { ...publication(facts, { ...own.authority, trusted: 1 }), line: ['retired the old CA'] };
@@ -184,7 +189,7 @@ function mayRetire({ ageMs, isConnected, isLive, members, records }: UpkeepFacts
 
 function* removalSteps({ ageMs, nowMs, records }: UpkeepFacts): Generator<UpkeepStep> {
   for (const [node, { atMs, isFinal }] of records.removals) {
-    const key = removalKey(node);
+    const key = removalRecords.key(node);
     // An online restore may have brought the host back.
     if (records.hosts.has(node) || (isFinal && nowMs - atMs > dayMs)) yield { writes: { [key]: undefined } };
     else if (ageMs(`${key} ${records.revisionOf(key)}`) > (isFinal ? dayMs : lingerMs)) {
@@ -192,13 +197,13 @@ function* removalSteps({ ageMs, nowMs, records }: UpkeepFacts): Generator<Upkeep
     }
   }
   for (const [claimed, { node }] of records.claims) {
-    if (!records.hosts.has(node)) yield { writes: { [claimsPrefix + claimed]: undefined } };
+    if (!records.hosts.has(node)) yield { writes: { [claimRecords.key(claimed)]: undefined } };
   }
 }
 
 function* hostSteps({ ageMs, isLive, nowMs, records }: UpkeepFacts): Generator<UpkeepStep> {
   for (const [node, { delegate, forgetAfterMs, formerRights, key, tokenId }] of records.hosts) {
-    if (formerRights !== undefined && ageMs(`role ${node} ${records.revisionOf(hostRecordKey(node))}`) > lingerMs) {
+    if (formerRights !== undefined && ageMs(`role ${node} ${records.revisionOf(hostRecords.key(node))}`) > lingerMs) {
       yield { settle: node };
     } else if (forgetAfterMs !== undefined && !isLive(node) && ageMs(`away ${key}`) >= forgetAfterMs) {
       yield expiry(records, node, `it is ephemeral, and has been away for ${formatDuration(forgetAfterMs)}`, nowMs);

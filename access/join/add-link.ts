@@ -1,14 +1,14 @@
 // Joins another datacenter with a token for readers, and stores the link. From then on, the leader of this
 // cluster keeps it valid.
 
+import { objectIn } from '../../common/runtime/json-in.ts';
 import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
-import { authorityKey, datacentersPrefix, expulsionKey } from '../../registry/records/key-kinds.ts';
-import { type DatacenterRecord, formatDatacenter } from '../../registry/records/routing/datacenter-record.ts';
+import { authorityRecord, expulsionRecord, linkRecords } from '../../registry/records/access/join-records.ts';
+import { type DatacenterRecord, datacenterRecords } from '../../registry/records/routing/datacenter-record.ts';
 import { linkedRecord, linkQuestion, newLink } from '../identity/link.ts';
 import { digestOf } from '../trust/authority.ts';
 import { askCluster } from '../trust/join-client.ts';
 import type { JoinEnvironment } from '../trust/join-exchange.ts';
-import { linkKey } from '../trust/join-records.ts';
 import type { HostAnswer } from '../trust/join-routes.ts';
 import type { JoinToken } from '../trust/join-token.ts';
 import { endpointUrl } from '../trust/machine-files.ts';
@@ -32,8 +32,8 @@ export async function addLink(
 ): Promise<DatacenterRecord> {
   const { name, urls } = datacenter;
   const link = { ...newLink(token, own, urls.length > 0), knownTo: await readKnownTo(store) };
-  const key = datacentersPrefix() + name;
-  const expulsion = (await store.read([expulsionKey])).revisionOf(expulsionKey);
+  const key = datacenterRecords.key(name);
+  const expulsion = (await store.read([expulsionRecord.key()])).revisionOf(expulsionRecord.key());
   const way = { urls: link.hasOwnUrls ? urls : token.endpoints.map(endpointUrl), trust: token };
   const answer = await askCluster<HostAnswer>(linkQuestion(link, expulsion, way), environment);
   const record = linkedRecord(
@@ -41,15 +41,15 @@ export async function addLink(
     { link, expulsion, answer, nowMs: environment.clock.wallMs() },
   );
   await check(record);
-  await changeRecords(store, [key, linkKey(name)], () => ({
-    writes: { [key]: JSON.parse(formatDatacenter(record)), [linkKey(name)]: link },
+  await changeRecords(store, [key, linkRecords.key(name)], () => ({
+    writes: { [key]: objectIn(datacenterRecords.format(record)), [linkRecords.key(name)]: link },
   }));
   return record;
 }
 
 /** The present value for `LinkRecord.knownTo`. */
 export async function readKnownTo(store: JoinStore): Promise<readonly string[]> {
-  const { authority } = await store.read([authorityKey]);
+  const { authority } = await store.read([authorityRecord.key()]);
   const { members } = await store.service.memberList(MemberListRequest.create(), store.call());
   const trusted = authority?.lineage.slice(0, authority.trusted) ?? [];
   return [...members.map(({ id }) => id.toString(16)), ...trusted.map(digestOf)];

@@ -1,25 +1,26 @@
 // Ends the access of hosts, syncs and links, and deletes what a removed host has left behind.
 // ../identity/removal.ts decides; commands and core nodes share these steps, and each can be repeated.
 
+import { retryOnConflict } from '../../common/client/conflicts.ts';
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import { isApiError, unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { isAbsent } from '../../common/wire/api/txn.ts';
 import { endSessionsOf } from '../../registry/kv/node-sessions.ts';
 import {
-  claimsPrefix,
-  departureKey,
-  expulsionKey,
-  hostsPrefix,
-  removalsPrefix,
-  tokensPrefix,
-} from '../../registry/records/key-kinds.ts';
+  claimRecords,
+  departureRecord,
+  expulsionRecord,
+  hostRecords,
+  joinTokenRecords,
+  type RemovalRecord,
+  removalRecords,
+} from '../../registry/records/access/join-records.ts';
 import { endLeases } from '../etcd-roles/change-access.ts';
 import { agentUser } from '../etcd-roles/wanted-access.ts';
 import { guardedIn, servicesIn } from '../identity/host-rights.ts';
 import type { Change, KnownRecords } from '../identity/known-records.ts';
 import { dependents, hostsCalled, leftBehind, removal, revocation } from '../identity/removal.ts';
-import { hostRecordKey, type RemovalRecord, removalKey, tokenRecordKey } from '../trust/join-records.ts';
 import type { JoinStore } from './join-store.ts';
 import { leavePlaces } from './left-places.ts';
 
@@ -27,17 +28,17 @@ import { leavePlaces } from './left-places.ts';
 const attemptsMax = 20;
 
 /** Reads and decides again until the change is made, or none is needed. Resolves with what the decision has read. */
-export async function changeRecords(
+export function changeRecords(
   store: JoinStore,
   which: readonly (string | KeyRange)[],
   decide: (records: KnownRecords) => Change | undefined,
 ): Promise<KnownRecords> {
-  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+  const exhausted = (): Error => new Error('others keep changing the same records; try again');
+  return retryOnConflict({ attemptsMax, exhausted }, async () => {
     const records = await store.read(which);
     const change = decide(records);
-    if (change === undefined || (await store.commit(records, change))) return records;
-  }
-  throw new Error('others keep changing the same records; try again');
+    return change === undefined || (await store.commit(records, change)) ? records : undefined;
+  });
 }
 
 export interface Forgotten extends ReturnType<typeof hostsCalled> {
@@ -47,14 +48,19 @@ export interface Forgotten extends ReturnType<typeof hostsCalled> {
 
 /** When it resolves, the hosts of this name have no access, and their keys are deleted. */
 export async function forgetHosts(store: JoinStore, node: string, nowMs: number): Promise<Forgotten> {
-  const which = [hostsPrefix, tokensPrefix, claimsPrefix, removalsPrefix, departureKey].map((prefix) =>
-    prefixRange(prefix),
-  );
+  const which = [
+    hostRecords.prefix,
+    joinTokenRecords.prefix,
+    claimRecords.prefix,
+    removalRecords.prefix,
+    departureRecord.key(),
+  ].map((prefix) => prefixRange(prefix));
   const decide = (isFull: boolean) => (records: KnownRecords) => {
     const { meant } = hostsCalled(records, node);
     const writes = meant.flatMap((name) => Object.entries(removal(records, name, 'forgotten', nowMs)));
     // The cluster may have removed this host by itself a moment ago.
-    if (!isFull && records.has(departureKey)) writes.push([expulsionKey, {}], [departureKey, undefined]);
+    if (!isFull && records.has(departureRecord.key()))
+      writes.push([expulsionRecord.key(), {}], [departureRecord.key(), undefined]);
     // A cluster that is out of space still deletes.
     return writes.length === 0
       ? undefined
@@ -81,7 +87,7 @@ export async function forgetHosts(store: JoinStore, node: string, nowMs: number)
 
 /** False if the cluster has no such token. */
 export async function revokeToken(store: JoinStore, id: string, nowMs: number): Promise<boolean> {
-  const which = [tokenRecordKey(id), prefixRange(hostsPrefix), prefixRange(removalsPrefix)];
+  const which = [joinTokenRecords.key(id), hostRecords.range, removalRecords.range];
   const records = await changeRecords(store, which, (known) =>
     known.tokens.has(id) ? { writes: revocation(known, id, nowMs) } : undefined,
   ).catch((error: unknown) => {
@@ -89,7 +95,7 @@ export async function revokeToken(store: JoinStore, id: string, nowMs: number): 
     // A cluster that is out of space still deletes. That ends a token, but not a sync or link that has used it.
     return changeRecords(store, which, (known) => {
       if (dependents(known, id).length > 0) throw error;
-      return { writes: { [tokenRecordKey(id)]: undefined } };
+      return { writes: { [joinTokenRecords.key(id)]: undefined } };
     });
   });
   return records.tokens.has(id);
@@ -106,10 +112,10 @@ export async function clearHost(
   { cause: given, isFinal = false }: Partial<Pick<RemovalRecord, 'cause' | 'isFinal'>> = {},
 ): Promise<void> {
   const { call, service } = store;
-  const [name, key] = [agentUser(node), removalKey(node)];
+  const [name, key] = [agentUser(node), removalRecords.key(node)];
   // Before the records: a user that exists while the name is still free is not that of a successor.
   const [roles, role] = await Promise.all([store.rolesOf(name), store.permissionsOf(name)]);
-  const records = await store.read([key, hostRecordKey(node)]);
+  const records = await store.read([key, hostRecords.key(node)]);
   const removed = records.removals.get(node);
   const cause = removed?.cause ?? given;
   if (cause === undefined || records.hosts.has(node)) return;
@@ -118,7 +124,7 @@ export async function clearHost(
   const guarded = guardedIn(role ?? []).map((each) => each.name);
   const services = [...new Set([...(removed?.services ?? []), ...guarded, ...servicesIn(role ?? [], node)])];
   if (cause !== 'renamed') await unless(['noSpace'], () => leavePlaces(store, node, guarded));
-  if (!(await store.deleteAll(leftBehind(node, services, cause), [isAbsent(hostRecordKey(node))]))) return;
+  if (!(await store.deleteAll(leftBehind(node, services, cause), [isAbsent(hostRecords.key(node))]))) return;
   await endLeases(service, node, call);
   if (cause !== 'renamed') await endSessionsOf(store, node);
   if (role !== undefined)

@@ -4,16 +4,15 @@
 import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { Pace } from '../../common/client/pace.ts';
-import { followKeys } from '../../common/client/watch/follow-keys.ts';
 import type { Mirror } from '../../common/client/watch/mirror.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
 import { isTlsProblem } from '../../common/tls/tls-problem.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { authorityKey } from '../../registry/records/key-kinds.ts';
+import { type Authority, authorityRecord } from '../../registry/records/access/join-records.ts';
 import { isDue, isOutForGood, type Sight } from '../identity/host-machine.ts';
-import { type Authority, digestOf } from '../trust/authority.ts';
-import { joinedEndpoints, parseJoinRecord } from '../trust/join-records.ts';
+import { digestOf } from '../trust/authority.ts';
+import { joinedEndpoints } from '../trust/join-records.ts';
 import { JoinRefused } from '../trust/join-routes.ts';
 import { endpointsOf } from '../trust/machine-files.ts';
 import type { HostIdentity, JoinedHostOptions } from './host-identity.ts';
@@ -71,13 +70,10 @@ export class HostUpkeep {
     if (this.#task.isStopped) return;
     this.#pace = new Pace({ ...this.#options, service: client });
     this.#task.want(lookEveryMs);
-    const followed = followKeys({
+    const followed = authorityRecord.follow({
       ...this.#options,
       service: client,
-      prefix: authorityKey,
-      isOneKey: true,
       silenceMs: 600_000,
-      parse: ({ value }) => parseJoinRecord<Authority>(value),
       onChange: () => this.#see(followed.values.get('')),
       onConnection: (state, error) => {
         this.#isDenied = state === 'lost' && isDenied(error);
@@ -123,7 +119,7 @@ export class HostUpkeep {
   async #look(): Promise<number> {
     if (!this.#isRenewalWanted && !this.isDue) return this.#saveEndpoints().then(() => lookEveryMs);
     if (this.#mayWait) {
-      await this.#pace!.room(Buffer.from(authorityKey));
+      await this.#pace!.room(Buffer.from(authorityRecord.key()));
       if (this.#task.isStopped) return lookEveryMs;
     }
     // It stays wanted until the cluster has answered.

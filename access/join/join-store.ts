@@ -8,8 +8,8 @@ import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, isAbsent, isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
+import { departureRecord, expulsionRecord } from '../../registry/records/access/join-records.ts';
 import { clusterActor, noteOperation } from '../../registry/records/journal/change-note.ts';
-import { departureKey, expulsionKey } from '../../registry/records/key-kinds.ts';
 import { type ExistingAccess, planAccess } from '../etcd-roles/access-plan.ts';
 import { takeStep } from '../etcd-roles/change-access.ts';
 import type { WantedAccess } from '../etcd-roles/wanted-access.ts';
@@ -20,7 +20,7 @@ const permissionsPerEntryMax = 8_000;
 /** Well below the default of --max-txn-ops. */
 const rangesPerCall = 32;
 /** Their writers do not depend on each other. */
-const signalKeys = [expulsionKey, departureKey];
+const signalKeys = [expulsionRecord.key(), departureRecord.key()];
 
 export class JoinStore {
   readonly service: Service;

@@ -2,15 +2,18 @@
 // So its places lose only their node, and callers go on filtering them for as long as the port is in use or guarded.
 // network/intentions/DESIGN.md has the rule.
 
-import { eachKey, type ReadPage } from '../../common/client/pages.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Logger } from '../../common/log.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { put } from '../../common/wire/api/txn.ts';
 import type { Reach } from '../../registry/keeper/tcp-reach.ts';
-import { noNode, type Place, parsePlaceName, placeKey } from '../../registry/records/intentions/guard-records.ts';
-import { guardPlacesPrefix, nodesPrefix } from '../../registry/records/key-kinds.ts';
-import { parseNodeValue } from '../../registry/records/nodes/node.ts';
+import {
+  guardEndpointRecords,
+  noNode,
+  type Place,
+  parsePlaceName,
+  placeKey,
+} from '../../registry/records/intentions/guard-records.ts';
+import { nodeRecords } from '../../registry/records/nodes/node.ts';
 import type { JoinStore } from './join-store.ts';
 
 export const leftPlacesEveryMs = 10_000;
@@ -54,10 +57,7 @@ export async function dropLeftPlaces(
   const left = places.filter(({ node }) => node === noNode);
   if (left.length === 0) return silences;
   const taken = new Set(places.flatMap(({ address, node }) => (node === noNode || isRemoved(node) ? [] : address)));
-  await eachKey(pagesOf(store), prefixRange(nodesPrefix()), ({ key, value }) => {
-    const parsed = parseNodeValue(value, String(key).slice(nodesPrefix().length));
-    if ('node' in parsed && !isRemoved(parsed.node.name)) taken.add(parsed.node.address);
-  });
+  for (const { address, name } of await nodeRecords.values(store)) if (!isRemoved(name)) taken.add(address);
   // The core nodes may reach only one of the addresses at which a machine has a port.
   const portOf = ({ key, port, value }: StoredPlace): string => (value === '' ? key : `${value} ${port}`);
   const inUse = new Set<string>();
@@ -79,16 +79,9 @@ export async function dropLeftPlaces(
 }
 
 async function readPlaces(store: JoinStore, start: string): Promise<StoredPlace[]> {
-  const places: StoredPlace[] = [];
-  await eachKey(pagesOf(store), prefixRange(guardPlacesPrefix + start), (kv) => {
-    const key = String(kv.key);
-    const [service = '', name = ''] = key.slice(guardPlacesPrefix.length).split('/');
-    const place = parsePlaceName(name);
-    if (place !== undefined) places.push({ ...place, key, service, value: String(kv.value) });
+  return (await guardEndpointRecords.list(store, { below: start })).flatMap(({ key, name, record }) => {
+    const [service = '', rest = ''] = name.split('/');
+    const place = parsePlaceName(rest);
+    return place === undefined ? [] : { ...place, key: String(key), service, value: record };
   });
-  return places;
-}
-
-function pagesOf({ call, service }: JoinStore): ReadPage {
-  return (request) => service.range(request, call());
 }

@@ -1,10 +1,9 @@
 // Records what an operator grants to a joined host, so that another token does not take it away.
 
 import { unless } from '../../common/wire/api/errors.ts';
+import { type HostRights, hostRecords } from '../../registry/records/access/join-records.ts';
 import { combined } from '../identity/host-rights.ts';
 import type { Change, KnownRecords } from '../identity/known-records.ts';
-import type { HostRights } from '../trust/join-records.ts';
-import { hostRecordKey } from '../trust/join-records.ts';
 import { changeRecords } from './end-access.ts';
 import type { JoinStore } from './join-store.ts';
 
@@ -12,8 +11,8 @@ import type { JoinStore } from './join-store.ts';
 export async function noteGrant(store: JoinStore, node: string, rights: HostRights): Promise<void> {
   const decide = ({ hosts }: KnownRecords): Change | undefined => {
     const host = hosts.get(node);
-    return host && { writes: { [hostRecordKey(node)]: { ...host, granted: combined(host.granted, rights) } } };
+    return host && { writes: { [hostRecords.key(node)]: { ...host, granted: combined(host.granted, rights) } } };
   };
   // A full cluster still changes roles, and the role shows most grants by itself.
-  await unless(['noSpace'], () => changeRecords(store, [hostRecordKey(node)], decide));
+  await unless(['noSpace'], () => changeRecords(store, [hostRecords.key(node)], decide));
 }

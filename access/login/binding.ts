@@ -5,14 +5,8 @@
 
 import { parseFilter } from '../../common/consul/filter-expression.ts';
 import { FilterProblem } from '../../common/consul/linear-pattern.ts';
-import {
-  type AuthMethod,
-  type BindingRule,
-  isIdentityName,
-  isPolicyName,
-  isRoleName,
-  type Token,
-} from '../acl/acl-records.ts';
+import type { AuthMethod, BindingRule, Token } from '../../registry/records/access/acl-records.ts';
+import { isIdentityName, isPolicyName, isRoleName } from '../acl/acl-records.ts';
 import type { AclTable } from '../acl/acl-table.ts';
 import type { Claims } from './check-claims.ts';
 import type { JwtSettings } from './jwt-settings.ts';

@@ -3,7 +3,7 @@
 
 import { FieldProblem } from '../../common/consul/json-fields.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { AuthMethod } from '../acl/acl-records.ts';
+import type { AuthMethod } from '../../registry/records/access/acl-records.ts';
 import type { AclTable } from '../acl/acl-table.ts';
 import { applyRules, type BoundLinks, linksOf, type MappedClaims, mapClaims, type RuleOutcome } from './binding.ts';
 import type { FetchKeys } from './fetch-keys.ts';

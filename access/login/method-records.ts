@@ -2,7 +2,8 @@
 // All functions throw a FieldProblem.
 
 import type { JsonFields } from '../../common/consul/json-fields.ts';
-import { type AuthMethod, type BindingRule, tokenLifeMs } from '../acl/acl-records.ts';
+import type { AuthMethod, BindingRule } from '../../registry/records/access/acl-records.ts';
+import { tokenLifeMs } from '../acl/acl-records.ts';
 import { ruleProblem } from './binding.ts';
 import { durationOf, readJwtSettings } from './jwt-settings.ts';
 

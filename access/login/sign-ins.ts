@@ -1,49 +1,25 @@
 // The links and sessions of the dashboard, as keys of the cluster, so that every core node knows them.
 // Commands write links, and core nodes turn them into sessions. DESIGN.md has the rules.
 
-import { hash } from 'node:crypto';
-import { eachKey } from '../../common/client/pages.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { StoredRecord } from '../../common/records/record-keys.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { objectIn } from '../../common/runtime/json-in.ts';
 import { FairShare, type Holder } from '../../common/runtime/limits/fair-share.ts';
 import type { Limit } from '../../common/runtime/limits/limit-list.ts';
 import { newSecret, type Random } from '../../common/runtime/random.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
-import {
-  type KeyValue,
-  LeaseGrantRequest,
-  RangeRequest,
-  TxnRequest,
-} from '../../common/wire/api/generated/messages.ts';
+import { LeaseGrantRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
-import { signInsPrefix } from '../../registry/records/key-kinds.ts';
+import { type SignInRecord, signInRecords } from '../../registry/records/access/sign-in-records.ts';
+import { digestOf } from '../../registry/records/names/token-digest.ts';
 
 export const signInsMax = 1_000;
 /** Another session of the same user ends the oldest one, so no user can take all the room. */
 export const sessionsOfUserMax = 20;
 const limitName = 'sign-ins';
 const idChars = 12;
-/** Stands before the stored kind of a record with roles. Otherwise, 0.4.0 would give its holder all keys. */
-const limitedMark = 'limited ';
-
-export interface SignInRecord {
-  readonly kind: 'link' | 'session';
-  /** The person, for the history. */
-  readonly name: string;
-  readonly mayWrite: boolean;
-  /** Named roles, which limit a link and its session. */
-  readonly roles?: readonly string[] | undefined;
-  readonly createdMs: number;
-  readonly expiresMs: number;
-  /** The user who showed a password, and a digest of the stored password. Absent for links and their sessions. */
-  readonly user?: { readonly name: string; readonly passwordMark: string } | undefined;
-  /** The address of the browser. */
-  readonly from?: string;
-}
 
 export interface SignIn extends SignInRecord {
   /** The start of the digest. It is no secret. */
@@ -86,21 +62,14 @@ export class SignIns {
 
   /** Those that have not expired, the oldest first. */
   async list(): Promise<SignIn[]> {
-    const { call, service } = this.#options;
-    const all: SignIn[] = [];
-    await eachKey(
-      async (request) => service.range(request, call()),
-      prefixRange(signInsPrefix),
-      (kv) => all.push(...this.#valid(kv)),
-    );
+    const all = (await signInRecords.list(this.#options)).flatMap((stored) => this.#valid(stored));
     return all.sort((a, b) => a.modRevision - b.modRevision);
   }
 
   /** `serializable`: as the member that answers knows it, also without a majority. */
   async find(secret: string, { serializable = false } = {}): Promise<SignIn | undefined> {
-    const { call, service } = this.#options;
-    const { kvs } = await service.range(RangeRequest.create({ key: keyOf(secret), serializable }), call());
-    return kvs.flatMap((kv) => this.#valid(kv))[0];
+    const stored = await signInRecords.get(this.#options, digestOf(secret), { serializable });
+    return stored && this.#valid(stored)[0];
   }
 
   /** Returns the secret. `link` is used up in the same transaction; undefined if somebody else has used it. */
@@ -122,35 +91,27 @@ export class SignIns {
       call(),
     );
     const [secret, createdMs] = [newSecret(random), clock.wallMs()];
-    const kind = fields.roles === undefined ? fields.kind : limitedMark + fields.kind;
-    const record = { ...fields, kind, createdMs, expiresMs: createdMs + ttlMs };
+    const record = signInRecords.format({ ...fields, createdMs, expiresMs: createdMs + ttlMs });
     const request = TxnRequest.create({
       compare: link === undefined ? [] : [isUnchanged(link.key, link.modRevision)],
-      success: [put(keyOf(secret), JSON.stringify(record), lease.id), ...replaced.map(({ key }) => remove(key))],
+      success: [put(signInRecords.key(digestOf(secret)), record, lease.id), ...replaced.map(({ key }) => remove(key))],
     });
     return (await service.txn(request, call())).succeeded ? secret : undefined;
   }
 
   async end(which: SignIn | 'all'): Promise<void> {
     const { call, service } = this.#options;
-    const deletion = remove(which === 'all' ? prefixRange(signInsPrefix) : which.key);
+    const deletion = remove(which === 'all' ? signInRecords.range : which.key);
     await service.txn(TxnRequest.create({ success: [deletion] }), call());
   }
 
   /** A lease lives longer after each election and each restore, so the record's own time decides. */
-  #valid({ key, modRevision, value }: KeyValue): SignIn[] {
-    const record = objectIn(value) as SignInRecord | undefined;
-    if (typeof record?.name !== 'string' || !(record.expiresMs > this.#options.clock.wallMs())) return [];
-    const id = key.toString('latin1', signInsPrefix.length, signInsPrefix.length + idChars);
-    const kind = String(record.kind).replace(limitedMark, '') as SignIn['kind'];
-    return [{ ...record, kind, id, key, modRevision }];
+  #valid({ key, modRevision, name, record }: StoredRecord<SignInRecord>): SignIn[] {
+    const isValid = record.expiresMs > this.#options.clock.wallMs();
+    return isValid ? [{ ...record, id: name.slice(0, idChars), key, modRevision }] : [];
   }
 }
 
 function holderOf({ name, user }: Pick<SignInRecord, 'name' | 'user'>): Holder {
   return user === undefined ? ['links', `for ${name}`] : ['passwords', `user ${user.name}`];
-}
-
-function keyOf(secret: string): Buffer {
-  return Buffer.from(signInsPrefix + hash('sha256', secret));
 }

@@ -15,29 +15,7 @@ import {
   withoutLimits,
 } from '../../common/x509/issue-certificate.ts';
 import { pemBlocks } from '../../common/x509/pem-blocks.ts';
-
-export interface Generation {
-  /** PEM, self-signed. */
-  readonly certificate: string;
-  /** The same name and key, signed by the CA before it; absent for the first. */
-  readonly cross?: string;
-}
-
-/** Public: it has no key. */
-export interface Authority {
-  /** Names the cluster for good, whichever CA it has. */
-  readonly cluster: string;
-  /** Counts the changes. Of two copies, the one with the higher number is right. */
-  readonly serial: number;
-  /** The newest first. */
-  readonly lineage: readonly Generation[];
-  /** How many of them are accepted: more than one while a CA is being replaced. */
-  readonly trusted: number;
-  readonly certificateLifeMs: number;
-  /** When the last change was made, and over which time hosts spread their requests after it. */
-  readonly changedMs: number;
-  readonly spreadMs: number;
-}
+import type { Authority, Generation } from '../../registry/records/access/join-records.ts';
 
 export const certificateLifeDefaultMs = 90 * 86_400_000;
 /** A host that has missed more replacements needs a new token. */

@@ -1,7 +1,8 @@
 // The routes by which machines join, on the client port of a core node, and their JSON bodies. A
 // caller shows a self-signed certificate, so the TLS handshake proves which key it has.
 
-import type { Authority, AuthorityKeys } from './authority.ts';
+import type { Authority } from '../../registry/records/access/join-records.ts';
+import type { AuthorityKeys } from './authority.ts';
 
 export const joinPaths = {
   /** GET. The only one that needs no key. */

@@ -6,8 +6,7 @@
 // KIND is `core`, `host`, `sync-NAME`, or `reader`.
 
 import { createHash } from 'node:crypto';
-
-export type MachineKind = 'core' | 'host';
+import type { MachineKind } from '../../registry/records/access/join-records.ts';
 
 export interface JoinToken {
   readonly kind: MachineKind;

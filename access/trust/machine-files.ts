@@ -8,8 +8,8 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
+import type { MachineKind } from '../../registry/records/access/join-records.ts';
 import type { JoinEnvironment } from './join-exchange.ts';
-import type { MachineKind } from './join-token.ts';
 import { type FileContents, type MachineDisk, machineDisk } from './machine-disk.ts';
 
 const stateFile = 'machine.json';

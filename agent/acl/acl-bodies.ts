@@ -2,18 +2,10 @@
 // All functions throw a FieldProblem.
 
 import {
-  type AclList,
-  type AclRecords,
-  type AuthMethod,
-  type BindingRule,
   builtInPolicies,
   isIdentityName,
   isPolicyName,
   isRoleName,
-  type Links,
-  type Policy,
-  type Role,
-  type Token,
   tokenLifeMs,
 } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
@@ -24,6 +16,16 @@ import { JsonFields } from '../../common/consul/json-fields.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
+import type {
+  AclList,
+  AclRecords,
+  AuthMethod,
+  BindingRule,
+  Links,
+  Policy,
+  Role,
+  Token,
+} from '../../registry/records/access/acl-records.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';
 import { digestOf } from '../../registry/records/names/token-digest.ts';
 

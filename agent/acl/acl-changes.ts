@@ -1,12 +1,6 @@
 // The changes that Consul's API makes to ACLs, and their limits. acl-bodies.ts judges what a client has sent.
 
-import {
-  type AclList,
-  anonymousToken,
-  builtInPolicies,
-  managementPolicy,
-  type Token,
-} from '../../access/acl/acl-records.ts';
+import { anonymousToken, builtInPolicies, managementPolicy } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
 import type { AclChange } from '../../access/acl/acl-writes.ts';
 import type { HostAcls } from '../../access/acl/host-acls.ts';
@@ -15,6 +9,7 @@ import { JsonFields } from '../../common/consul/json-fields.ts';
 import type { Holder } from '../../common/runtime/limits/fair-share.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
+import type { AclList, Token } from '../../registry/records/access/acl-records.ts';
 import { digestOf } from '../../registry/records/names/token-digest.ts';
 import { Refusal } from '../refusal.ts';
 import type { Caller } from '../requests/caller.ts';

@@ -2,7 +2,7 @@
 
 import type { RouterContext } from '@koa/router';
 import { readLastUses } from '../../access/acl/acl-reads.ts';
-import { type AclList, aclLists, anonymousToken } from '../../access/acl/acl-records.ts';
+import { anonymousToken } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
 import type { HostAcls } from '../../access/acl/host-acls.ts';
 import { toRead, toWrite } from '../../access/acl/rights.ts';
@@ -13,6 +13,7 @@ import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import { setJsonBody } from '../../common/port/routes/json-answer.ts';
 import type { Handler, Routes } from '../../common/port/routes/routes.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { type AclList, aclLists } from '../../registry/records/access/acl-records.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';
 import { Refusal } from '../refusal.ts';
 import { tokenIn } from '../requests/api-access.ts';

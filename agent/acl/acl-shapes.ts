@@ -1,9 +1,9 @@
 // The records of ACLs as Consul's API shows them. Links to what no longer exists are left out.
 
 import { hash } from 'node:crypto';
-import type { AuthMethod, BindingRule, Links, Policy, Role, Token } from '../../access/acl/acl-records.ts';
 import type { AclTable, Stored } from '../../access/acl/acl-table.ts';
 import { hiddenSecret } from '../../common/consul/consul-api.ts';
+import type { AuthMethod, BindingRule, Links, Policy, Role, Token } from '../../registry/records/access/acl-records.ts';
 import { goDuration } from '../definitions/check-timing.ts';
 
 export type Shape = Readonly<Record<string, unknown>>;

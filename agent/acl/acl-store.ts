@@ -2,10 +2,10 @@
 // caught up with the cluster, so a change is in force here when its client gets the answer.
 
 import { lostAdvice } from '../../access/acl/acl-problems.ts';
-import { aclKey } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
 import { type AclChange, writeAcls } from '../../access/acl/acl-writes.ts';
 import type { FollowedAcls } from '../../access/acl/followed-acls.ts';
+import { retryOnConflict } from '../../common/client/conflicts.ts';
 import { ViewAge } from '../../common/client/watch/view-age.ts';
 import { noAnswer } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -15,7 +15,7 @@ import { waitUntil } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
-import { aclModeKey, aclVersionKey } from '../../registry/records/key-kinds.ts';
+import { aclKey, aclModeRecord, aclVersionRecord } from '../../registry/records/access/acl-records.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import { Refusal } from '../refusal.ts';
 import { ChangeQueue } from '../requests/change-queue.ts';
@@ -64,7 +64,8 @@ export class AclStore {
   }
 
   async #change(decide: (table: AclTable) => readonly AclChange[], tokens: readonly string[]): Promise<AclTable> {
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const exhausted = (): Error => new Refusal(429, 'the ACLs are being changed by others; try again');
+    return retryOnConflict({ attemptsMax, exhausted }, async () => {
       const table = await this.#stored();
       if (table === undefined) throw new Refusal(409, lostText);
       const changes = decide(table);
@@ -80,14 +81,13 @@ export class AclStore {
       const revision = await writeAcls(this.#options.service, write).catch((error) =>
         refuse(error, this.#options.node),
       );
-      if (revision === undefined) continue;
+      if (revision === undefined) return undefined;
       // In a full store, removals leave the version as it is.
       const isOver = (now: AclTable): boolean =>
         now.revision > write.after ||
         changes.every((it) => 'remove' in it && !now.get(it.list, it.remove)?.modRevision);
       return reached(this.#options, revision, isOver);
-    }
-    throw new Refusal(429, 'the ACLs are being changed by others; try again');
+    });
   }
 
   /** Undefined if the cluster has lost them. */
@@ -120,8 +120,8 @@ export function rulesConfirmation(rules: FollowedAcls, kv: ConsulKv): (signal: A
 
 /** The revision of the last change; undefined if the cluster has no ACLs. */
 async function readVersion(service: Service): Promise<number | undefined> {
-  const { rows } = await readKeys(service, [aclModeKey, aclVersionKey]);
-  return rows[0]?.key === aclModeKey ? (rows[1]?.modRevision ?? 0) : undefined;
+  const { rows } = await readKeys(service, [aclModeRecord.key(), aclVersionRecord.key()]);
+  return rows[0]?.key === aclModeRecord.key() ? (rows[1]?.modRevision ?? 0) : undefined;
 }
 
 async function reached(

@@ -1,7 +1,6 @@
 // Logs workloads in and out, within the limits of a host. access/login decides about the JWT, and
 // access/acl/host-logins.ts keeps the tokens. access/login/DESIGN.md has the rules.
 
-import type { AuthMethod, Token } from '../../access/acl/acl-records.ts';
 import type { Stored } from '../../access/acl/acl-table.ts';
 import type { HostAcls } from '../../access/acl/host-acls.ts';
 import { loginsMax } from '../../access/acl/host-logins.ts';
@@ -17,6 +16,7 @@ import { hiddenName, shownName } from '../../common/runtime/limits/holder-names.
 import { TokenBucket } from '../../common/runtime/limits/token-bucket.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
+import type { AuthMethod, Token } from '../../registry/records/access/acl-records.ts';
 import { digestOf } from '../../registry/records/names/token-digest.ts';
 import type { ProblemList } from '../../registry/records/nodes/problem-list.ts';
 import type { ConsulUpstream } from '../forward/consul-upstream.ts';

@@ -5,19 +5,15 @@ import { toRead, toWrite } from '../../access/acl/rights.ts';
 import { reads, writes } from '../../access/acl/route-needs.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
-import { sessionsPrefix } from '../../registry/records/key-kinds.ts';
-import { nodeSessionsPrefix, sessionKey } from '../../registry/records/kv/kv-layout.ts';
+import {
+  nodeSessionsPrefix,
+  type SessionSettings,
+  sessionKey,
+  sessionRecords,
+} from '../../registry/records/kv/kv-layout.ts';
 import type { Topic } from '../kv/kv-changes.ts';
 import type { NodeStates } from '../kv/remote-sessions.ts';
-import {
-  boundChecks,
-  checkProblem,
-  consulSession,
-  nodeCheck,
-  readSettings,
-  type Session,
-  type SessionSettings,
-} from '../kv/session.ts';
+import { boundChecks, checkProblem, consulSession, nodeCheck, readSettings, type Session } from '../kv/session.ts';
 import type { Sessions } from '../kv/session-store.ts';
 import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
@@ -70,7 +66,7 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     return checkProblem(await checks.of(session.node), session);
   };
   router.get('/v1/session/list', reads('per row'), (context) =>
-    list(context, { key: sessionsPrefix, isTree: true }, (reading) => sessions.all(reading)),
+    list(context, { key: sessionRecords.prefix, isTree: true }, (reading) => sessions.all(reading)),
   );
   router.get('/v1/session/node{/*name}', reads('per row'), async (context) => {
     const node = await checks.nodeNamed(nameIn(context, 'node name'));

@@ -6,18 +6,7 @@
 // Worked example: the key 00000000000000f0 at revision 3 has the id 00000000-0000-00f0-0000-0000000000f3.
 
 import { FilterProblem, LinearPatterns } from '../../common/consul/linear-pattern.ts';
-import { objectIn } from '../../common/runtime/json-in.ts';
-import { eventsPrefix } from '../../registry/records/key-kinds.ts';
-
-export interface UserEvent {
-  readonly name: string;
-  /** Base64. */
-  readonly payload: string;
-  /** Regular expressions; empty for all. */
-  readonly node: string;
-  readonly service: string;
-  readonly tag: string;
-}
+import { eventRecords, type UserEvent } from '../../registry/records/kv/kv-layout.ts';
 
 export interface FiredEvent extends UserEvent {
   readonly id: string;
@@ -29,14 +18,13 @@ export interface Recipient {
   readonly services: readonly { readonly id: string; readonly tags: readonly string[] }[];
 }
 
-export const eventKey = (bits: bigint): string => eventsPrefix + hex(bits);
+export const eventKey = (bits: bigint): string => eventRecords.key(hex(bits));
 
 /** Undefined unless the key and the value are those of an event. */
 export function parseEvent(key: string, value: string, revision: number): FiredEvent | undefined {
-  const half = key.slice(eventsPrefix.length);
-  const { name, node, payload, service, tag } = (objectIn(value) ?? {}) as UserEvent;
-  const event = { name, payload, node, service, tag };
-  if (!/^[\da-f]{16}$/.test(half) || Object.values(event).some((field) => typeof field !== 'string')) return undefined;
+  const half = eventRecords.nameOf(key);
+  const event = eventRecords.parse(value);
+  if (!/^[\da-f]{16}$/.test(half) || event === undefined) return undefined;
   const digits = half + hex(BigInt(`0x${half}`) ^ BigInt(revision));
   return { ...event, revision, id: digits.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-') };
 }

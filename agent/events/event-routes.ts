@@ -5,7 +5,6 @@ import { toRead, toWrite } from '../../access/acl/rights.ts';
 import { reads, writes } from '../../access/acl/route-needs.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { hiddenName } from '../../common/runtime/limits/holder-names.ts';
@@ -13,7 +12,7 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, put, remove } from '../../common/wire/api/txn.ts';
-import { eventsPrefix } from '../../registry/records/key-kinds.ts';
+import { eventRecords, type UserEvent } from '../../registry/records/kv/kv-layout.ts';
 import { Refusal } from '../refusal.ts';
 import { callerOf } from '../requests/caller.ts';
 import { ChangeQueue } from '../requests/change-queue.ts';
@@ -22,7 +21,7 @@ import { answerJson, setIndex } from '../requests/kv-answers.ts';
 import type { CatalogPolls } from '../requests/long-polls.ts';
 import { first, readQuery } from '../requests/read-query.ts';
 import { clientOf, holdRequest } from '../requests/request-holder.ts';
-import { eventKey, eventShape, type FiredEvent, filterOf, parseEvent, type UserEvent } from './event-record.ts';
+import { eventKey, eventShape, type FiredEvent, filterOf, parseEvent } from './event-record.ts';
 import { FollowedEvents, type FollowedEventsOptions } from './followed-events.ts';
 
 const payloadBytesMax = 8 * 1024;
@@ -66,7 +65,7 @@ export function addEventRoutes(router: Routes, options: EventRoutesOptions): { c
     };
     await events.follow();
     if (isDenied(events.problem))
-      throw new Refusal(403, `Permission denied: the agent's user may not read ${eventsPrefix}`);
+      throw new Refusal(403, `Permission denied: the agent's user may not read ${eventRecords.prefix}`);
     await holdRequest(polls, context, { key: pollKey, waitMs, isKnown });
     const visible = caller.visible(context, named(), (event) => toRead('event', event.name));
     setIndex(context, indexOf(visible));
@@ -106,7 +105,7 @@ const removalsMax = 100;
  */
 export async function fireEvent(service: Service, event: UserEvent, bits: bigint): Promise<FiredEvent> {
   const [key, value] = [eventKey(bits), JSON.stringify(event)];
-  const all = get({ ...prefixRange(eventsPrefix), keysOnly: true });
+  const all = get({ ...eventRecords.range, keysOnly: true });
   const request = TxnRequest.create({ success: [put(key, value), all] });
   const { header, responses } = await service.txn(request, outgoingCall({ timeoutMs }));
   const newestFirst = responses[1]!.responseRange!.kvs.toSorted((a, b) => b.modRevision - a.modRevision);

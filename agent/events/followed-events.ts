@@ -11,7 +11,7 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import { EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { eventsPrefix } from '../../registry/records/key-kinds.ts';
+import { eventRecords } from '../../registry/records/kv/kv-layout.ts';
 import { type FiredEvent, isMeantFor, parseEvent, type Recipient } from './event-record.ts';
 
 /** Longer than the longest blocking query. */
@@ -76,7 +76,7 @@ export class FollowedEvents {
       ...this.#options,
       log: silentLogger,
       taskName: 'read the events',
-      prefix: eventsPrefix,
+      prefix: eventRecords.prefix,
       isAwaited: true,
       onSnapshot: (kvs, revision) => {
         // A restore may have set the revision back.

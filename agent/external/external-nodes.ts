@@ -3,6 +3,7 @@
 // with the version on which the change is based.
 
 import { toWrite } from '../../access/acl/rights.ts';
+import { retryOnConflict } from '../../common/client/conflicts.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { shellWord } from '../../common/shell-word.ts';
@@ -109,7 +110,8 @@ export class ExternalNodes {
     change: (before: StoredNode) => MaybePromise<ExternalNode>,
   ): Promise<void> {
     const { registry, room, service } = this.#options;
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const exhausted = (): Error => new Refusal(500, `Node: ${name} is being changed by others; try again`);
+    await retryOnConflict({ attemptsMax, exhausted }, async () => {
       const catalog = await registry.current();
       const before = await readStoredNode(service, catalog, name).catch((error) => this.#refuse(error, { name }));
       const after = await change(before);
@@ -125,9 +127,8 @@ export class ExternalNodes {
       };
       const succeeded = await room.counted({ operations: parts.success, before: [before], catalog }, write, Boolean);
       if (succeeded && parts.success.length > 0) await this.#options.onChanged(before.node?.name ?? name);
-      if (succeeded) return;
-    }
-    throw new Refusal(500, `Node: ${name} is being changed by others; try again`);
+      return succeeded || undefined;
+    });
   }
 
   async #write({ compare, success }: TxnParts, note: ChangeNote): Promise<{ succeeded: boolean; revision: number }> {

@@ -13,7 +13,7 @@ import {
   holderText,
   type LeaseRecord,
   leaseRecordKey,
-  parseLeaseRecord,
+  leaseRecords,
 } from '../../registry/records/leases/lease-record.ts';
 import { type ExternalRemoval, removedKeys } from './external-node.ts';
 import type { StoredNode } from './stored-node.ts';
@@ -76,7 +76,7 @@ async function holdersOf(
     const value = records.get(leaseRecordKey(node, id))?.value;
     // An agent may lack the permission for that record.
     const ofNode = id === stored.keys.get(nodeKey(node))?.leaseId ? { node, holder: 'agent' } : undefined;
-    const holder = (value && parseLeaseRecord(value)) ?? ofNode;
+    const holder = (value && leaseRecords.parse(value)) ?? ofNode;
     if (holder !== undefined) holders.set(id, holder);
   }
   return holders;

@@ -2,6 +2,7 @@
 // checks are read first, and are written in one transaction with the keys, which fails if either
 // has changed since.
 
+import { retryOnConflict } from '../../common/client/conflicts.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import type { KvOperation, KvOutcome, KvResult } from '../../registry/kv/run-operations.ts';
@@ -72,14 +73,15 @@ export class Transactions {
     const keys = positions.map((position) => operations[position] as KvOperation);
     if (keys.length === operations.length) return this.#options.store.run(keys, reading);
     const { registry } = this.#options;
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const exhausted = (): Error => new Refusal(500, 'others change the same nodes all the time; nothing was changed');
+    return retryOnConflict({ attemptsMax, exhausted }, async () => {
       const catalog = await registry.current();
       const outcome = await this.#attempt(catalog, operations, keys, client, reading.isStale === true);
       if (outcome !== undefined) return inPlace(outcome, positions);
       await registry.reached(catalog.revision + 1, retryAfterMs);
       reading.signal?.throwIfAborted();
-    }
-    throw new Refusal(500, 'others change the same nodes all the time; nothing was changed');
+      return undefined;
+    });
   }
 
   /** Resolves with undefined if something was changed at the same time. */

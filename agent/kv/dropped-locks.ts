@@ -7,9 +7,8 @@ import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged, put } from '../../common/wire/api/txn.ts';
 import { readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
-import { locksPrefix } from '../../registry/records/key-kinds.ts';
 import { type KvEntry, storedValue } from '../../registry/records/kv/kv-entry.ts';
-import { dataKey, keyBytes, sessionKey } from '../../registry/records/kv/kv-layout.ts';
+import { dataKey, keyBytes, lockRecords, sessionKey } from '../../registry/records/kv/kv-layout.ts';
 import { holderOf, readSession } from './session.ts';
 
 /** Resolves with whether any of the entries had lost its lock, and must be read again. */
@@ -19,12 +18,12 @@ export async function restoreDroppedLocks(service: Service, entries: readonly Kv
   if (overwritten.length === 0) return false;
   const byKey = new Map(overwritten.map((entry) => [entry.key, entry]));
   let hasFound = false;
-  for (const note of (await readTree(service, locksPrefix, { keysOnly: true })).rows) {
-    const end = note.key.indexOf('/', locksPrefix.length);
+  for (const note of (await readTree(service, lockRecords.prefix, { keysOnly: true })).rows) {
+    const end = note.key.indexOf('/', lockRecords.prefix.length);
     const entry = byKey.get(note.key.slice(end + 1));
     // An older note is that of a deleted key, and a deletion ends the lock.
     if (entry === undefined || note.modRevision < entry.createIndex) continue;
-    const [session] = (await readKeys(service, [sessionKey(note.key.slice(locksPrefix.length, end))])).rows;
+    const [session] = (await readKeys(service, [sessionKey(note.key.slice(lockRecords.prefix.length, end))])).rows;
     if (session === undefined) continue;
     const key = keyBytes(dataKey(entry.key));
     const success = [put(key, storedValue({ ...entry, lockIndex: 1, holder: holderOf(readSession(session)) }))];

@@ -3,6 +3,7 @@
 // own: the one that sees the session end, or the next that reads the key. Only then does its
 // ModifyIndex grow and its lock delay begin, and only after that can another session lock it.
 
+import { retryOnConflict } from '../../common/client/conflicts.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { isApiError, unless } from '../../common/wire/api/errors.ts';
@@ -43,11 +44,11 @@ export class EndedLocks {
    * Resolves with false if the store is full: the first read after that frees the key.
    */
   async free(key: string, session: string, { isEnding = false } = {}): Promise<boolean> {
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const exhausted = (): Error => new Error(`the key ${JSON.stringify(key)} is written too often to free its lock`);
+    return retryOnConflict({ attemptsMax, exhausted }, async () => {
       const isFree = await unless(['noSpace'], () => this.#freeOnce(key, session, isEnding));
-      if (isFree !== false) return isFree === true;
-    }
-    throw new Error(`the key ${JSON.stringify(key)} is written too often to free its lock`);
+      return isFree === false ? undefined : isFree === true;
+    });
   }
 
   /** The delays go on: their leases end them. */

@@ -3,7 +3,6 @@
 // copy of the data, and starts with the first read, lock or session. No revision is trusted across
 // a loss of the watch: a restored cluster that has passed it looks like the old one.
 
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { WatchedView } from '../../common/client/watch/view-age.ts';
 import { WatchStream } from '../../common/client/watch/watch-stream.ts';
 import { createWatcher, type Watcher } from '../../common/client/watch/watcher.ts';
@@ -12,9 +11,9 @@ import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { toldTo, waitUntil } from '../../common/runtime/wait.ts';
 import type { Event, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { dataPrefix, kvPrefix, locksPrefix, sessionsPrefix } from '../../registry/records/key-kinds.ts';
+import { kvPrefix } from '../../registry/records/declaration.ts';
 import { readStoredValue } from '../../registry/records/kv/kv-entry.ts';
-import { lockedKey, sessionKey } from '../../registry/records/kv/kv-layout.ts';
+import { kvRecords, lockedKey, lockRecords, sessionKey, sessionRecords } from '../../registry/records/kv/kv-layout.ts';
 import { RecentDeletions } from './recent-deletions.ts';
 import { StorePulse } from './store-pulse.ts';
 
@@ -29,7 +28,7 @@ const freeLaterMs = 500;
 const reachMsMax = 1_000;
 const firstKey = Buffer.from(kvPrefix);
 /** Earlier values come after the sessions, and no client waits for them. */
-const { rangeEnd } = prefixRange(sessionsPrefix);
+const { rangeEnd } = sessionRecords.range;
 
 /** What a client waits for: one key, or all keys with a prefix. In latin1, as in the store. */
 export interface Topic {
@@ -141,7 +140,7 @@ export class KvChanges implements WatchedView {
 
   /** Whether an answer is a prefix without keys, whose clients hear of every change (`pulse`). */
   isEmptyTree({ key, isTree }: Topic, modified: readonly number[]): boolean {
-    return isTree && modified.length === 0 && key.startsWith(dataPrefix);
+    return isTree && modified.length === 0 && key.startsWith(kvRecords.prefix);
   }
 
   /**
@@ -242,13 +241,13 @@ export class KvChanges implements WatchedView {
       const key = kv.key.toString('latin1');
       const isDeleted = type === deleteEvent;
       if (isDeleted) this.deletions.key(key, kv.modRevision);
-      if (key.startsWith(locksPrefix)) {
+      if (key.startsWith(lockRecords.prefix)) {
         // A client that releases a lock writes its key at the same revision.
         const isReleased = (written.get(lockedKey(key)) ?? 0) >= kv.modRevision;
         if (isDeleted && !isReleased) this.#lockEnded(key, kv.modRevision);
         continue;
       }
-      if (key.startsWith(dataPrefix)) {
+      if (key.startsWith(kvRecords.prefix)) {
         written.set(key, kv.modRevision);
         this.pulse.changed(kv.modRevision);
         // A write that has raced with the end of the session still names it.
@@ -272,13 +271,13 @@ export class KvChanges implements WatchedView {
 
   #lockEnded(lock: string, revision: number): void {
     const key = lockedKey(lock);
-    const session = lock.slice(locksPrefix.length, lock.length - key.length + dataPrefix.length - 1);
+    const session = lock.slice(lockRecords.prefix.length, lock.length - key.length + kvRecords.prefix.length - 1);
     const { clock, onUnlocked, random } = this.#options;
     const hasWaiting = !this.#concerned(key)[Symbol.iterator]().next().done;
     this.#forgetUnlocked(key);
     const timer = clock.after(random.next() * (hasWaiting ? freeSoonMs : freeLaterMs), () => {
       this.#unlocked.delete(key);
-      void onUnlocked(key.slice(dataPrefix.length), session).then((isFree) => {
+      void onUnlocked(kvRecords.nameOf(key), session).then((isFree) => {
         // No write of the key will wake its clients.
         if (!isFree) for (const listeners of [...this.#concerned(key)]) call(listeners, revision);
       });

@@ -3,6 +3,7 @@
 // has changed since; then it starts again. So every change is atomic, through any agent, and a lock
 // never has two holders.
 
+import { retryOnConflict } from '../../common/client/conflicts.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -123,15 +124,14 @@ export class KvStore {
     return outcome ?? this.#turns.run(keys, () => this.#retry(operations, reading));
   }
 
-  async #retry(operations: readonly KvOperation[], reading: Reading): Promise<KvOutcome> {
+  #retry(operations: readonly KvOperation[], reading: Reading): Promise<KvOutcome> {
     const { clock, random } = this.#options;
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const outcome = await this.attempt(operations, noParts, reading, { isContended: true });
-      if (outcome !== undefined) return outcome;
-      // Agents that wait for each other must not meet again.
-      await sleep(clock, random.next() * Math.min(attempt, pauseMsMax));
-    }
-    throw new KvLimitError('other clients write these keys all the time; nothing was changed');
+    // Agents that wait for each other must not meet again.
+    const pause = (attempt: number) => sleep(clock, random.next() * Math.min(attempt, pauseMsMax));
+    const exhausted = (): Error => new KvLimitError('other clients write these keys all the time; nothing was changed');
+    return retryOnConflict({ attemptsMax, exhausted, pause }, () =>
+      this.attempt(operations, noParts, reading, { isContended: true }),
+    );
   }
 
   /**

@@ -7,8 +7,8 @@ import { shownName } from '../../common/runtime/limits/holder-names.ts';
 import type { Limit } from '../../common/runtime/limits/limit-list.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { countTree, readTree } from '../../registry/kv/kv-reads.ts';
-import { nodeSessionsPrefix } from '../../registry/records/kv/kv-layout.ts';
-import { readSession, type SessionSettings } from './session.ts';
+import { nodeSessionsPrefix, type SessionSettings } from '../../registry/records/kv/kv-layout.ts';
+import { readSession } from './session.ts';
 
 /** A client that never ends its sessions must not fill the cluster. */
 const sessionLimit = { name: 'sessions', max: 10_000, reserve: 5_000 } as const;

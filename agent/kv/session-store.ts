@@ -11,18 +11,17 @@ import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { put } from '../../common/wire/api/txn.ts';
 import { type Reading, type Rows, readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
-import { sessionsPrefix } from '../../registry/records/key-kinds.ts';
-import { keyBytes, nodeSessionsPrefix, sessionKey, sessionLocksPrefix } from '../../registry/records/kv/kv-layout.ts';
+import {
+  keyBytes,
+  nodeSessionsPrefix,
+  type SessionSettings,
+  sessionKey,
+  sessionLocksPrefix,
+  sessionRecords,
+} from '../../registry/records/kv/kv-layout.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import { grantLease, renewLease, revokeLease } from './lease-calls.ts';
-import {
-  isKeptByAgent,
-  leaseTtlMs,
-  readSession,
-  type Session,
-  type SessionSettings,
-  storedSession,
-} from './session.ts';
+import { isKeptByAgent, leaseTtlMs, readSession, type Session } from './session.ts';
 import { SessionLimit } from './session-limit.ts';
 
 const locksFreedAtOnce = 32;
@@ -62,7 +61,7 @@ export class SessionStore {
     const id = newUuid(random);
     const lease = await grantLease(service, leaseTtlMs(settings));
     const isOfBoot = bootId && settings.node === node && isKeptByAgent(settings);
-    const value = storedSession(isOfBoot ? { ...settings, bootId } : settings);
+    const value = sessionRecords.format(isOfBoot ? { ...settings, bootId } : settings);
     const success = [put(keyBytes(sessionKey(id)), value, lease), put(keyBytes(ofNode + id), value, lease)];
     let createIndex: number;
     try {
@@ -84,7 +83,7 @@ export class SessionStore {
   }
 
   async all(reading?: Reading): Promise<Sessions> {
-    return this.#found(await readTree(this.#options.service, sessionsPrefix, reading));
+    return this.#found(await readTree(this.#options.service, sessionRecords.prefix, reading));
   }
 
   async ofNode(node: string, reading?: Reading): Promise<Sessions> {
@@ -94,7 +93,7 @@ export class SessionStore {
   /** Those of these ids whose sessions exist. */
   async existing(ids: readonly string[]): Promise<ReadonlySet<string>> {
     const { rows } = await readKeys(this.#options.service, ids.map(sessionKey));
-    return new Set(rows.map(({ key }) => key.slice(sessionsPrefix.length)));
+    return new Set(rows.map(({ key }) => sessionRecords.nameOf(key)));
   }
 
   /** Resolves with whether the session still exists. */

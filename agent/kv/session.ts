@@ -1,45 +1,17 @@
 // A session of Consul: what a client asks for, how it is stored, and how long its lease lives.
 
 import { otherScope } from '../../common/consul/json-fields.ts';
-import type { Holder } from '../../common/runtime/limits/fair-share.ts';
 import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
 import type { StoredRow } from '../../registry/kv/kv-reads.ts';
 import { agentSessionTtlMs, endlessTtlMs } from '../../registry/kv/node-sessions.ts';
 import type { CheckStatus } from '../../registry/records/instances/instance.ts';
-import type { LockHolder, SessionBehavior } from '../../registry/records/kv/kv-entry.ts';
+import type { LockHolder } from '../../registry/records/kv/kv-entry.ts';
+import { type SessionSettings, sessionRecords } from '../../registry/records/kv/kv-layout.ts';
 
 export { agentSessionTtlMs };
 
 /** The check that every node with an agent has in Consul: the agent lives. */
 export const nodeCheck = 'serfHealth';
-
-/** What the client chooses. */
-export interface SessionSettings {
-  readonly name: string;
-  readonly node: string;
-  /** 0 for a session that needs no renewal. */
-  readonly ttlMs: number;
-  /** The client's own text, which it gets back. */
-  readonly ttl?: string;
-  readonly behavior: SessionBehavior;
-  readonly delayMs: number;
-  /** Ids of checks of the node. */
-  readonly nodeChecks: readonly string[];
-  /** Ids of checks of its services. */
-  readonly serviceChecks: readonly string[];
-  /** No agent keeps it alive: its node is from the catalog API, or is another host of a secured cluster. */
-  readonly isAgentless?: true;
-  /** Its node is another host of a secured cluster. It ends `hostSilenceMs` after that host has failed or left. */
-  readonly isOfOtherHost?: true;
-  /** With `--sessions-end-with-node`: it ends when its host has been listed as failed for this long. */
-  readonly endsWithNodeMs?: number;
-  /** The boot of its node's machine in which it was created, if that node's agent has created it and keeps it alive. */
-  readonly bootId?: string;
-  /** It has neither a TTL nor a check, and its host has left, so its lease is short. */
-  readonly hasLeft?: true;
-  /** The program that has created it, for the limit of sessions. Releases up to 0.4.0 do not record it. */
-  readonly client?: Holder;
-}
 
 export interface Session extends SessionSettings {
   readonly id: string;
@@ -190,13 +162,9 @@ export function holderOf({ id, behavior, delayMs }: Session): LockHolder {
   return { session: id, behavior, delayMs: Math.min(delayMs, delayMsMax) };
 }
 
-export function storedSession(settings: SessionSettings): Buffer {
-  return Buffer.from(JSON.stringify(settings));
-}
-
 /** Only agents write sessions. */
 export function readSession({ key, value, createRevision, lease }: StoredRow): Session {
-  const settings = JSON.parse(value.toString()) as SessionSettings;
+  const settings = sessionRecords.parse(value);
   return { ...settings, id: key.slice(key.lastIndexOf('/') + 1), lease, createIndex: createRevision };
 }
 

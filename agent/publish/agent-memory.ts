@@ -4,15 +4,13 @@
 
 import { type OrderedWriter, orderedWriter } from '../../common/client/ordered-writes.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { storeWithin } from '../../common/records/record-keys.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
-import { jsonIn } from '../../common/runtime/json-in.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
-import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
-import { agentMemoryKey } from '../../registry/records/keeper/keeper-keys.ts';
-import { isMapping } from '../definitions/field-reader.ts';
-import { readUnsavedChanges, type UnsavedChanges, withinBytes } from '../store/unsaved-changes.ts';
+import { agentMemoryRecords, type UnsavedChanges } from '../../registry/records/nodes/agent-memory.ts';
+import { withinBytes } from '../store/unsaved-changes.ts';
 
 const callTimeoutMs = 3_000;
 /** How long a client waits until the cluster knows what the disk does not. */
@@ -49,7 +47,7 @@ export class AgentMemory {
 
   constructor(options: AgentMemoryOptions) {
     this.#options = options;
-    this.#key = Buffer.from(agentMemoryKey(options.node));
+    this.#key = Buffer.from(agentMemoryRecords.key(options.node));
     this.#write = orderedWriter(options.service, () => outgoingCall({ timeoutMs: callTimeoutMs }));
     this.#task = new Task(options, {
       name: 'note what the next agent must know',
@@ -60,10 +58,11 @@ export class AgentMemory {
 
   /** What the last agent of this node wrote. Rejects if the cluster does not answer. */
   async read(): Promise<AgentFacts> {
-    const request = RangeRequest.create({ key: this.#key });
-    const { kvs } = await this.#options.service.range(request, outgoingCall({ timeoutMs: callTimeoutMs }));
-    this.#stored = kvs[0]?.value.toString() ?? '';
-    return readFacts(this.#stored);
+    const { node, service } = this.#options;
+    const stored = await agentMemoryRecords.get(storeWithin(service, callTimeoutMs), node);
+    this.#stored = stored?.value.toString() ?? '';
+    const { lease, ...facts } = stored?.record ?? {};
+    return { ...facts, leaseId: lease === undefined ? undefined : BigInt(`0x${lease}`) };
   }
 
   /** From now on, keeps the result of `collect`. */
@@ -100,22 +99,10 @@ export class AgentMemory {
     const { leaseId, owners = {}, unsaved } = this.#collect?.() ?? {};
     const hasOwners = Object.keys(owners).length > 0;
     if (unsaved === undefined && !hasOwners) return '';
-    return JSON.stringify({
+    return agentMemoryRecords.format({
       unsaved: unsaved && withinBytes(unsaved, unsavedBytesMax),
-      ...(unsaved === undefined ? {} : { lease: leaseId?.toString(16) }),
-      ...(hasOwners ? { owners } : {}),
+      lease: unsaved && leaseId?.toString(16),
+      owners: hasOwners ? owners : undefined,
     });
   }
-}
-
-function readFacts(text: string): AgentFacts {
-  const value: unknown = jsonIn(text);
-  if (!isMapping(value)) return {};
-  const owners = Object.entries(isMapping(value.owners) ? value.owners : {});
-  const { lease } = value;
-  return {
-    unsaved: readUnsavedChanges(value.unsaved),
-    leaseId: typeof lease === 'string' && /^[0-9a-f]{1,16}$/.test(lease) ? BigInt(`0x${lease}`) : undefined,
-    owners: Object.fromEntries(owners.filter((entry): entry is [string, string] => typeof entry[1] === 'string')),
-  };
 }

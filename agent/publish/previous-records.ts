@@ -9,9 +9,9 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { heldLeases } from '../../registry/publish/held-leases.ts';
 import { keysOfLease, readKeys } from '../../registry/publish/record-calls.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
-import { servicesPrefix } from '../../registry/records/key-kinds.ts';
+import { instanceRecords } from '../../registry/records/instances/instance-value.ts';
 import { nodeKey, parseInstance } from '../../registry/records/layouts/key-layout.ts';
-import { heldPrefix, keyOfHeld, parseHeldRecord } from '../../registry/records/leases/held-record.ts';
+import { heldPrefix, holdRecords, keyOfHeld } from '../../registry/records/leases/held-record.ts';
 import { agentHolder } from '../../registry/records/leases/lease-record.ts';
 import { parseNodeValue } from '../../registry/records/nodes/node.ts';
 
@@ -28,7 +28,7 @@ export async function previousInstances(service: Service, { leaseIds, node }: La
   const instances: Instance[] = [];
   const ids = leaseIds ?? (await heldLeases(service, { node, holder: agentHolder })).leases.map((it) => it.leaseId);
   for (const id of ids) {
-    const own = (await keysOfLease(service, id)).filter((key) => key.startsWith(servicesPrefix()));
+    const own = (await keysOfLease(service, id)).filter((key) => key.startsWith(instanceRecords.prefix));
     for (const [key, { value }] of await readKeys(service, own)) {
       const parsed = parseInstance(key, value);
       if ('instance' in parsed) instances.push(parsed.instance);
@@ -62,7 +62,7 @@ export class HeldInstances {
     const stored = await readKeys(this.#service, [...this.#keys]);
     return [...stored].flatMap(([key, { value }]) => {
       const instanceKey = keyOfHeld(key);
-      const held = parseHeldRecord(value);
+      const held = holdRecords.parse(value);
       if (instanceKey === undefined || held?.holder !== agentHolder) return [];
       const parsed = parseInstance(instanceKey, held.value);
       return 'instance' in parsed && parsed.instance.node === this.#node ? { ...parsed.instance, hold: held } : [];

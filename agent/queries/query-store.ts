@@ -1,6 +1,7 @@
 // Prepared queries for those who manage them through this host. It reads the host's own table, once that has
 // caught up with the cluster. A change is written only if no query was written since, so names stay unique.
 
+import { retryOnConflict } from '../../common/client/conflicts.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Holder } from '../../common/runtime/limits/fair-share.ts';
@@ -58,7 +59,8 @@ export class QueryStore {
   }
 
   async #change(decide: (table: QueryTable) => QueryChange): Promise<void> {
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const exhausted = (): Error => new Refusal(429, 'the queries are being changed by others; try again');
+    await retryOnConflict({ attemptsMax, exhausted }, async () => {
       const table = await this.current();
       const { id, lease, value } = decide(table);
       const key = table.prefix + id;
@@ -71,10 +73,10 @@ export class QueryStore {
       });
       const call = outgoingCall({ timeoutMs: callTimeoutMs });
       const { succeeded } = await Promise.resolve(this.#options.service.txn(request, call)).catch(refuse);
-      // The change is durable, whether or not this host can still catch up.
-      if (succeeded) return void (await this.current().catch(() => {}));
-    }
-    throw new Refusal(429, 'the queries are being changed by others; try again');
+      return succeeded || undefined;
+    });
+    // The change is durable, whether or not this host can still catch up.
+    await this.current().catch(() => {});
   }
 }
 

@@ -6,12 +6,13 @@
 import type { IncomingMessage } from 'node:http';
 import type { HostAcls } from '../../access/acl/host-acls.ts';
 import { isFromThisHost, tokenIn, tokenRights } from '../../access/acl/operations-sight.ts';
-import { labelledKinds, Rights } from '../../access/acl/rights.ts';
+import { Rights } from '../../access/acl/rights.ts';
 import { hiddenSecret } from '../../common/consul/consul-api.ts';
 import type { AccessScope } from '../../common/port/serve/access-tokens.ts';
 import type { TokenSource } from '../../common/port/serve/token-source.ts';
 import { TransientListeners } from '../../common/runtime/transient-map.ts';
 import type { Changes } from '../../common/runtime/wait.ts';
+import { labelledKinds } from '../../registry/records/access/acl-records.ts';
 import { Caller, unknownSecret } from './caller.ts';
 
 /** Under ACLs, a token of the host's file may do what it did before, which does not include managing them. */

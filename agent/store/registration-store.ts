@@ -2,7 +2,7 @@
 // checks of the node, maintenance modes, the statuses of TTL checks, and tags from the catalog.
 // saved-entries.ts keeps them; state/restore.ts reads their values.
 
-import type { UnsavedChanges } from './unsaved-changes.ts';
+import type { UnsavedChanges } from '../../registry/records/nodes/agent-memory.ts';
 
 export const registrationsFile = 'registrations.log';
 

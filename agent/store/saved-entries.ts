@@ -10,11 +10,11 @@ import type { Disk } from '../../common/runtime/disk/disk.ts';
 import { DurableMap } from '../../common/runtime/disk/durable-map.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { UnsavedChanges, UnsavedState } from '../../registry/records/nodes/agent-memory.ts';
 import { isMapping } from '../definitions/field-reader.ts';
 import type { DefinitionFields } from '../definitions/service-definition.ts';
 import type { DataFiles } from './data-files.ts';
 import { entryKey, type RegistrationStore, registrationsFile } from './registration-store.ts';
-import type { UnsavedChanges, UnsavedState } from './unsaved-changes.ts';
 import { withoutFilledDefaults } from './version-0-1.ts';
 
 /** A client waits for the disk at most this long; the change is saved later. */

@@ -6,20 +6,7 @@
 // Worked example: the disk became read-only, then web-1 was deregistered and db-1 registered ->
 // `{"version":"9f1b0c2a 17", "entries":{"service web-1":"removed","service db-1":"changed"}}`.
 
-import { isMapping } from '../definitions/field-reader.ts';
-
-/** `recovered`: this agent took it from the registry, so the file may have something better. */
-export type UnsavedState = 'removed' | 'changed' | 'recovered';
-const states: readonly unknown[] = ['removed', 'changed', 'recovered'] satisfies UnsavedState[];
-
-export interface UnsavedChanges {
-  /** `DurableMap.version` of the file that lacks them; empty if it could not be read. */
-  readonly version: string;
-  /** Identifies the data directory (data-home.ts). */
-  readonly home: string;
-  /** By the key of the entry. */
-  readonly entries: Readonly<Record<string, UnsavedState>>;
-}
+import type { UnsavedChanges } from '../../registry/records/nodes/agent-memory.ts';
 
 /** Only as many entries as fit into `bytesMax`; removals come first. */
 export function withinBytes({ entries, ...rest }: UnsavedChanges, bytesMax: number): UnsavedChanges {
@@ -31,13 +18,4 @@ export function withinBytes({ entries, ...rest }: UnsavedChanges, bytesMax: numb
     return bytes <= bytesMax;
   });
   return { ...rest, entries: Object.fromEntries(fitting) };
-}
-
-/** Undefined if the value is something else. */
-export function readUnsavedChanges(value: unknown): UnsavedChanges | undefined {
-  if (!isMapping(value) || !isMapping(value.entries)) return undefined;
-  const { home, version, entries } = value;
-  if (typeof version !== 'string' || typeof home !== 'string') return undefined;
-  const known = Object.entries(entries).filter((entry): entry is [string, UnsavedState] => states.includes(entry[1]));
-  return { version, home, entries: Object.fromEntries(known) };
 }

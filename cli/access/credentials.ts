@@ -4,14 +4,16 @@
 import { anonymousToken } from '../../access/acl/acl-records.ts';
 import { namedRole } from '../../access/etcd-roles/people-roles.ts';
 import { agentUser, rootName } from '../../access/etcd-roles/wanted-access.ts';
-import { parseHandMade, stillInUse } from '../../access/identity/hand-made.ts';
+import { stillInUse } from '../../access/identity/hand-made.ts';
 import { KnownRecords } from '../../access/identity/known-records.ts';
-import { type HostRights, tokenState } from '../../access/trust/join-records.ts';
+import { tokenState } from '../../access/trust/join-records.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { handMadeKey, joinPrefix } from '../../registry/records/key-kinds.ts';
+import { type HostRights, handMadeRecord } from '../../registry/records/access/join-records.ts';
+import { joinPrefix } from '../../registry/records/declaration.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import { changeAcls, readTable } from '../acl/cluster-acls.ts';
 import { linkNames, linksText } from '../acl/token-links.ts';
+import { storeOf } from '../cluster-call.ts';
 import { joinStore, readMembers } from '../join/cluster-records.ts';
 import { forget } from '../node/node-forget.ts';
 import { readRows } from '../reads/registry-read.ts';
@@ -55,10 +57,8 @@ export async function readCredentials(session: Session, name?: string): Promise<
     if (!isJoined && holder === (name ?? holder)) found.push(await ofUser(session, { holder, user }));
   }
   const others = [...(await ofSignIns(session)), ...(await ofMachines(session, records, name))];
-  const { rows } = await readRows(session, handMadeKey);
-  const used = records.authority
-    ? stillInUse(parseHandMade(rows[0]?.value), records.authority, session.clock.wallMs())
-    : [];
+  const handMade = (await handMadeRecord.get(storeOf(session)))?.record.certificates ?? [];
+  const used = records.authority ? stillInUse(handMade, records.authority, session.clock.wallMs()) : [];
   for (const { endMs: expires, name: user, serial: id } of used) {
     const owner = found.find((each) => each.id === user);
     // It ends with its user.

@@ -10,7 +10,8 @@ import { serverFacts } from '../../common/client/server-facts.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
 import { PermissionType } from '../../common/wire/api/generated/messages.ts';
-import { authorityKey, looksPrefix, passwordsKey } from '../../registry/records/key-kinds.ts';
+import { authorityRecord, passwordsRecord } from '../../registry/records/access/join-records.ts';
+import { subscriptionRecords } from '../../registry/records/reports/proxy-reports.ts';
 import { askCluster } from '../cluster-call.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
@@ -58,7 +59,7 @@ async function rightsOf(session: Session, user: string): Promise<Pick<SignIn, 'm
   if (roles === undefined) return undefined;
   const permissions = (await Promise.all(roles.map((role) => store.permissionsOf(role)))).flatMap((it) => it ?? []);
   const writes = permissions.some(
-    ({ key, permType }) => permType !== PermissionType.READ && key.toString() !== looksPrefix(),
+    ({ key, permType }) => permType !== PermissionType.READ && key.toString() !== subscriptionRecords.prefix,
   );
   return { mayWrite: writes || roles.includes(rootName), roles: roles.map((role) => namedRole(role) ?? role) };
 }
@@ -84,8 +85,8 @@ function pageAt(base: string): string {
 
 /** That of the member which this command has reached. Rejects if a browser could not use it. */
 async function ownPage(session: Session): Promise<string> {
-  const records = await asRoot(joinStore(session).read([authorityKey, passwordsKey]));
-  if (records.has(authorityKey) && !records.has(passwordsKey)) {
+  const records = await asRoot(joinStore(session).read([authorityRecord.key(), passwordsRecord.key()]));
+  if (records.has(authorityRecord.key()) && !records.has(passwordsRecord.key())) {
     const advice = 'run "rollcall auth passwords on", or give --url with an address of --listen-dashboard-urls';
     throw new ExitError(exitCodes.error, `the client port demands a certificate from browsers: ${advice}`);
   }

@@ -1,7 +1,8 @@
 // `acl bootstrap`: makes a management token. Consul allows that once, to anybody. Here it can be
 // repeated, because it needs the right to write the ACLs in the cluster.
 
-import { managementPolicy, type Token } from '../../access/acl/acl-records.ts';
+import { managementPolicy } from '../../access/acl/acl-records.ts';
+import type { Token } from '../../registry/records/access/acl-records.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 import { changeAcls, checkUsage, printOutcome } from './cluster-acls.ts';
 import { newToken } from './create-token.ts';

@@ -1,9 +1,11 @@
 // How the `acl` verbs read and change the ACLs of the cluster, and print what they have done.
 
 import { readAcls } from '../../access/acl/acl-reads.ts';
-import { type AclList, type AclMode, aclLists } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
 import { type AclChange, writeAcls } from '../../access/acl/acl-writes.ts';
+import { retryOnConflict } from '../../common/client/conflicts.ts';
+import { type AclList, aclLists } from '../../registry/records/access/acl-records.ts';
+import type { AclMode } from '../../registry/records/nodes/acl-report.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { unsupported } from '../printers/printer.ts';
 import { usageError } from '../service-arguments.ts';
@@ -24,17 +26,17 @@ export function readTable(session: Session): Promise<AclTable> {
 
 /** Plans again when another client changes the ACLs meanwhile. Resolves with the last plan. */
 export async function changeAcls<P extends Plan>(session: Session, planFor: (table: AclTable) => P): Promise<P> {
-  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+  const exhausted = (): Error => new ExitError(exitCodes.error, 'other clients keep changing the ACLs; run this again');
+  return retryOnConflict({ attemptsMax, exhausted }, async () => {
     const table = await readTable(session);
     const plan = planFor(table);
     let after: number | undefined = table.revision;
     for (const changes of plan.batches) {
       after = await orExit(writeAcls(session.client, { after, changes, lastMode: plan.lastMode ?? table.lastMode }));
-      if (after === undefined) break;
+      if (after === undefined) return undefined;
     }
-    if (after !== undefined) return plan;
-  }
-  throw new ExitError(exitCodes.error, 'other clients keep changing the ACLs; run this again');
+    return plan;
+  });
 }
 
 /** Comes before any change, so that a new secret is not lost to a format that cannot be printed. */

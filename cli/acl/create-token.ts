@@ -1,11 +1,12 @@
 // `acl create-token`: makes a token with one policy, and that policy if it is new. It writes to the
 // cluster, so it works before ACLs are on, when hosts still refuse Consul's requests for that.
 
-import { isPolicyName, noLinks, type Policy, type Token } from '../../access/acl/acl-records.ts';
+import { isPolicyName, noLinks } from '../../access/acl/acl-records.ts';
 import type { AclChange } from '../../access/acl/acl-writes.ts';
 import { parseRules, rulesCharsMax } from '../../access/acl/rule-text.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
+import type { Policy, Token } from '../../registry/records/access/acl-records.ts';
 import { digestOf } from '../../registry/records/names/token-digest.ts';
 import { badArgs } from '../exit-error.ts';
 import type { Session } from '../session.ts';

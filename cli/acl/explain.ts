@@ -1,12 +1,13 @@
 // `acl explain`: names the rule that decides whether a token may do something. The decision is that of the
 // hosts (access/acl/rights.ts), on the ACLs that the cluster has now.
 
-import { anonymousToken, modeTexts, ruleText, type Token } from '../../access/acl/acl-records.ts';
+import { anonymousToken, modeTexts, ruleText } from '../../access/acl/acl-records.ts';
 import { type AclTable, isExpired } from '../../access/acl/acl-table.ts';
 import { type Decision, needText } from '../../access/acl/rights.ts';
 import { type Judgement, LoginJudge } from '../../access/login/judge-login.ts';
 import { readTokenFile } from '../../common/consul/consul-options.ts';
 import { printableLine } from '../../common/printable-text.ts';
+import type { Token } from '../../registry/records/access/acl-records.ts';
 import { givenNameOf, serviceNames } from '../../registry/records/instances/instance.ts';
 import { defaultDatacenter } from '../../registry/records/names/dns-label.ts';
 import { digestOf } from '../../registry/records/names/token-digest.ts';

@@ -9,9 +9,9 @@
 // no links from before step 3 until step 5.
 
 import { isDeepStrictEqual } from 'node:util';
-import { type AclList, aclLists, type Token } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
 import type { AclChange } from '../../access/acl/acl-writes.ts';
+import { type AclList, aclLists, type Token } from '../../registry/records/access/acl-records.ts';
 import { callsOf } from '../../registry/records/call-limits.ts';
 import type { Plan } from './cluster-acls.ts';
 import { importBytesMax, type Wanted } from './import-records.ts';

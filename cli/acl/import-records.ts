@@ -2,24 +2,24 @@
 // so a role or token is taken over with all of its links, or not at all. Pure.
 
 import { hash } from 'node:crypto';
-import {
-  type AclList,
-  type AclRecords,
-  type AuthMethod,
-  type BindingRule,
-  builtInPolicies,
-  type Links,
-  type Policy,
-  parseAclRecord,
-  type Role,
-  type Token,
-} from '../../access/acl/acl-records.ts';
+import { builtInPolicies } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
 import { parseRules } from '../../access/acl/rule-text.ts';
 import { mayBind } from '../../access/login/binding.ts';
 import { bindingFields, methodFields } from '../../access/login/method-records.ts';
 import { FieldProblem, JsonFields } from '../../common/consul/json-fields.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
+import {
+  type AclList,
+  type AclRecords,
+  type AuthMethod,
+  type BindingRule,
+  type Links,
+  type Policy,
+  parseAclRecord,
+  type Role,
+  type Token,
+} from '../../registry/records/access/acl-records.ts';
 import { digestOf, queryMark } from '../../registry/records/names/token-digest.ts';
 import type {
   ConsulAcls,
@@ -122,7 +122,13 @@ export function selectRecords(source: ConsulAcls, table: AclTable): Selection {
 }
 
 /** Neither imported nor built in. */
-function isOwn({ isImported, modRevision }: { readonly isImported?: true; readonly modRevision: number }): boolean {
+function isOwn({
+  isImported,
+  modRevision,
+}: {
+  readonly isImported?: boolean | undefined;
+  readonly modRevision: number;
+}): boolean {
   return !isImported && modRevision > 0;
 }
 

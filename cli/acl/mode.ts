@@ -1,8 +1,9 @@
 // `acl enable` and `acl disable`: whether hosts enforce the ACLs.
 
-import { type AclMode, anonymousToken, modeTexts } from '../../access/acl/acl-records.ts';
+import { anonymousToken, modeTexts } from '../../access/acl/acl-records.ts';
 import { type AclTable, isExpired } from '../../access/acl/acl-table.ts';
 import { seesNothing } from '../../access/acl/sight.ts';
+import type { AclMode } from '../../registry/records/nodes/acl-report.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, noOptions } from '../verb.ts';

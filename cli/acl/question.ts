@@ -1,7 +1,8 @@
 // Reads the arguments of `acl explain`: a need, or a request whose path says what it needs. The routes of
 // a host declare their own needs, and client commands cannot import them; a test compares both. Pure.
 
-import { labelledKinds, type Need, singleKinds, toRead, toWrite } from '../../access/acl/rights.ts';
+import { type Need, toRead, toWrite } from '../../access/acl/rights.ts';
+import { labelledKinds, singleKinds } from '../../registry/records/access/acl-records.ts';
 import { usageError } from '../service-arguments.ts';
 
 export interface Question {

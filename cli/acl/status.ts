@@ -1,14 +1,13 @@
 // `acl status`: the mode, how many records there are, and what the hosts have denied lately.
 
-import { aclKey, aclLists, modeTexts } from '../../access/acl/acl-records.ts';
+import { modeTexts } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
-import { type Denial, parseDenials } from '../../access/acl/acl-use.ts';
 import { printableLine } from '../../common/printable-text.ts';
-import { denialsPrefix } from '../../registry/records/key-kinds.ts';
+import { aclKey, aclLists, type Denial, denialRecords } from '../../registry/records/access/acl-records.ts';
+import { storeOf } from '../cluster-call.ts';
 import { columns } from '../format/columns.ts';
 import { timeText } from '../format/wall-time.ts';
 import { problemText, readAclState } from '../reads/acl-read.ts';
-import { readRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { checkUsage, listTitle, printOutcome, readTable, shownLists } from './cluster-acls.ts';
@@ -60,15 +59,8 @@ export const aclStatus = defineVerb({
 
 /** The latest first. */
 async function readDenials(session: Session): Promise<readonly HostDenial[]> {
-  const { rows } = await readRows(session, denialsPrefix);
-  return rows
-    .flatMap(({ key, value }) => {
-      const node = key
-        .toString()
-        .slice(denialsPrefix.length)
-        .replace(/~[^~]*$/, '');
-      return parseDenials(value).map((denial) => ({ node, ...denial }));
-    })
+  return (await denialRecords.list(storeOf(session)))
+    .flatMap(({ name, record }) => record.map((denial) => ({ node: name.replace(/~[^~]*$/, ''), ...denial })))
     .sort((a, b) => b.lastMs - a.lastMs);
 }
 

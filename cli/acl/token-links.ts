@@ -1,8 +1,8 @@
 // What a token or a role links to: whether to anything, and in words. Pure.
 
-import type { Role, Token } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
 import type { BoundLinks } from '../../access/login/binding.ts';
+import type { Role, Token } from '../../registry/records/access/acl-records.ts';
 
 export function hasLinks({ nodeIdentities, policies, roles, serviceIdentities }: Token): boolean {
   return [policies, roles, serviceIdentities, nodeIdentities].some(({ length }) => length > 0);

@@ -10,7 +10,7 @@ import { type Instances, readInstances } from './plan-checks.ts';
 import { sectionsOf, type Written } from './settings.ts';
 import { parsedSettings } from './settings-files.ts';
 import { readSettings } from './settings-reader.ts';
-import { kindNames, readStoredSettings, recordKinds } from './stored-settings.ts';
+import { kindNames, readStoredSettings, settingKinds } from './stored-settings.ts';
 
 export const exportSettings: Verb = defineVerb({
   name: 'export',
@@ -40,7 +40,7 @@ export const exportSettings: Verb = defineVerb({
     const unreadable = names.flatMap((name) =>
       kindNames.flatMap((kind) => {
         const problem = stored.get(name)!.problems[kind];
-        return problem === undefined ? [] : `unreadable: ${recordKinds[kind].prefix}${name}: ${problem}`;
+        return problem === undefined ? [] : `unreadable: ${settingKinds[kind].prefix}${name}: ${problem}`;
       }),
     );
     for (const line of unreadable) session.out.complain(line);

@@ -8,7 +8,7 @@ import { nodesByAddress } from '../../network/intentions/refusals.ts';
 import { admissionTest, refusedCallers } from '../../network/intentions/review.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { entriesOf } from '../../registry/records/intentions/intention-change.ts';
-import { dayMs } from '../../registry/records/key-ends.ts';
+import { dayMs } from '../../registry/records/lifetimes.ts';
 import { everyService } from '../../registry/records/routing/routing-keys.ts';
 import { splitText } from '../../registry/records/routing/split.ts';
 import { byService, emptiedServices } from '../../registry/resolve/split-parts.ts';

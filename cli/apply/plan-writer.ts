@@ -7,7 +7,6 @@ import { txnWithNote } from '../change-author.ts';
 import { askCluster } from '../cluster-call.ts';
 import { failure } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
-import { readRecord } from '../rules/stored-record.ts';
 import type { Session } from '../session.ts';
 import type { RecordChange, ServicePlan } from './plan.ts';
 
@@ -70,7 +69,8 @@ async function changedServices(session: Session, batch: readonly ServicePlan[]):
   const names = new Set<string>();
   for (const { changes, service } of batch) {
     for (const { key, modRevision } of changes)
-      if ((await readRecord(session, key)).modRevision !== modRevision) names.add(service);
+      if (((await askCluster(session, 'range', { key: Buffer.from(key) })).kvs[0]?.modRevision ?? 0) !== modRevision)
+        names.add(service);
   }
   return listed([...names]) || 'these settings';
 }

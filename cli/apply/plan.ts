@@ -1,23 +1,23 @@
 // Compares the files with the stored settings, and says which records get which values (DESIGN.md). Pure.
 
+import { objectIn } from '../../common/runtime/json-in.ts';
 import { intentionChangeText } from '../../registry/records/intentions/intention-change.ts';
 import { everyService } from '../../registry/records/routing/routing-keys.ts';
 import { policyDefaults } from '../../registry/records/routing/service-policy.ts';
 import { rulesChangeText } from '../../registry/records/routing/service-rules.ts';
 import { settingFields } from '../../registry/records/routing/traffic-settings.ts';
-import { parseFields } from '../../registry/records/stored-json.ts';
 import {
   type Place,
   policyFields,
-  type RecordKind,
   type SectionName,
   type ServiceRecords,
+  type SettingKind,
   type WantedService,
 } from './settings.ts';
-import { kindNames, recordKinds, type StoredService } from './stored-settings.ts';
+import { kindNames, type StoredService, settingKinds } from './stored-settings.ts';
 
 export interface RecordChange {
-  readonly kind: RecordKind;
+  readonly kind: SettingKind;
   readonly key: string;
   /** Undefined deletes the record. */
   readonly value: string | undefined;
@@ -57,9 +57,9 @@ export function planOf({ nowMs, prunes, ...all }: PlanInput): ServicePlan[] {
       if (text === '') return [];
       const row = stored.rows[kind];
       const isNew = kind === 'intention' && stored.records.intention === undefined;
-      const kept = isNew ? { createdMs: nowMs } : parseFields(repair ? undefined : row?.value);
+      const kept = isNew ? { createdMs: nowMs } : objectIn(repair ? undefined : row?.value);
       const value = after[kind] && JSON.stringify({ ...kept, ...(kind === 'rules' && noRuleFields), ...after[kind] });
-      const key = recordKinds[kind].prefix + service;
+      const key = settingKinds[kind].prefix + service;
       return [{ kind, key, value: value === '{}' ? undefined : value, text, modRevision: row?.modRevision ?? 0 }];
     });
     return { service, stored, wanted, after, changes };
@@ -72,7 +72,7 @@ export function losesSplit({ after, stored }: ServicePlan): boolean {
   return stored.records.rules?.split !== undefined && after.rules?.split === undefined;
 }
 
-export function changeOf({ changes }: ServicePlan, kind: RecordKind): RecordChange | undefined {
+export function changeOf({ changes }: ServicePlan, kind: SettingKind): RecordChange | undefined {
   return changes.find((change) => change.kind === kind);
 }
 
@@ -106,7 +106,7 @@ function recordsAfter(kept: ServiceRecords, { intention, policy, rules, split }:
 }
 
 /** Empty if both mean the same. */
-function changeText(kind: RecordKind, before: ServiceRecords, after: ServiceRecords): string {
+function changeText(kind: SettingKind, before: ServiceRecords, after: ServiceRecords): string {
   if (kind === 'rules') return rulesChangeText({ before: before.rules ?? {}, after: after.rules ?? {} });
   if (kind === 'intention') return intentionChangeText({ before: before.intention, after: after.intention });
   if (after.policy === undefined) return before.policy === undefined ? '' : 'removed';

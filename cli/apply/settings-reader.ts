@@ -9,7 +9,7 @@ import type { Document, Tree } from '../../common/files/document-tree.ts';
 import type { FileFinding } from '../../common/files/file-finding.ts';
 import { withNote } from '../../common/files/invisible-characters.ts';
 import { yamlBoolean } from '../../common/files/yaml-tags.ts';
-import { intentionModes, parseIntention } from '../../registry/records/intentions/intention.ts';
+import { intentionModes, intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';
 import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
 import { policyDefaults, type ServicePolicy } from '../../registry/records/routing/service-policy.ts';
@@ -214,7 +214,9 @@ function readIntention(section: Part): Required<WantedService>['intention'] {
   };
   section.fields(read, ['mode', 'allow']);
   const intention = { mode, callers: [...lists.callers], networks: [...lists.networks] };
-  const parsed = parseIntention(JSON.stringify({ ...intention, mode: 'enforce', createdMs: Number.MAX_SAFE_INTEGER }));
+  const parsed = intentionRecords.read(
+    JSON.stringify({ ...intention, mode: 'enforce', createdMs: Number.MAX_SAFE_INTEGER }),
+  );
   if ('problem' in parsed) throw failure(parsed.problem);
   return 'fields' in section.tree && section.tree.fields.has('allow') ? intention : { ...intention, lacksAllow: true };
 }

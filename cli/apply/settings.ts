@@ -42,7 +42,7 @@ export interface ServiceRecords {
   readonly intention?: Intention | undefined;
 }
 
-export type RecordKind = keyof ServiceRecords;
+export type SettingKind = keyof ServiceRecords;
 
 /** Mappings are maps, because an object would reorder the tags of a split that are numbers. */
 export type Written = string | number | boolean | readonly Written[] | ReadonlyMap<string, Written>;

@@ -1,30 +1,25 @@
 // Reads the rules, policies and intentions of all services at one revision.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { parseIntention } from '../../registry/records/intentions/intention.ts';
-import { intentionsPrefix, policiesPrefix, rulesPrefix } from '../../registry/records/key-kinds.ts';
+import { intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
-import { parsePolicy } from '../../registry/records/routing/service-policy.ts';
-import { parseRules } from '../../registry/records/routing/service-rules.ts';
+import { policyRecords } from '../../registry/records/routing/service-policy.ts';
+import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { readRows } from '../reads/registry-read.ts';
 import { withRoleAdvice } from '../role-advice.ts';
 import type { Session } from '../session.ts';
-import type { RecordKind, ServiceRecords } from './settings.ts';
+import type { ServiceRecords, SettingKind } from './settings.ts';
 
-export const recordKinds = {
-  rules: { prefix: rulesPrefix(), parse: parseRules },
-  policy: { prefix: policiesPrefix(), parse: parsePolicy },
-  intention: { prefix: intentionsPrefix(), parse: parseIntention },
-} as const;
+export const settingKinds = { rules: rulesRecords, policy: policyRecords, intention: intentionRecords } as const;
 
-export const kindNames = Object.keys(recordKinds) as readonly RecordKind[];
+export const kindNames = Object.keys(settingKinds) as readonly SettingKind[];
 
 export interface StoredService {
   /** Those that are readable. */
   readonly records: ServiceRecords;
-  readonly rows: Partial<Record<RecordKind, Pick<KeyValue, 'modRevision' | 'value'>>>;
+  readonly rows: Partial<Record<SettingKind, Pick<KeyValue, 'modRevision' | 'value'>>>;
   /** Why the others are not. */
-  readonly problems: Partial<Record<RecordKind, string>>;
+  readonly problems: Partial<Record<SettingKind, string>>;
 }
 
 /** By `policyName`. Keys with other names have no effect on hosts, and are left out. */
@@ -32,14 +27,14 @@ export async function readStoredSettings(session: Session): Promise<ReadonlyMap<
   const services = new Map<string, StoredService>();
   let revision = 0;
   for (const kind of kindNames) {
-    const { parse, prefix } = recordKinds[kind];
+    const { prefix } = settingKinds[kind];
     const read = await withRoleAdvice(readRows(session, prefix, revision), 'viewer');
     revision ||= read.revision;
     for (const row of read.rows) {
       const name = row.key.toString().slice(prefix.length);
       if (name !== policyName(name) || (name === everyService && kind === 'intention')) continue;
       const service = services.get(name) ?? { records: {}, rows: {}, problems: {} };
-      const parsed = parse(row.value);
+      const parsed = settingKinds[kind].read(row.value);
       if ('problem' in parsed) service.problems[kind] = parsed.problem;
       else Object.assign(service.records, { [kind]: parsed.value });
       service.rows[kind] = row;

@@ -1,12 +1,7 @@
 // Reads whether a copy of a sync runs, and what it reports.
 
 import { readKeys } from '../../registry/kv/kv-reads.ts';
-import {
-  parseSyncStatus,
-  type SyncStatus,
-  syncLeaderKey,
-  syncStatusKey,
-} from '../../registry/records/sync/sync-records.ts';
+import { type SyncStatus, syncLeaderRecords, syncStatusRecords } from '../../registry/records/sync/sync-records.ts';
 import { orExit } from '../exit-error.ts';
 import type { Bridge } from './mode.ts';
 
@@ -17,9 +12,9 @@ export interface BridgeState {
 }
 
 export async function readBridgeState({ node, session }: Bridge): Promise<BridgeState> {
-  const { rows } = await orExit(readKeys(session.client, [syncLeaderKey(node), syncStatusKey(node)]));
+  const { rows } = await orExit(readKeys(session.client, [syncLeaderRecords.key(node), syncStatusRecords.key(node)]));
   return {
-    isRunning: rows.some(({ key }) => key === syncLeaderKey(node)),
-    status: parseSyncStatus(rows.find(({ key }) => key === syncStatusKey(node))?.value),
+    isRunning: rows.some(({ key }) => key === syncLeaderRecords.key(node)),
+    status: syncStatusRecords.parse(rows.find(({ key }) => key === syncStatusRecords.key(node))?.value),
   };
 }

@@ -6,10 +6,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import { callsOf } from '../../registry/records/call-limits.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
-import { failedNodesPrefix, nodesPrefix, servicesPrefix } from '../../registry/records/key-kinds.ts';
+import { instanceRecords } from '../../registry/records/instances/instance-value.ts';
 import { parseInstance } from '../../registry/records/layouts/key-layout.ts';
-import { type Node, parseNodeValue } from '../../registry/records/nodes/node.ts';
-import { copiedServicesPrefix, formatCopiedNode, parseCopiedNode } from '../../registry/records/sync/consul-bridge.ts';
+import { failedNodeRecords, type Node, nodeRecords, parseNodeValue } from '../../registry/records/nodes/node.ts';
+import { copiedServiceRecords } from '../../registry/records/sync/consul-bridge.ts';
 import { changeWithNote } from '../change-author.ts';
 import { recordedLeases } from '../reads/node-read.ts';
 import { readRows } from '../reads/registry-read.ts';
@@ -85,7 +85,7 @@ async function copyNode(bridge: Bridge, theirs: ConsulNode, ours: OurSide, regis
     const operations = [
       ...changes.map(({ key, value }) => put(key, value)),
       ...outdated.map((key) => remove(key)),
-      put(copiedServicesPrefix(node) + name, formatCopiedNode({ marks, taken })),
+      put(copiedServiceRecords.key(node) + name, copiedServiceRecords.format({ marks, taken })),
     ];
     const compare = keys.map((key) => isUnchanged(key, ours.revisions.get(key) ?? 0));
     if (!(await changeWithNote(session, operations, '', compare)))
@@ -103,23 +103,23 @@ async function readOurSide({ node: syncNode, session }: Bridge): Promise<OurSide
       return { ...row, name: String(row.key).slice(prefix.length) };
     });
   const nodes = new Map<string, Node>();
-  for (const { name, value } of [...(await below(failedNodesPrefix())), ...(await below(nodesPrefix()))]) {
+  for (const { name, value } of [...(await below(failedNodeRecords.prefix)), ...(await below(nodeRecords.prefix))]) {
     const parsed = parseNodeValue(value, name);
     if ('node' in parsed && parsed.node.external !== undefined) nodes.set(name.toLowerCase(), parsed.node);
     else hosts.add(name.toLowerCase());
   }
   const instances = new Map<string, Instance[]>();
-  for (const { key, value } of await below(servicesPrefix())) {
+  for (const { key, value } of await below(instanceRecords.prefix)) {
     const parsed = parseInstance(String(key), value);
     if (parsed === undefined || !('instance' in parsed)) continue;
     const name = parsed.instance.node.toLowerCase();
     if (instances.get(name)?.push(parsed.instance) === undefined) instances.set(name, [parsed.instance]);
   }
-  const marks = new Map((await below(copiedServicesPrefix(syncNode))).map(({ name, value }) => [name, value]));
+  const marks = new Map((await below(copiedServiceRecords.key(syncNode))).map(({ name, value }) => [name, value]));
   const node = (name: string): OurNode => ({
     node: nodes.get(name),
     instances: instances.get(name) ?? [],
-    copied: parseCopiedNode(marks.get(name)),
+    copied: copiedServiceRecords.parse(marks.get(name)),
   });
   return { node, hosts, revisions };
 }

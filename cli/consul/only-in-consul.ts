@@ -11,11 +11,9 @@ import { isInMaintenance } from '../../registry/records/instances/verdict.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';
 import { shownNodeOf } from '../../registry/records/nodes/node.ts';
 import {
-  copiedServicesPrefix,
+  copiedServiceRecords,
   type KeysRecord,
-  keysCopiedKey,
-  parseCopiedNode,
-  parseKeysRecord,
+  keysCopiedRecords,
   serversService,
 } from '../../registry/records/sync/consul-bridge.ts';
 import { orExit } from '../exit-error.ts';
@@ -70,8 +68,8 @@ async function findLosses(bridge: Bridge, instances: readonly Instance[]): Promi
     return [...lostServices(originals, own), await lostQueryCopies(bridge)];
   }
   const doubt = await fromConsul(doubtAboutLists(consul));
-  const [row] = (await orExit(readKeys(session.client, [keysCopiedKey(node)]))).rows;
-  const copied = parseKeysRecord(row?.value);
+  const [row] = (await orExit(readKeys(session.client, [keysCopiedRecords.key(node)]))).rows;
+  const copied = keysCopiedRecords.parse(row?.value);
   const { changed, isFiltered, originals } = await readOriginals(bridge);
   const unseen = isFiltered ? 'the token may not read all nodes and services' : doubt;
   return [
@@ -98,12 +96,12 @@ async function readOriginals({
   session,
 }: Bridge): Promise<{ isFiltered: boolean; originals: readonly Original[]; changed: readonly string[] }> {
   const { isFiltered, nodes } = await fromConsul(readConsulNodes(consul));
-  const below = copiedServicesPrefix(syncNode);
+  const below = copiedServiceRecords.key(syncNode);
   const copies = new Map((await readRows(session, below)).rows.map(({ key, value }) => [String(key), value]));
   const changed: string[] = [];
   const originals = nodes.flatMap(({ checks, hasAgent, node, services }) => {
     const failing = new Set(checks.filter(({ Status }) => Status === 'critical').map(({ ServiceID }) => ServiceID));
-    const { taken } = parseCopiedNode(hasAgent ? undefined : copies.get(below + node.Node.toLowerCase()));
+    const { taken } = copiedServiceRecords.parse(hasAgent ? undefined : copies.get(below + node.Node.toLowerCase()));
     for (const it of services) {
       if (taken.has(it.ID) && taken.get(it.ID) !== placeInConsul({ node }, it))
         changed.push(`instance ${it.Service}/${it.ID} on ${node.Node} was changed in Consul after --copy-services`);

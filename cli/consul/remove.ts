@@ -10,12 +10,12 @@ import { isAbsent, remove } from '../../common/wire/api/txn.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import {
   exportMeta,
-  identityKey,
+  identityRecords,
   isBridgeSource,
   isExportOf,
   unmarked,
 } from '../../registry/records/sync/consul-bridge.ts';
-import { syncLeaderKey, syncPrefix } from '../../registry/records/sync/sync-records.ts';
+import { syncLeaderRecords, syncPrefix } from '../../registry/records/sync/sync-records.ts';
 import { changeWithNote } from '../change-author.ts';
 import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
@@ -50,7 +50,7 @@ export const removeBridge = defineMode({
     const ids = await cleanRollcall(bridge, values.force);
     const problems = await cleanConsul(bridge, ids).catch((error: unknown) => [messageOf(error)]);
     if (problems.length === 0) {
-      await changeWithNote(session, [remove(identityKey(node))], '', [isAbsent(syncLeaderKey(node))]);
+      await changeWithNote(session, [remove(identityRecords.key(node))], '', [isAbsent(syncLeaderRecords.key(node))]);
       return 0;
     }
     const message = `Rollcall is clean, but Consul may still have nodes with the meta rollcall-sync=${bridge.node}; unless it is gone for good, correct the above and run this again with --force`;
@@ -82,10 +82,10 @@ async function cleanRollcall(bridge: Bridge, isForced: boolean): Promise<readonl
   const all = prefixRange(syncPrefix(node));
   // Deleting the key of a copy that was elected meanwhile would let a second one in.
   const request = TxnRequest.create({
-    compare: [isAbsent(syncLeaderKey(node))],
+    compare: [isAbsent(syncLeaderRecords.key(node))],
     success: [
-      remove({ key: all.key, rangeEnd: Buffer.from(identityKey(node)) }),
-      remove({ key: Buffer.from(`${identityKey(node)}\0`), rangeEnd: all.rangeEnd }),
+      remove({ key: all.key, rangeEnd: Buffer.from(identityRecords.key(node)) }),
+      remove({ key: Buffer.from(`${identityRecords.key(node)}\0`), rangeEnd: all.rangeEnd }),
     ],
   });
   if (!(await askCluster(session, 'txn', request)).succeeded) throw refusal(session, running);

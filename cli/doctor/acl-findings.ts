@@ -1,9 +1,10 @@
 // Whether ACLs protect what an operator expects them to: on every host, with all their records, and
 // against changes by others. Pure.
 
-import { aclKey, aclLists, anonymousToken } from '../../access/acl/acl-records.ts';
+import { anonymousToken } from '../../access/acl/acl-records.ts';
 import type { AclTable } from '../../access/acl/acl-table.ts';
 import type { StoredQuery } from '../../registry/catalog/query-table.ts';
+import { aclKey, aclLists } from '../../registry/records/access/acl-records.ts';
 import type { LeaseRecord } from '../../registry/records/leases/lease-record.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';
 import type { ReaderRecord } from '../../registry/records/reports/reader-record.ts';

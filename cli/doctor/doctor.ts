@@ -21,12 +21,12 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { testWay } from '../../network/virtual/way-test.ts';
+import { joinPrefix } from '../../registry/records/declaration.ts';
 import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
-import { joinPrefix, keeperKey, readersPrefix } from '../../registry/records/key-kinds.ts';
+import { keeperRecord } from '../../registry/records/keeper/keeper-keys.ts';
 import { dnsLabel, labelOfService } from '../../registry/records/names/dns-label.ts';
 import { ownNodeName } from '../../registry/records/names/node-name.ts';
 import type { Node } from '../../registry/records/nodes/node.ts';
-import { parseReaderRecord } from '../../registry/records/reports/reader-record.ts';
 import { isHiddenBy } from '../../registry/records/routing/split.ts';
 import { exitCodes } from '../exit-error.ts';
 import { probePorts } from '../explain/port-probes.ts';
@@ -35,7 +35,7 @@ import { readAclState } from '../reads/acl-read.ts';
 import { countLocks, readBridges } from '../reads/bridge-read.ts';
 import { type Health, readHealth } from '../reads/health-read.ts';
 import { journalEnd } from '../reads/journal-read.ts';
-import { readNodes, recordedLeases, recordedNodes } from '../reads/node-read.ts';
+import { readNodes, recordedLeases, recordedNodes, recordedReaders } from '../reads/node-read.ts';
 import { readRowsIfAllowed } from '../reads/registry-read.ts';
 import { readRoutingIfAllowed } from '../reads/routing-read.ts';
 import { readSpaceReport } from '../reads/space-read.ts';
@@ -237,7 +237,7 @@ function etcdVersions(asked: readonly AskedEndpoint[], members: readonly AskedMe
 /** etcd does not report its settings, so this reads at an old revision. */
 async function historyFindings(session: Session, client: Service): Promise<Finding[]> {
   const readAt = (revision: number) => {
-    const request = RangeRequest.create({ key: Buffer.from(keeperKey()), revision, serializable: true });
+    const request = RangeRequest.create({ key: Buffer.from(keeperRecord.key()), revision, serializable: true });
     return client.range(request, session.call(answerMs));
   };
   try {
@@ -285,9 +285,7 @@ async function registryFindings(
     const nodes = await recordedNodes(session).catch(() => []);
     const leases = await recordedLeases(session).catch(() => []);
     const syncs = await readSyncs(session, leases);
-    const readers = (await readRowsIfAllowed(session, readersPrefix())).flatMap(
-      ({ value }) => parseReaderRecord(value) ?? [],
-    );
+    const readers = await recordedReaders(session);
     const bridges = await readBridges(session, syncs);
     const locks = bridges.length === 0 ? 0 : await countLocks(session);
     const { queries, rules } = (await readRoutingIfAllowed(session)).table;
@@ -364,11 +362,11 @@ async function rotationCheck(session: Session, nodes: readonly Node[]): Promise<
 }
 
 async function keeperFindings(session: Session, isRefused: boolean): Promise<Finding[]> {
-  const { kvs } = await session.client.range(RangeRequest.create({ key: Buffer.from(keeperKey()) }), session.call());
-  if (kvs.length === 0 && isRefused) return [fullStoreKeeperFinding()];
+  const keeper = await keeperRecord.getRaw({ service: session.client, call: () => session.call() });
+  if (keeper === undefined && isRefused) return [fullStoreKeeperFinding()];
   // This user may not be allowed to read the journal. Then only the clock of the keeper goes unchecked.
   return keeperFinding(
-    kvs[0]?.value,
+    keeper?.value,
     await journalEnd(session).catch(() => undefined),
     session.clock.wallMs(),
     session.words,

@@ -2,14 +2,16 @@
 // ports is not repeated here. A cluster without intentions and open machines has no findings.
 
 import { KnownRecords } from '../../access/identity/known-records.ts';
-import { type HostRights, tokenState } from '../../access/trust/join-records.ts';
+import { tokenState } from '../../access/trust/join-records.ts';
 import { grouped } from '../../common/runtime/grouped.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import { guardAdvice } from '../../network/intentions/refusals.ts';
 import type { GuardRecords } from '../../network/intentions/review.ts';
+import type { HostRights } from '../../registry/records/access/join-records.ts';
+import { joinPrefix } from '../../registry/records/declaration.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { noNode } from '../../registry/records/intentions/guard-records.ts';
-import { intentionsPrefix, joinPrefix } from '../../registry/records/key-kinds.ts';
+import { intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import type { Node } from '../../registry/records/nodes/node.ts';
 import { byService } from '../../registry/resolve/split-parts.ts';
@@ -31,13 +33,13 @@ interface Registry {
 }
 
 export async function intentionFindings(session: Session, { instances, nodes }: Registry): Promise<Finding[]> {
-  const { table, unreadable } = routingOf(await readRowsIfAllowed(session, intentionsPrefix()));
+  const { table, unreadable } = routingOf(await readRowsIfAllowed(session, intentionRecords.prefix));
   const records = await readGuardRecordsIfAllowed(session);
   if (records === undefined) return [];
   const [intentions, services] = [table.intentions.byLabel, byService(instances)];
   const findings = [
     unreadable.map(({ key, problem: why }) =>
-      problem(subject, `${key} cannot be read: ${why}`, repairAdvice(key.slice(intentionsPrefix().length))),
+      problem(subject, `${key} cannot be read: ${why}`, repairAdvice(intentionRecords.nameOf(key))),
     ),
     guardFindings(records, nodes),
     takenAddressFindings(records, nodes),

@@ -1,8 +1,8 @@
 // What is missing from the answers: nodes that disappeared, and services that are not well. Pure.
 
-import type { HostRecord } from '../../access/trust/join-records.ts';
 import { firstNames } from '../../common/printable-text.ts';
 import type { Condition } from '../../registry/overview/condition.ts';
+import type { HostRecord } from '../../registry/records/access/join-records.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import { scriptWords, type Wording } from '../../registry/records/names/wording.ts';
 import { hostsText } from '../../registry/usage/vacant-services.ts';

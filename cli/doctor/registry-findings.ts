@@ -3,6 +3,7 @@
 
 import { guardAdvice } from '../../network/intentions/refusals.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
+import { keeperRecord } from '../../registry/records/keeper/keeper-keys.ts';
 import { scriptWords, type Wording } from '../../registry/records/names/wording.ts';
 import { deniedServices, type Node } from '../../registry/records/nodes/node.ts';
 import { parseLimitProblem, parseTaskProblem } from '../../registry/records/nodes/problem-list.ts';
@@ -121,7 +122,7 @@ export function keeperFinding(
       ),
     ];
   }
-  const name = /"name":"([^"\\]+)"/.exec(keeper.toString())?.[1] ?? 'one process';
+  const name = keeperRecord.parse(keeper).name || 'one process';
   const aheadMs = (journalEndMs ?? 0) - nowMs;
   if (aheadMs > futureToleranceMs) {
     const text = `the times in the journal are up to ${Math.round(aheadMs / 1000)}s ahead of this host: ${name} writes it`;

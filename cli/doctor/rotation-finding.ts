@@ -1,10 +1,9 @@
 // Whether the machines of a cluster that makes its own certificates use its newest CA. Pure.
 
 import type { RotationReport } from '../../access/identity/rotation-report.ts';
-import type { Authority } from '../../access/trust/authority.ts';
 import { firstNames } from '../../common/printable-text.ts';
-import type { Finding } from './finding.ts';
-import { ok, warning } from './finding.ts';
+import type { Authority } from '../../registry/records/access/join-records.ts';
+import { type Finding, ok, warning } from './finding.ts';
 
 const namedMax = 10;
 

@@ -2,9 +2,9 @@
 
 import { shellWord } from '../../common/shell-word.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
-import { rulesPrefix } from '../../registry/records/key-kinds.ts';
 import type { ReaderRecord } from '../../registry/records/reports/reader-record.ts';
 import { policyName } from '../../registry/records/routing/routing-keys.ts';
+import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { type Split, splitText } from '../../registry/records/routing/split.ts';
 import { byService, emptiedServices } from '../../registry/resolve/split-parts.ts';
 import type { UnreadableInstance } from '../reads/registry-read.ts';
@@ -24,7 +24,7 @@ export async function rulesFindings(
 ): Promise<Finding[]> {
   const { table, unreadable } = await readRoutingIfAllowed(session);
   const { rules } = table;
-  const broken = shortened(unreadable.filter(({ key }) => key.startsWith(rulesPrefix())).map(unreadableFinding));
+  const broken = shortened(unreadable.filter(({ key }) => key.startsWith(rulesRecords.prefix)).map(unreadableFinding));
   if (rules.own.size === 0) return broken;
   const emptied = [...byService(instances)].flatMap(([label, own]) => emptiedServices(rules.splitOf(label), own));
   const hidden = emptied.map(async (label, at) => {
@@ -41,7 +41,7 @@ export async function rulesFindings(
 }
 
 function unreadableFinding({ key, problem: why }: UnreadableInstance): Finding {
-  const name = key.slice(rulesPrefix().length);
+  const name = rulesRecords.nameOf(key);
   const command = name === policyName(name) ? `service rules remove ${shellWord(name)}` : `del ${shellWord(key)}`;
   return problem(subject, `${key} cannot be read: ${why}`, `run "rollcall ${command}", and set the rules again`);
 }

@@ -4,10 +4,11 @@
 import { accessPath } from '../../access/trust/remote-access.ts';
 import type { RoutingTable } from '../../registry/catalog/routing-table.ts';
 import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
-import { intentionsPrefix, rulesPrefix } from '../../registry/records/key-kinds.ts';
+import { intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { defaultDatacenter } from '../../registry/records/names/dns-label.ts';
 import type { Node } from '../../registry/records/nodes/node.ts';
 import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
+import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { linkProblem } from '../reads/remote-session.ts';
 import { readRoutingIfAllowed } from '../reads/routing-read.ts';
 import type { Session } from '../session.ts';
@@ -29,7 +30,7 @@ export async function siteFindings(
   return [
     ...shortened(
       unreadable
-        .filter(({ key }) => !key.startsWith(rulesPrefix()) && !key.startsWith(intentionsPrefix()))
+        .filter(({ key }) => !key.startsWith(rulesRecords.prefix) && !key.startsWith(intentionRecords.prefix))
         .map(({ key, problem: why }) => problem('policies', `${key} cannot be read: ${why}`, advice)),
     ),
     ...(await linkFindings(session, table)),

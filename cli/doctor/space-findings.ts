@@ -6,7 +6,7 @@ import { limitMetric } from '../../common/metrics/limit-metrics.ts';
 import { nearShare } from '../../common/runtime/limits/limit-list.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { type PrefixWeight, type SpaceReport, storeLimitName } from '../../common/wire/api/space-report.ts';
-import { keyKinds } from '../../registry/records/key-kinds.ts';
+import { recordKinds } from '../../registry/records/record-kinds.ts';
 import { type Finding, ok, warning } from './finding.ts';
 import { samplesOf } from './metric-samples.ts';
 import type { MemberReport } from './upkeep-findings.ts';
@@ -37,7 +37,7 @@ export function spaceFindings(whole: SpaceReport, { isFull = false }: { readonly
  */
 function actionable(prefixes: readonly PrefixWeight[]): PrefixWeight[] {
   const isAboveKinds = (prefix: string): boolean =>
-    prefix.endsWith('/') && keyKinds.some((kind) => kind.prefix !== prefix && kind.prefix.startsWith(prefix));
+    prefix.endsWith('/') && recordKinds.some((kind) => kind.prefix !== prefix && kind.prefix.startsWith(prefix));
   return prefixes.flatMap(({ prefix, weight }, at) => {
     if (/^[/:]*$/.test(prefix)) return at === 0 ? [{ prefix: '', weight }] : [];
     return isAboveKinds(prefix) ? [] : [{ prefix, weight }];

@@ -1,7 +1,7 @@
 // Sets the marks of drained instances and nodes, or takes them back.
 
 import { grantDiscoveryLease } from '../../common/wire/api/discovery-lease.ts';
-import { LeaseGrantRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { LeaseGrantRequest } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
 import { confirmationSpreadMs } from '../../registry/presence/drain-progress.ts';
 import {
@@ -9,13 +9,14 @@ import {
   drainedKey,
   drainedPrefix,
   drainedTtlSeconds,
+  drainRecords,
   formatDrainedMark,
+  nodeDrainRecords,
   parseMark,
 } from '../../registry/records/drains/drained-instances.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
-import { drainedNodesPrefix } from '../../registry/records/key-kinds.ts';
 import { changeWithNote } from '../change-author.ts';
-import { askCluster } from '../cluster-call.ts';
+import { storeOf } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
 import { readRows } from '../reads/registry-read.ts';
 import { withRoleAdvice } from '../role-advice.ts';
@@ -56,8 +57,7 @@ export async function markDrained(
   }
   const last = instances.at(-1);
   if (last === undefined) return 0;
-  const request = RangeRequest.create({ key: Buffer.from(drainedKey(last.service, last.slot)), keysOnly: true });
-  return (await askCluster(session, 'range', request)).kvs[0]?.modRevision ?? 0;
+  return (await drainRecords.get(storeOf(session), `${last.service}/${last.slot}`))?.modRevision ?? 0;
 }
 
 /** The marks in one service, or in all. */
@@ -67,7 +67,7 @@ export async function readMarks(session: Session, service?: string): Promise<rea
 
 /** The mark has no lease: it lasts until it is taken back. */
 export async function markNode(session: Session, node: string, { isDrained, command }: MarkChange): Promise<void> {
-  const key = Buffer.from(drainedNodesPrefix() + node);
+  const key = Buffer.from(nodeDrainRecords.key(node));
   const value = Buffer.from(formatDrainedMark(session.clock.wallMs()));
   const operation = isDrained ? put(key, value) : remove(key);
   await changeWithNote(session, [operation], command);

@@ -9,22 +9,23 @@ import type { BridgeProgress } from '../../registry/presence/bridge-progress.ts'
 import {
   type DrainMark,
   marksToUndo,
+  nodeDrainRecords,
   processOf,
   withoutTwins,
 } from '../../registry/records/drains/drained-instances.ts';
 import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
 import { isStoppedInConsul, whyStaysOut } from '../../registry/records/instances/verdict.ts';
-import { drainedNodesPrefix } from '../../registry/records/key-kinds.ts';
 import { nodeOfSlot } from '../../registry/records/layouts/instance-slot.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import { isHiddenBy } from '../../registry/records/routing/split.ts';
 import { serversService } from '../../registry/records/sync/consul-bridge.ts';
+import { storeOf } from '../cluster-call.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readShutOutHosts, shutOutText } from '../reads/admission-read.ts';
 import { readJournalIfPossible } from '../reads/journal-read.ts';
 import { readNodes } from '../reads/node-read.ts';
-import { type ListedInstance, readRegistry, readRows } from '../reads/registry-read.ts';
+import { type ListedInstance, readRegistry } from '../reads/registry-read.ts';
 import { readRoutingIfAllowed } from '../reads/routing-read.ts';
 import { findInstance } from '../service/find-instance.ts';
 import { usageError } from '../service-arguments.ts';
@@ -115,8 +116,7 @@ async function markNodeIfAllowed(session: Session, node: string, change: MarkCha
   } catch (error) {
     if (!isDenied((error as Error).cause)) throw error;
     if (change.isDrained) return false;
-    const { rows } = await readRows(session, drainedNodesPrefix());
-    if (!rows.some(({ key }) => key.toString() === drainedNodesPrefix() + node)) return false;
+    if ((await nodeDrainRecords.get(storeOf(session), node)) === undefined) return false;
     throw new ExitError(exitCodes.error, `${node} stays drained: ${mayNotMark}`);
   }
 }

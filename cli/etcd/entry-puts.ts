@@ -1,6 +1,7 @@
 // Keeps `put` and `txn` from dropping the lock of an entry of Consul's KV. The lock is a part of the
 // stored value, so a bare put would free the key for a second holder. Other keys cost no extra call.
 
+import { retryOnConflict } from '../../common/client/conflicts.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import {
   type Compare,
@@ -16,16 +17,16 @@ import { isAbsent, putWith } from '../../common/wire/api/txn.ts';
 import { hasSameHead } from '../../registry/kv/same-head.ts';
 import { entryName } from '../../registry/records/key-owner.ts';
 import { readStoredValue, storedValue } from '../../registry/records/kv/kv-entry.ts';
-import { ExitError, exitCodes } from '../exit-error.ts';
+import { ExitError, exitCodes, failure } from '../exit-error.ts';
 import { goQuote } from '../format/go-quote.ts';
 import type { Session } from '../session.ts';
 
 /** Sessions may lock and unlock the key at the same time. */
 const attemptsMax = 20;
-const busyText = 'other clients change the lock of this key all the time; nothing was changed';
+const exhausted = (): Error => failure('other clients change the lock of this key all the time; nothing was changed');
 
 export async function putKeepingLock(session: Session, request: PutRequest): Promise<PutResponse> {
-  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+  return retryOnConflict({ attemptsMax, exhausted }, async () => {
     const kvs = await replacedBy(session, request);
     if (kvs === undefined) return session.client.put(request, session.call());
     const [kv] = kvs;
@@ -34,14 +35,13 @@ export async function putKeepingLock(session: Session, request: PutRequest): Pro
       success: [putWith({ ...request, value: kv === undefined ? request.value : withLockOf(kv, request.value) })],
     });
     const { header, responses, succeeded } = await session.client.txn(change, session.call());
-    if (succeeded) return { ...responses[0]!.responsePut!, header };
-  }
-  throw new ExitError(exitCodes.error, busyText);
+    return succeeded ? { ...responses[0]!.responsePut!, header } : undefined;
+  });
 }
 
 /** A transaction is sent as it was written, so it cannot be made to keep a lock. It is refused instead. */
 export async function txnKeepingLocks(session: Session, request: TxnRequest): Promise<TxnResponse> {
-  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+  return retryOnConflict({ attemptsMax, exhausted }, async () => {
     const compare = await locksSparedBy(session, request);
     const guarded = TxnRequest.create({ compare, success: [RequestOp.create({ requestTxn: request })] });
     // Without room for the conditions, the check before must do.
@@ -50,9 +50,8 @@ export async function txnKeepingLocks(session: Session, request: TxnRequest): Pr
         ? undefined
         : await unless(['tooManyOps'], async () => session.client.txn(guarded, session.call()));
     if (response === undefined) return session.client.txn(request, session.call());
-    if (response.succeeded) return { ...response.responses[0]!.responseTxn!, header: response.header };
-  }
-  throw new ExitError(exitCodes.error, busyText);
+    return response.succeeded ? { ...response.responses[0]!.responseTxn!, header: response.header } : undefined;
+  });
 }
 
 /** The conditions under which the transaction drops no lock. Rejects if it would drop one now. */

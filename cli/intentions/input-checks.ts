@@ -1,21 +1,20 @@
 // What the commands for intentions refuse before they change anything: words that name nobody, names that
 // the cluster does not know, and a cluster without joining.
 
-import { eachKey } from '../../common/client/pages.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import { nearestNames } from '../../common/config/nearest.ts';
 import { parseNetwork } from '../../common/host/network.ts';
 import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
+import { authorityRecord } from '../../registry/records/access/join-records.ts';
+import { callerRecords } from '../../registry/records/intentions/guard-records.ts';
 import { parseAllowedNetwork, precedesIntentions } from '../../registry/records/intentions/intention.ts';
-import { authorityKey, guardCallersPrefix } from '../../registry/records/key-kinds.ts';
 import { labelOfService, quoted } from '../../registry/records/names/dns-label.ts';
+import { storeOf } from '../cluster-call.ts';
 import { failure, ifAllowed } from '../exit-error.ts';
 import { readAnySpelling } from '../reads/all-layouts.ts';
 import { readGuardRecords } from '../reads/guard-read.ts';
 import { similarServices, suggestion } from '../reads/known-names.ts';
-import { pagesOf, readServiceNames } from '../reads/registry-read.ts';
+import { readServiceNames } from '../reads/registry-read.ts';
 import { listedReleases } from '../releases.ts';
-import { readRecord } from '../rules/stored-record.ts';
 import { serviceNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { obstacleNotes } from './entry-notes.ts';
@@ -58,8 +57,8 @@ export function entryOf(word: string): Entry {
 
 /** A user who may not read the CA passes, because root has given that user the right to intentions. */
 export async function requireJoining(session: Session): Promise<void> {
-  const authority = await ifAllowed(readRecord(session, authorityKey));
-  if (authority?.modRevision !== 0) return;
+  const isMissing = await ifAllowed(authorityRecord.getRaw(storeOf(session)).then((stored) => stored === undefined));
+  if (!isMissing) return;
   const cause = 'this cluster does not use joining, so any client could claim to be any caller';
   throw failure(
     `${cause}; intentions need core nodes of Rollcall, one of them started with --init (docs/reference/security.md)`,
@@ -85,11 +84,7 @@ export async function requireService(session: Session, service: string): Promise
 }
 
 export async function readDeclaredCallers(session: Session): Promise<ReadonlySet<string>> {
-  const declared = new Set<string>();
-  await eachKey(pagesOf(session), { ...prefixRange(guardCallersPrefix), keysOnly: true }, ({ key }) => {
-    declared.add(key.toString().slice(guardCallersPrefix.length).split('/')[0]!);
-  });
-  return declared;
+  return new Set(Array.from((await callerRecords.revisions(storeOf(session))).keys(), (name) => name.split('/')[0]!));
 }
 
 /** Warns of a caller that no host declares. Rejects if it is no service either, unless it `isAccepted`. */

@@ -2,16 +2,21 @@
 // those of newer releases. Services are DNS labels here.
 
 import { printableLine } from '../../common/printable-text.ts';
+import { InvalidUpdate, type StoredRecord, UnreadableRecord } from '../../common/records/record-keys.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
-import { type Intention, parseIntention, type StoredIntention } from '../../registry/records/intentions/intention.ts';
+import {
+  creationOf,
+  type Intention,
+  intentionRecords,
+  type StoredIntention,
+} from '../../registry/records/intentions/intention.ts';
 import type { IntentionChange } from '../../registry/records/intentions/intention-change.ts';
-import { intentionsPrefix } from '../../registry/records/key-kinds.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
-import { parseFields } from '../../registry/records/stored-json.ts';
+import { removeSetting, type Setting, updateSetting } from '../change-author.ts';
+import { storeOf } from '../cluster-call.ts';
 import { ExitError, exitCodes, failure } from '../exit-error.ts';
 import { deployerOf, roleAdvice } from '../role-advice.ts';
-import { emptyRecord, readRecord, rewriteRecord, type StoredRecord } from '../rules/stored-record.ts';
 import type { Session } from '../session.ts';
 
 interface Target {
@@ -23,13 +28,12 @@ interface Target {
 
 /** Rejects if it is unreadable. */
 export async function readIntention(session: Session, service: string): Promise<StoredIntention | undefined> {
-  return intentionIn(service, await readRecord(session, intentionsPrefix() + service));
+  return withRevision(await intentionRecords.get(storeOf(session), service).catch(explain(service)));
 }
 
 /** Since when the guards look for its callers; undefined unless a command has made it. */
 export async function readCreationMs(session: Session, service: string): Promise<number | undefined> {
-  const { createdMs } = parseFields((await readRecord(session, intentionsPrefix() + service)).value);
-  return typeof createdMs === 'number' ? createdMs : undefined;
+  return creationOf((await intentionRecords.getRaw(storeOf(session), service))?.value);
 }
 
 /** A new intention has the mode log. `patchOf` is called again after each conflict. Rejects if the record is unreadable. */
@@ -38,27 +42,23 @@ export async function changeIntention(
   target: Target,
   patchOf: (current: StoredIntention | undefined) => Partial<Intention>,
 ): Promise<IntentionChange> {
-  const { after, before } = await rewrite(session, target, (record) => {
-    const patch = patchOf(intentionIn(target.service, record));
-    const stored = record.modRevision === 0 ? { createdMs: session.clock.wallMs() } : parseFields(record.value);
-    const value = JSON.stringify({ mode: 'log', callers: [], networks: [], ...stored, ...patch });
-    const parsed = parseIntention(value);
-    if ('problem' in parsed) throw failure(`hosts could not read this intention: ${parsed.problem}`);
-    return value;
-  });
-  return { before: ifReadable(before), after: ifReadable(after) };
+  const first = { mode: 'log', callers: [], networks: [], createdMs: session.clock.wallMs() } as const;
+  return updateSetting(session, settingOf(target), (stored) => ({
+    ...(stored === undefined && first),
+    ...patchOf(withRevision(stored)),
+  })).catch(explain(target.service));
 }
 
 export async function removeIntention(session: Session, target: Target): Promise<IntentionChange> {
   const { isForced, service } = target;
-  const { before } = await rewrite(session, target, (record) => {
-    if (record.modRevision === 0) throw failure(`${service} has no intention`);
-    if (isForced || intentionIn(service, record)?.mode === 'log') return emptyRecord;
+  const value = await removeSetting(session, settingOf(target), (stored) => {
+    if (stored === undefined) throw failure(`${service} has no intention`);
+    if (isForced || intentionRecords.parse(stored.value).mode === 'log') return;
     throw failure(
       `the intention of ${service} is enforced, and without it everybody can call ${service}; --force removes it`,
     );
-  });
-  return { before: ifReadable(before), after: undefined };
+  }).catch(explain(service));
+  return { before: ifReadable(value && { value }), after: undefined };
 }
 
 export function noIntention(service: string): ExitError {
@@ -80,7 +80,7 @@ export async function withRightsAdvice<T>(work: () => Promise<T>, changed?: stri
   } catch (error) {
     const { cause, message } = error as Error;
     if (!isApiError(cause, 'permissionDenied')) throw error;
-    const toWrite = `"rollcall role grant-permission ROLE readwrite ${intentionsPrefix()}${changed}"`;
+    const toWrite = `"rollcall role grant-permission ROLE readwrite ${intentionRecords.prefix}${changed}"`;
     const advice =
       changed === undefined
         ? roleAdvice('viewer')
@@ -89,25 +89,30 @@ export async function withRightsAdvice<T>(work: () => Promise<T>, changed?: stri
   }
 }
 
-function rewrite(session: Session, { isForced, service, ...rest }: Target, newValue: (record: StoredRecord) => string) {
-  const [key, why] = [intentionsPrefix() + service, isForced ? 'with --force' : ''];
-  return rewriteRecord(session, { ...rest, key, subject: `the intention of ${service}`, why }, newValue);
-}
-
 export function ifReadable(record: { readonly value: Buffer | string } | undefined): Intention | undefined {
-  const parsed = parseIntention(record?.value ?? '');
+  const parsed = intentionRecords.read(record?.value ?? '');
   return 'value' in parsed ? parsed.value : undefined;
 }
 
-function intentionIn(service: string, { modRevision, value }: StoredRecord): StoredIntention | undefined {
-  if (modRevision === 0) return undefined;
-  const parsed = parseIntention(value);
-  if ('value' in parsed) return { ...parsed.value, revision: modRevision };
-  throw failure(`the intention of ${service} cannot be read: ${parsed.problem}; ${repairAdvice(service)}`);
+function settingOf({ isAlwaysWritten, isForced, service }: Target): Setting<Intention> {
+  const [subject, why] = [`the intention of ${service}`, isForced ? 'with --force' : ''];
+  return { kind: intentionRecords, name: service, subject, why, isAlwaysWritten };
+}
+
+function withRevision(stored: StoredRecord<Intention> | undefined): StoredIntention | undefined {
+  return stored && { ...stored.record, revision: stored.modRevision };
+}
+
+function explain(service: string): (error: Error) => never {
+  return (error) => {
+    if (error instanceof InvalidUpdate) throw failure(`hosts could not read this intention: ${error.message}`);
+    if (!(error instanceof UnreadableRecord)) throw error;
+    throw failure(`the intention of ${service} cannot be read: ${error.message}; ${repairAdvice(service)}`);
+  };
 }
 
 export function repairAdvice(service: string): string {
-  const key = shellWord(intentionsPrefix() + service);
+  const key = shellWord(intentionRecords.key(service));
   if (service !== labelOfService(service)) return `delete it with "rollcall del ${key}"`;
   return `correct it with "rollcall put ${key} JSON", or open the service with "rollcall intention remove ${service} --force"`;
 }

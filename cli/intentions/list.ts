@@ -3,8 +3,8 @@
 import { printableLine } from '../../common/printable-text.ts';
 import { nodesByAddress, refusalsOf } from '../../network/intentions/refusals.ts';
 import { unconfirmedNodes } from '../../network/intentions/review.ts';
+import { intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { entriesOf } from '../../registry/records/intentions/intention-change.ts';
-import { intentionsPrefix } from '../../registry/records/key-kinds.ts';
 import { byService } from '../../registry/resolve/split-parts.ts';
 import { listed } from '../format/columns.ts';
 import { firstLines } from '../format/first-lines.ts';
@@ -28,7 +28,7 @@ export const intentionList = defineVerb({
     if (args.length > 0)
       throw usageError('intention list takes no arguments; "rollcall intention show SERVICE" shows one');
     return withRightsAdvice(async () => {
-      const { table, unreadable } = routingOf((await readRows(session, intentionsPrefix())).rows);
+      const { table, unreadable } = routingOf((await readRows(session, intentionRecords.prefix)).rows);
       const records = await readGuardRecords(session);
       const owners = nodesByAddress(records, []);
       const services = byService((await readAllLayouts(session)).instances.map(({ instance }) => instance));

@@ -1,7 +1,7 @@
 // `auth passwords`: shows or changes whether clients with a password need a certificate as well.
 
 import { changeRecords } from '../../access/join/end-access.ts';
-import { passwordsKey } from '../../registry/records/key-kinds.ts';
+import { passwordsRecord } from '../../registry/records/access/join-records.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { joinStore, readJoinRecords } from './cluster-records.ts';
@@ -18,11 +18,11 @@ export const authPasswords = defineVerb({
     if (more.length > 0 || ![undefined, 'on', 'off'].includes(wanted))
       throw badArgs('auth passwords takes "on", "off", or nothing');
     const records = await readJoinRecords(session);
-    const isOn = wanted === undefined ? records.has(passwordsKey) : wanted === 'on';
+    const isOn = wanted === undefined ? records.has(passwordsRecord.key()) : wanted === 'on';
     if (wanted !== undefined) {
       await orExit(
-        changeRecords(joinStore(session), [passwordsKey], () => ({
-          writes: { [passwordsKey]: isOn ? {} : undefined },
+        changeRecords(joinStore(session), [passwordsRecord.key()], () => ({
+          writes: { [passwordsRecord.key()]: isOn ? {} : undefined },
         })),
       );
     }

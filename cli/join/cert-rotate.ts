@@ -1,18 +1,17 @@
 // `cert rotate`: asks the leader to replace the CA (access/identity/upkeep.ts), and shows how far it is.
 // The cluster goes on if this command is interrupted.
 
-import { handMadeMax, parseHandMade, stillInUse } from '../../access/identity/hand-made.ts';
+import { handMadeMax, stillInUse } from '../../access/identity/hand-made.ts';
 import type { KnownRecords } from '../../access/identity/known-records.ts';
 import { rotationReport } from '../../access/identity/rotation-report.ts';
-import { type Authority, digestOf } from '../../access/trust/authority.ts';
+import { digestOf } from '../../access/trust/authority.ts';
 import { firstNames } from '../../common/printable-text.ts';
 import { sleep } from '../../common/runtime/wait.ts';
-import { handMadeKey, rotationKey } from '../../registry/records/key-kinds.ts';
-import { askCluster } from '../cluster-call.ts';
+import { type Authority, handMadeRecord, rotationRecord } from '../../registry/records/access/join-records.ts';
+import { storeOf } from '../cluster-call.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { goQuote } from '../format/go-quote.ts';
 import { recordedLeases } from '../reads/node-read.ts';
-import { readRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
 import { readJoinRecords, readMembers } from './cluster-records.ts';
@@ -47,7 +46,7 @@ export const certRotate = defineVerb({
       out.write(`Hand-made certificates in use: ${named}. Nothing was changed.\n`);
       return 0;
     }
-    await askCluster(session, 'put', { key: Buffer.from(rotationKey) });
+    await rotationRecord.put(storeOf(session), '', '');
     const endMs = clock.monotonicMs() + patienceMs;
     for (let shown = '', lastLooks = 0, spreadMs = 0; clock.monotonicMs() < endMs + 2 * spreadMs; ) {
       await sleep(clock, Math.max(lookEveryMs, before.hosts.size * lookPerHostMs));
@@ -78,8 +77,8 @@ export const certRotate = defineVerb({
 /** Resolves with their number. */
 async function nameHandMade(session: Session, authority: Authority): Promise<number> {
   const { clock, out } = session;
-  const { rows } = await readRows(session, handMadeKey);
-  const used = stillInUse(parseHandMade(rows[0]?.value), authority, clock.wallMs());
+  const handMade = (await handMadeRecord.get(storeOf(session)))?.record.certificates ?? [];
+  const used = stillInUse(handMade, authority, clock.wallMs());
   if (used.length > 0)
     out.complain('Warning: a new CA makes these certificates invalid; replace them with "rollcall cert create":');
   for (const { from, name, seenMs, serial } of used) {

@@ -2,9 +2,9 @@
 
 import { KnownRecords } from '../../access/identity/known-records.ts';
 import { JoinStore } from '../../access/join/join-store.ts';
-import type { Authority } from '../../access/trust/authority.ts';
 import type { Member } from '../../common/wire/api/generated/messages.ts';
-import { joinPrefix } from '../../registry/records/key-kinds.ts';
+import type { Authority } from '../../registry/records/access/join-records.ts';
+import { joinPrefix } from '../../registry/records/declaration.ts';
 import { askCluster } from '../cluster-call.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readRows } from '../reads/registry-read.ts';

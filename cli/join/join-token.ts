@@ -3,10 +3,11 @@
 
 import { revokeToken } from '../../access/join/end-access.ts';
 import { digestOf } from '../../access/trust/authority.ts';
-import * as records from '../../access/trust/join-records.ts';
+import { joinedEndpoints, tokenDigest, tokenState } from '../../access/trust/join-records.ts';
 import { formatToken, parseToken, tokenIdOf, useOf } from '../../access/trust/join-token.ts';
 import { newSecret } from '../../common/runtime/random.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
+import { joinTokenRecords, type TokenRecord } from '../../registry/records/access/join-records.ts';
 import { segmentProblem } from '../../registry/records/layouts/key-layout.ts';
 import { syncNameProblem } from '../../registry/records/sync/sync-records.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
@@ -61,16 +62,16 @@ export const joinTokenCreate = defineVerb({
     const patterns = patternsOf(services);
     const known = await readJoinRecords(session);
     const { authority } = known;
-    const endpoints = records.joinedEndpoints(await readMembers(session), (id) => known.coreOf(id) !== undefined);
+    const endpoints = joinedEndpoints(await readMembers(session), (id) => known.coreOf(id) !== undefined);
     if (endpoints.length === 0)
       throw new ExitError(exitCodes.error, 'the first core node is still starting; try again');
     if (known.tokens.size >= tokensMax)
       throw new ExitError(exitCodes.error, `the cluster has ${tokensMax} tokens; use one for several machines`);
     const [secret, nowMs] = [newSecret(session.random), session.clock.wallMs()];
     const use = { kind: core ? 'core' : 'host', sync, isReader: reader || undefined } as const;
-    const record: records.TokenRecord = {
+    const record: TokenRecord = {
       ...use,
-      digest: records.tokenDigest(secret, reader),
+      digest: tokenDigest(secret, reader),
       services: patterns,
       kv,
       acl,
@@ -80,7 +81,7 @@ export const joinTokenCreate = defineVerb({
       ...(ttl === 0 ? {} : { expiresMs: nowMs + ttl }),
       ...(uses === 0 ? {} : { usesMax: uses }),
     };
-    await orExit(joinStore(session).commit(known, { writes: { [records.tokenRecordKey(tokenIdOf(secret))]: record } }));
+    await orExit(joinStore(session).commit(known, { writes: { [joinTokenRecords.key(tokenIdOf(secret))]: record } }));
     // Every core node can prove the oldest CA that is still accepted.
     const digest = digestOf(authority.lineage[authority.trusted - 1]!);
     const token = { ...use, cluster: authority.cluster, authority: digest, secret, endpoints };
@@ -106,7 +107,7 @@ export const joinTokenList = defineVerb({
       .sort(([, a], [, b]) => a.createdMs - b.createdMs)
       .map(([id, token]) => {
         const { kv, services, forgetAfterMs, expiresMs: expires, usedBy = [], usesMax } = token;
-        const state = records.tokenState(token, session.clock.wallMs());
+        const state = tokenState(token, session.clock.wallMs());
         return {
           id,
           kind: useOf(token),

@@ -2,6 +2,7 @@
 // locks and earlier values. The verbs decide about arguments and output.
 
 import { posix } from 'node:path';
+import { retryOnConflict } from '../../common/client/conflicts.ts';
 import { silentLogger } from '../../common/log.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
@@ -52,7 +53,9 @@ async function commit(session: Session, operations: readonly KvOperation[]): Pro
   const log = { ...silentLogger, warn: (text: string): void => out.complain(`Warning: ${text}`) };
   // An editor may not read which prefixes are chosen, so all its changes are kept, as on the dashboard.
   const writes = new KeepingWrites({ service, clock, log, chosenIfHidden: [''] });
-  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+  const exhausted = (): Error => failure('other clients write these keys all the time; nothing was changed');
+  const pause = (attempt: number) => sleep(clock, random.next() * Math.min(attempt, pauseMsMax));
+  return retryOnConflict({ attemptsMax, exhausted, pause }, async (attempt) => {
     const basis = await writes.read(operations.map(({ key }) => dataKey(key)));
     const entries = new Map(entriesOf(basis).map((entry) => [entry.key, entry]));
     const state = { ...basis, entries, sessions: new Map(), delayed: new Set<string>(), leases: new Map() };
@@ -61,10 +64,8 @@ async function commit(session: Session, operations: readonly KvOperation[]): Pro
     if (changes.size === 0 && operations.every(({ verb }) => verb !== 'delete-tree')) return true;
     const change = { state: { ...state, entries: withoutEndingLocks(entries, changes) }, operations, changes };
     const request = changeRequest({ ...change, more: noParts }, attempt > 0)!;
-    if ((await writes.commit(request, basis, { ...request, changes })).succeeded) return true;
-    await sleep(clock, random.next() * Math.min(attempt, pauseMsMax));
-  }
-  throw failure('other clients write these keys all the time; nothing was changed');
+    return (await writes.commit(request, basis, { ...request, changes })).succeeded || undefined;
+  });
 }
 
 /** An editor may not delete the note of a lock. It ends with its session, as after the deletion of a tree. */

@@ -4,15 +4,16 @@
 import { endLeases } from '../../access/etcd-roles/change-access.ts';
 import { leftBehind } from '../../access/identity/removal.ts';
 import { forgetHosts } from '../../access/join/end-access.ts';
-import { hostRecordKey, tokenState } from '../../access/trust/join-records.ts';
+import { tokenState } from '../../access/trust/join-records.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { nearestNames } from '../../common/config/nearest.ts';
 import { isAbsent } from '../../common/wire/api/txn.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
+import { hostRecords } from '../../registry/records/access/join-records.ts';
+import { joinPrefix } from '../../registry/records/declaration.ts';
 import { isServing } from '../../registry/records/instances/instance.ts';
-import { joinPrefix } from '../../registry/records/key-kinds.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
@@ -145,6 +146,6 @@ async function deleteStrays(session: Session, node: string): Promise<void> {
   );
   if (services.size === 0) return;
   await orExit(
-    joinStore(session).deleteAll(leftBehind(node, [...services], 'forgotten'), [isAbsent(hostRecordKey(node))]),
+    joinStore(session).deleteAll(leftBehind(node, [...services], 'forgotten'), [isAbsent(hostRecords.key(node))]),
   );
 }

@@ -4,12 +4,13 @@ import { type AclProblem, type AclReporter, aclProblems } from '../../access/acl
 import { AclTable, aclRowOf } from '../../access/acl/acl-table.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { AuthStatusRequest } from '../../common/wire/api/generated/messages.ts';
-import { aclPrefix, nodesPrefix, readersPrefix } from '../../registry/records/key-kinds.ts';
-import { parseNodeValue } from '../../registry/records/nodes/node.ts';
-import { parseReaderRecord, type ReaderRecord } from '../../registry/records/reports/reader-record.ts';
+import { aclRecords } from '../../registry/records/access/acl-records.ts';
+import { nodeRecords } from '../../registry/records/nodes/node.ts';
+import type { ReaderRecord } from '../../registry/records/reports/reader-record.ts';
 import { ifAllowed } from '../exit-error.ts';
 import { listed } from '../format/columns.ts';
 import type { Session } from '../session.ts';
+import { recordedReaders } from './node-read.ts';
 import { readRows, readRowsIfAllowed } from './registry-read.ts';
 
 /** After a change of the mode, hosts need a moment to report it. */
@@ -42,17 +43,13 @@ export function problemText({ names, text }: AclProblem): string {
 }
 
 async function readOnce(session: Session): Promise<AclState> {
-  const stored = await ifAllowed(readRows(session, aclPrefix));
+  const stored = await ifAllowed(readRows(session, aclRecords.prefix));
   const table = new AclTable(stored?.rows.map(aclRowOf));
-  const nodes = (await readRowsIfAllowed(session, nodesPrefix()))
+  const nodes = (await readRowsIfAllowed(session, nodeRecords.prefix))
     .filter(({ lease }) => lease !== 0n)
-    .map(({ key, value }) => ({ name: key.toString().slice(nodesPrefix().length), value }));
-  const readers = (await readRowsIfAllowed(session, readersPrefix())).flatMap(
-    ({ value }) => parseReaderRecord(value) ?? [],
-  );
-  const agents = nodes
-    .map(({ name, value }) => parseNodeValue(value, name))
-    .flatMap((it) => ('node' in it ? it.node : []));
+    .map(({ key, value }) => ({ name: nodeRecords.nameOf(key), value }));
+  const readers = await recordedReaders(session);
+  const agents = nodes.flatMap(({ name, value }) => nodeRecords.parse(value, name) ?? []);
   const reporters = [...agents, ...readers].flatMap(({ acls, name }) => (acls === undefined ? [] : { name, ...acls }));
   const ask = async (): Promise<boolean> =>
     (await session.client.authStatus(AuthStatusRequest.create(), session.call())).enabled;

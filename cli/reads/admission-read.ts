@@ -4,13 +4,13 @@
 import { firstNames } from '../../common/printable-text.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { isAdmittedAt } from '../../registry/records/intentions/guard-records.ts';
-import { parseIntention } from '../../registry/records/intentions/intention.ts';
-import { intentionsPrefix } from '../../registry/records/key-kinds.ts';
+import { intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { storeOf } from '../cluster-call.ts';
+import { ifAllowed } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { readGuardRecordsIfAllowed } from './guard-read.ts';
 import { recordedNodes } from './node-read.ts';
-import { readRowsIfAllowed } from './registry-read.ts';
 
 const namesMax = 5;
 
@@ -24,9 +24,8 @@ export function shutOutText(hosts: readonly string[]): string {
 /** For a user who may not read the intention, nobody is shut out. */
 export async function readShutOutHosts(session: Session, name: string): Promise<ShutOutHosts> {
   const service = labelOfService(name);
-  const key = intentionsPrefix() + service;
-  const row = (await readRowsIfAllowed(session, key)).find((kv) => kv.key.toString() === key);
-  const parsed = row && parseIntention(row.value);
+  const row = await ifAllowed(intentionRecords.getRaw(storeOf(session), service));
+  const parsed = row && intentionRecords.read(row.value);
   if (parsed === undefined || 'problem' in parsed || parsed.value.mode !== 'enforce') return () => [];
   const records = await readGuardRecordsIfAllowed(session);
   if (records === undefined) return () => [];

@@ -1,14 +1,13 @@
 // Reads what the bridges to Consul keep in the cluster besides their instances.
 
 import { agentCheck } from '../../registry/records/instances/consul-details.ts';
-import { locksPrefix } from '../../registry/records/key-kinds.ts';
+import { lockRecords } from '../../registry/records/kv/kv-layout.ts';
 import { parseNodeValue } from '../../registry/records/nodes/node.ts';
 import {
   handOverPrefix,
   isBridgeSource,
   type KeysRecord,
-  keysCopiedKey,
-  parseKeysRecord,
+  keysCopiedRecords,
 } from '../../registry/records/sync/consul-bridge.ts';
 import { copiedNodes, syncListPrefix, syncPrefix } from '../../registry/records/sync/sync-records.ts';
 import type { Session } from '../session.ts';
@@ -51,7 +50,7 @@ export async function readBridges(session: Session, syncs: readonly ListedSync[]
       consulNodes: below(nodesPrefix),
       externalNodes: below(nodesPrefix).filter(isExternal),
       handedOver: below(handOverPrefix(node)),
-      keysCopied: parseKeysRecord(rows.get(keysCopiedKey(node))),
+      keysCopied: keysCopiedRecords.parse(rows.get(keysCopiedRecords.key(node))),
     });
   }
   return bridges;
@@ -59,5 +58,5 @@ export async function readBridges(session: Session, syncs: readonly ListedSync[]
 
 /** The locks that are held in our own store; 0 if this user may not read it. */
 export async function countLocks(session: Session): Promise<number> {
-  return (await readRowsIfAllowed(session, locksPrefix)).length;
+  return (await readRowsIfAllowed(session, lockRecords.prefix)).length;
 }

@@ -7,10 +7,11 @@ import { historyOf } from '../../registry/overview/history.ts';
 import { troublesByService } from '../../registry/overview/trouble-follower.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import type { JournalEntry } from '../../registry/records/journal/journal-entry.ts';
-import { failedNodesPrefix, nodesPrefix, rulesPrefix } from '../../registry/records/key-kinds.ts';
 import { failedPrefix, failedTtlSeconds } from '../../registry/records/leases/failed-records.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
+import { failedNodeRecords, nodeRecords } from '../../registry/records/nodes/node.ts';
 import type { Vacancy } from '../../registry/records/reports/vacancy.ts';
+import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import type { Trouble } from '../../registry/usage/troubles.ts';
 import { callersOfVacant } from '../../registry/usage/vacant-services.ts';
 import type { Session } from '../session.ts';
@@ -39,7 +40,7 @@ export interface Health {
 /** `isLocal`: does not wait for the reports of other datacenters. */
 export async function readHealth(session: Session, { isLocal = false } = {}): Promise<Health> {
   const nowMs = session.clock.wallMs();
-  const prefixes = [rulesPrefix(), nodesPrefix(), failedNodesPrefix(), failedPrefix()];
+  const prefixes = [rulesRecords.prefix, nodeRecords.prefix, failedNodeRecords.prefix, failedPrefix()];
   const own = await readRegistry(session, undefined, { prefixes, layouts: foreignLayoutsOf(session.global) });
   const { catalog } = own;
   const { instances, unreadable } = await withOtherLayouts(session, own);
@@ -73,7 +74,7 @@ export async function readHealth(session: Session, { isLocal = false } = {}): Pr
 
 /** The instances of a service that the API lists as failed. */
 export async function readFailed(session: Session, service: string): Promise<Instance[]> {
-  const { catalog } = await readRegistry(session, service, { prefixes: [nodesPrefix(), failedPrefix(service)] });
+  const { catalog } = await readRegistry(session, service, { prefixes: [nodeRecords.prefix, failedPrefix(service)] });
   return catalog.failed.instances().map(({ instance }) => instance);
 }
 

@@ -6,14 +6,10 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
 import { isUnchecked } from '../../registry/overview/instance-state.ts';
-import { drainedPrefix } from '../../registry/records/drains/drained-instances.ts';
+import { drainedPrefix, nodeDrainRecords } from '../../registry/records/drains/drained-instances.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
-import {
-  drainedNodesPrefix,
-  intentionsPrefix,
-  policiesPrefix,
-  servicesPrefix,
-} from '../../registry/records/key-kinds.ts';
+import { instanceRecords } from '../../registry/records/instances/instance-value.ts';
+import { intentionRecords } from '../../registry/records/intentions/intention.ts';
 import {
   instanceKey,
   type KeyLayout,
@@ -22,6 +18,7 @@ import {
   servicePrefix,
 } from '../../registry/records/layouts/key-layout.ts';
 import { heldKey, heldPrefix } from '../../registry/records/leases/held-record.ts';
+import { policyRecords } from '../../registry/records/routing/service-policy.ts';
 import { asAnswered } from '../../registry/resolve/selector.ts';
 import { askCluster } from '../cluster-call.ts';
 import { ifAllowed } from '../exit-error.ts';
@@ -69,7 +66,9 @@ export async function readRegistry(
   const layout = rollcallLayout();
   const { rows, revision } = await readServiceRows(session, service);
   const routing = await Promise.all(
-    [policiesPrefix(), intentionsPrefix(), ...prefixes].map((prefix) => readRowsIfAllowed(session, prefix, revision)),
+    [policyRecords.prefix, intentionRecords.prefix, ...prefixes].map((prefix) =>
+      readRowsIfAllowed(session, prefix, revision),
+    ),
   );
   const catalog = new Catalog([layout, ...layouts]);
   catalog.load(layout, [...routing.flat(), ...rows], revision);
@@ -88,19 +87,19 @@ export async function readRegistry(
     catalog,
     instances: instances.sort((a, b) => places.get(a.key)! - places.get(b.key)!),
     unreadable: [...catalog.unreadable()]
-      .filter(({ key }) => key.startsWith(servicesPrefix()))
+      .filter(({ key }) => key.startsWith(instanceRecords.prefix))
       .map(({ key, problem }) => ({ key, problem })),
   };
 }
 
 /** What a catalog needs for all services or one, at one revision: instances, holds and drains. */
 export async function readServiceRows(session: Session, service?: string, atRevision = 0): Promise<Rows> {
-  const prefix = service === undefined ? servicesPrefix() : servicePrefix(service);
+  const prefix = service === undefined ? instanceRecords.prefix : servicePrefix(service);
   const { rows, revision } = await readRows(session, prefix, atRevision);
   const [held, marks, nodeMarks] = await Promise.all([
     readRows(session, heldPrefix(service), revision),
     readRows(session, drainedPrefix(service), revision),
-    readRowsIfAllowed(session, drainedNodesPrefix(), revision),
+    readRowsIfAllowed(session, nodeDrainRecords.prefix, revision),
   ]);
   return { rows: [...rows, ...held.rows, ...marks.rows, ...nodeMarks], revision };
 }
@@ -124,7 +123,7 @@ export async function readRows(session: Session, prefix: string, atRevision = 0)
 /** The names of all services. Reads only keys. */
 export async function readServiceNames(session: Session): Promise<string[]> {
   const names = new Set<string>();
-  await eachKey(pagesOf(session), { ...prefixRange(servicesPrefix()), limit: namePageKeys, keysOnly: true }, (kv) => {
+  await eachKey(pagesOf(session), { ...instanceRecords.range, limit: namePageKeys, keysOnly: true }, (kv) => {
     const parsed = parseKey(kv.key.toString());
     if (parsed.kind === 'instance') names.add(parsed.service);
   });

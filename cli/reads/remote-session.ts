@@ -4,7 +4,7 @@ import { silentLogger } from '../../common/log.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { withFormatGuard } from '../../registry/records/format-guard.ts';
-import { keeperKey } from '../../registry/records/key-kinds.ts';
+import { keeperRecord } from '../../registry/records/keeper/keeper-keys.ts';
 import type { DatacenterRecord } from '../../registry/records/routing/datacenter-record.ts';
 import type { Session } from '../session.ts';
 
@@ -41,7 +41,10 @@ export async function inRemote<T>(
 
 /** Reads a key of the registry there. Resolves with the id of the cluster in hex. */
 export async function readClusterId({ call, client }: Session): Promise<string> {
-  const { header } = await client.range(RangeRequest.create({ key: Buffer.from(keeperKey()), keysOnly: true }), call());
+  const { header } = await client.range(
+    RangeRequest.create({ key: Buffer.from(keeperRecord.key()), keysOnly: true }),
+    call(),
+  );
   return header?.clusterId ? header.clusterId.toString(16) : '';
 }
 

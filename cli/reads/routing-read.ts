@@ -1,20 +1,16 @@
 // Reads what a cluster knows about sites: the other datacenters, the policies, and its own name.
 
 import { isDenied } from '../../common/client/is-denied.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { RoutingTable } from '../../registry/catalog/routing-table.ts';
-import {
-  defaultPrefix,
-  intentionsPrefix,
-  nodesPrefix,
-  policiesPrefix,
-  rulesPrefix,
-} from '../../registry/records/key-kinds.ts';
+import { defaultPrefix } from '../../registry/records/declaration.ts';
+import { intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { defaultDatacenter } from '../../registry/records/names/dns-label.ts';
-import { type Node, parseNodeValue } from '../../registry/records/nodes/node.ts';
+import { type Node, nodeRecords } from '../../registry/records/nodes/node.ts';
 import { routingPrefix } from '../../registry/records/routing/routing-keys.ts';
-import { askCluster } from '../cluster-call.ts';
+import { policyRecords } from '../../registry/records/routing/service-policy.ts';
+import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
+import { storeOf } from '../cluster-call.ts';
 import type { Session } from '../session.ts';
 import { readRows, readRowsIfAllowed, type UnreadableInstance } from './registry-read.ts';
 
@@ -53,8 +49,8 @@ export async function readRoutingRows(
   } catch (error) {
     if (!isDenied((error as Error).cause)) throw error;
     onPart?.();
-    const intentions = readRowsIfAllowed(session, intentionsPrefix(), revision);
-    return (await Promise.all([readPart(policiesPrefix()), readPart(rulesPrefix()), intentions])).flat();
+    const intentions = readRowsIfAllowed(session, intentionRecords.prefix, revision);
+    return (await Promise.all([readPart(policyRecords.prefix), readPart(rulesRecords.prefix), intentions])).flat();
   }
 }
 
@@ -69,12 +65,9 @@ export function routingOf(rows: readonly KeyValue[]): Routing {
 
 /** A node of the cluster that has an agent, which says what the datacenter is called. */
 export async function anyAgent(session: Session): Promise<Node | undefined> {
-  const prefix = nodesPrefix();
-  const { kvs } = await askCluster(session, 'range', { ...prefixRange(prefix), limit: nodesMax });
-  return kvs
-    .map(({ key, value }) => parseNodeValue(value, key.toString().slice(prefix.length)))
-    .flatMap((parsed) => ('node' in parsed ? [parsed.node] : []))
-    .find(({ external }) => external === undefined);
+  return (await nodeRecords.values(storeOf(session), { limit: nodesMax })).find(
+    ({ external }) => external === undefined,
+  );
 }
 
 /** Undefined if the cluster has no agent. */

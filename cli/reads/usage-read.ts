@@ -2,13 +2,14 @@
 
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
-import { readersPrefix } from '../../registry/records/key-kinds.ts';
 import { reportedKey } from '../../registry/records/reports/proxy-reports.ts';
+import { readerRecords } from '../../registry/records/reports/reader-record.ts';
 import { type ClusterUsage, proxyingHosts, readClusterUsage } from '../../registry/usage/cluster-usage.ts';
 import { type HostComplaints, hostComplaints, type Trouble, troublesOf } from '../../registry/usage/troubles.ts';
+import { storeOf } from '../cluster-call.ts';
 import { ifAllowed } from '../exit-error.ts';
 import type { Session } from '../session.ts';
-import { pagesOf, readRowsIfAllowed } from './registry-read.ts';
+import { readRowsIfAllowed } from './registry-read.ts';
 import { inRemote } from './remote-session.ts';
 import { othersHidden, readRoutingIfAllowed } from './routing-read.ts';
 
@@ -19,7 +20,7 @@ export interface RemoteUsage {
 }
 
 export function readUsage(session: Session): Promise<ClusterUsage> {
-  return readClusterUsage(pagesOf(session), session.clock.wallMs());
+  return readClusterUsage(storeOf(session), session.clock.wallMs());
 }
 
 /** Undefined if this user may not read the reports. */
@@ -67,7 +68,7 @@ export async function readTroubles(
 }
 
 async function readComplaints(session: Session): Promise<HostComplaints[]> {
-  return (await readRowsIfAllowed(session, readersPrefix())).flatMap((kv) => hostComplaints(kv) ?? []);
+  return (await readRowsIfAllowed(session, readerRecords.prefix)).flatMap((kv) => hostComplaints(kv) ?? []);
 }
 
 /** Keeps the complaints about instances outside that datacenter. Their slots tell which are ours. */

@@ -2,11 +2,11 @@
 // keeper of release 0.3.0 does not write.
 
 import type { JournalEntry } from '../../registry/records/journal/journal-entry.ts';
-import { retiredPrefix, vacantPrefix } from '../../registry/records/key-kinds.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
-import { parseVacancy, type Vacancy } from '../../registry/records/reports/vacancy.ts';
+import { emptyServiceRecords, retirementRecords, type Vacancy } from '../../registry/records/reports/vacancy.ts';
+import { listIfAllowed, storeOf } from '../cluster-call.ts';
+import { ifAllowed } from '../exit-error.ts';
 import type { Session } from '../session.ts';
-import { readRowsIfAllowed } from './registry-read.ts';
 
 /** By label. The caller knows which of these services have an instance now. */
 export interface Vacancies {
@@ -16,9 +16,7 @@ export interface Vacancies {
 
 /** `entries`: the recent journal, oldest first. */
 export async function readVacancies(session: Session, entries: readonly JournalEntry[]): Promise<Vacancies> {
-  const below = async (prefix: string) =>
-    (await readRowsIfAllowed(session, prefix)).map((row) => ({ ...row, label: String(row.key).slice(prefix.length) }));
-  const retired = new Map((await below(retiredPrefix())).map(({ label, modRevision }) => [label, modRevision]));
+  const retired = (await ifAllowed(retirementRecords.revisions(storeOf(session)))) ?? new Map<string, number>();
   const vacancies = new Map<string, Vacancy>();
   for (const { atMs, event, kind, revision, service } of entries) {
     if (kind !== 'instance') continue;
@@ -26,6 +24,6 @@ export async function readVacancies(session: Session, entries: readonly JournalE
     vacancies.set(label, { name: service, sinceMs: atMs });
     if (event === 'registered' && revision > (retired.get(label) ?? 0)) retired.delete(label);
   }
-  for (const { label, value } of await below(vacantPrefix())) vacancies.set(label, parseVacancy(value, label));
+  for (const { name, record } of await listIfAllowed(session, emptyServiceRecords)) vacancies.set(name, record);
   return { vacancies, retired: new Set(retired.keys()) };
 }

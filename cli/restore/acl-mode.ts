@@ -4,7 +4,8 @@
 import { modeTexts } from '../../access/acl/acl-records.ts';
 import { openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
 import { keyChangesOf } from '../../common/snapshot/key-changes.ts';
-import { aclModeKey, aclPrefix, defaultPrefix } from '../../registry/records/key-kinds.ts';
+import { aclModeRecord, aclRecords } from '../../registry/records/access/acl-records.ts';
+import { defaultPrefix } from '../../registry/records/declaration.ts';
 import { type AclMode, aclModes } from '../../registry/records/nodes/acl-report.ts';
 import { changeAcls } from '../acl/cluster-acls.ts';
 import { type AclState, readAclState } from '../reads/acl-read.ts';
@@ -35,7 +36,10 @@ export async function planMode(
 ): Promise<ModePlan> {
   const keys = [...plan.puts.keys(), ...plan.deletions.map(({ key }) => key)];
   const missing = missingMode(await readAclState(session), saved, prefix);
-  return { ...missing, hasWrites: missing.lastMode !== undefined || keys.some((key) => key.startsWith(aclPrefix)) };
+  return {
+    ...missing,
+    hasWrites: missing.lastMode !== undefined || keys.some((key) => key.startsWith(aclRecords.prefix)),
+  };
 }
 
 function missingMode(
@@ -47,13 +51,14 @@ function missingMode(
   const known = [saved, table.lastMode, ...reporters.flatMap(({ mode, trouble }) => (trouble === 'lost' ? mode : []))];
   const lastMode = aclModes.findLast((mode) => known.includes(mode));
   if (lastMode === undefined) return {};
-  const hasRecords = prefix === aclPrefix || (aclModeKey.startsWith(prefix) && table.all('tokens').length > 1);
+  const hasRecords =
+    prefix === aclRecords.prefix || (aclModeRecord.key().startsWith(prefix) && table.all('tokens').length > 1);
   // Without a running host, nobody can tell whether the fleet has enforced more since the backup.
   const isSafe = saved === lastMode && (saved === 'enforce' || reporters.length > 0);
   if (isSafe && hasRecords) return { mode: saved, lastMode };
   if (lastMode === 'off') return {};
   const advice = isSafe
-    ? `repeat this command with --prefix ${aclPrefix}`
+    ? `repeat this command with --prefix ${aclRecords.prefix}`
     : 'run "rollcall acl enable" or "rollcall acl disable"';
   const warning = `Warning: the cluster has no mode of the ACLs, so hosts keep their last ones, or deny what they cannot decide; ${advice}`;
   return { lastMode, warning };
@@ -80,7 +85,7 @@ export async function offlineWarning(path: string): Promise<string | undefined> 
   try {
     for await (const { isDeletion, key, kv } of keyChangesOf(file)) {
       isOurs ||= key.startsWith(defaultPrefix);
-      if (key === aclModeKey) mode = isDeletion ? undefined : modeIn(kv.value);
+      if (key === aclModeRecord.key()) mode = isDeletion ? undefined : modeIn(kv.value);
     }
   } finally {
     await file.close();

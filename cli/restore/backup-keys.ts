@@ -9,8 +9,10 @@ import { buckets, metaKeys } from '../../common/snapshot/etcd-schema.ts';
 import { checkHash, hasHash, withoutHash } from '../../common/snapshot/integrity-hash.ts';
 import { keyChangesOf } from '../../common/snapshot/key-changes.ts';
 import { storageRefusal } from '../../common/snapshot/storage-version.ts';
-import { formatRefusal } from '../../registry/records/format-guard.ts';
-import { aclModeKey, aclPrefix, formatKey, hostsPrefix, intentionsPrefix } from '../../registry/records/key-kinds.ts';
+import { aclModeRecord, aclRecords } from '../../registry/records/access/acl-records.ts';
+import { hostRecords } from '../../registry/records/access/join-records.ts';
+import { formatRecord, formatRefusal } from '../../registry/records/format-guard.ts';
+import { intentionRecords } from '../../registry/records/intentions/intention.ts';
 import type { AclMode } from '../../registry/records/nodes/acl-report.ts';
 import { modeIn } from './acl-mode.ts';
 import type { KeyBudget } from './key-budget.ts';
@@ -96,7 +98,7 @@ async function checkOtherBuckets(file: RandomAccess): Promise<void> {
 async function newestKeys(file: RandomAccess, options: BackupOptions): Promise<Contents> {
   const { prefix, budget, onProgress } = options;
   const keys = new Map<string, BackupKey>();
-  const keyOfFormat = formatKey();
+  const keyOfFormat = formatRecord.key();
   let hasNewerFormat = false;
   let hasAcls = false;
   let hasIntentions = false;
@@ -105,10 +107,10 @@ async function newestKeys(file: RandomAccess, options: BackupOptions): Promise<C
   for await (const { key, kv, isDeletion, position } of keyChangesOf(file)) {
     onProgress(position);
     if (key === keyOfFormat) hasNewerFormat = !isDeletion && formatRefusal(kv) !== undefined;
-    hasIntentions ||= key.startsWith(intentionsPrefix()) && key.startsWith(prefix);
-    hasAcls ||= key.startsWith(aclPrefix) && key.startsWith(prefix);
-    if (key === aclModeKey) aclMode = isDeletion ? undefined : modeIn(kv.value);
-    if (key.startsWith(hostsPrefix) && key.startsWith(prefix)) hosts[isDeletion ? 'delete' : 'add'](key);
+    hasIntentions ||= key.startsWith(intentionRecords.prefix) && key.startsWith(prefix);
+    hasAcls ||= key.startsWith(aclRecords.prefix) && key.startsWith(prefix);
+    if (key === aclModeRecord.key()) aclMode = isDeletion ? undefined : modeIn(kv.value);
+    if (key.startsWith(hostRecords.prefix) && key.startsWith(prefix)) hosts[isDeletion ? 'delete' : 'add'](key);
     if (!isRestored(key, prefix)) continue;
     if (keys.delete(key)) budget.release(key);
     if (isDeletion) continue;

@@ -3,9 +3,11 @@
 
 import { createHash } from 'node:crypto';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { dataPrefix, hostsPrefix, keyKinds, kindOf } from '../../registry/records/key-kinds.ts';
+import { hostRecords } from '../../registry/records/access/join-records.ts';
 import { readStoredValue, storedValue } from '../../registry/records/kv/kv-entry.ts';
+import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
 import type { KeyLayout } from '../../registry/records/layouts/key-layout.ts';
+import { kindOf, recordKinds } from '../../registry/records/record-kinds.ts';
 
 /**
  * Consul's clients give these flags to the keys of a semaphore (`SemaphoreFlagValue`). One of them
@@ -41,7 +43,7 @@ export interface KeyStates {
 }
 
 /** These areas describe the running cluster, so an older value of an unknown kind would be false too. */
-const coordinationAreas = [...new Set(keyKinds.filter((kind) => kind.restore === 'never').map(({ area }) => area))];
+const coordinationAreas = [...new Set(recordKinds.filter((kind) => kind.restore === 'never').map(({ area }) => area))];
 
 function isCoordination(key: string): boolean {
   if (!coordinationAreas.some((area) => key.startsWith(area))) return false;
@@ -49,7 +51,7 @@ function isCoordination(key: string): boolean {
   return kind === undefined || kind.restore === 'never';
 }
 
-const guardedPrefixes = keyKinds.filter((kind) => kind.restore === 'named').map((kind) => kind.prefix);
+const guardedPrefixes = recordKinds.filter((kind) => kind.restore === 'named').map((kind) => kind.prefix);
 
 /** Whether a restore of this prefix may write or delete the key. */
 export function isRestored(key: string, prefix: string): boolean {
@@ -60,18 +62,18 @@ export function isRestored(key: string, prefix: string): boolean {
 /** Whether all keys with this prefix are for coordination. */
 export function hasOnlyCoordination(prefix: string): boolean {
   return (
-    isCoordination(prefix) && !keyKinds.some((kind) => kind.restore === 'always' && kind.prefix.startsWith(prefix))
+    isCoordination(prefix) && !recordKinds.some((kind) => kind.restore === 'always' && kind.prefix.startsWith(prefix))
   );
 }
 
 /** The prefixes of instances and nodes, in our layout and in those of other systems. */
 export function registrationPrefixes(foreign: readonly KeyLayout[]): readonly string[] {
-  const own = keyKinds.filter((kind) => kind.restore === 'registration').map((kind) => kind.prefix);
+  const own = recordKinds.filter((kind) => kind.restore === 'registration').map((kind) => kind.prefix);
   return [...own, ...foreign.map(({ prefix }) => Buffer.from(prefix).toString('latin1'))];
 }
 
 export function savedState(key: string, { value, lease }: Row): Saved {
-  const entry = key.startsWith(dataPrefix) ? readStoredValue(value) : undefined;
+  const entry = key.startsWith(kvRecords.prefix) ? readStoredValue(value) : undefined;
   const isTransient = lease !== 0n || entry?.holder?.behavior === 'delete' || entry?.flags === semaphoreFlags;
   return isTransient ? { kind: 'transient' } : { kind: 'value', digest: digestOf(key, value) };
 }
@@ -82,8 +84,8 @@ export function decide(key: string, { saved, current, isRegistration, isNoted }:
     return saved === undefined ? { action: 'ignore' } : { action: 'create', key, modRevision: 0, lockIndex: 0 };
   }
   // The name may belong to another machine now.
-  if (key.startsWith(hostsPrefix)) return { action: 'ignore' };
-  const entry = key.startsWith(dataPrefix) ? readStoredValue(current.value) : undefined;
+  if (key.startsWith(hostRecords.prefix)) return { action: 'ignore' };
+  const entry = key.startsWith(kvRecords.prefix) ? readStoredValue(current.value) : undefined;
   // A put of an etcd client drops the holder from the value, but does not end the lock.
   const isLocked = entry?.holder !== undefined || (isNoted === true && entry?.lockIndex === 0);
   const isInUse = current.lease !== 0n || isLocked || entry?.flags === semaphoreFlags;
@@ -101,7 +103,7 @@ export function decide(key: string, { saved, current, isRegistration, isNoted }:
  * lock, and its count of locks never decreases, because clients use it for fencing.
  */
 export function restoredValue({ key, lockIndex, mayHideLock }: Write, saved: Buffer): Buffer {
-  if (!key.startsWith(dataPrefix)) return saved;
+  if (!key.startsWith(kvRecords.prefix)) return saved;
   const entry = readStoredValue(saved);
   return storedValue({
     ...entry,
@@ -112,7 +114,7 @@ export function restoredValue({ key, lockIndex, mayHideLock }: Write, saved: Buf
 
 /** Covers what a restore brings back: of an entry of Consul's KV, only value and flags. */
 export function digestOf(key: string, value: Buffer): string {
-  const content = key.startsWith(dataPrefix)
+  const content = key.startsWith(kvRecords.prefix)
     ? storedValue({ ...readStoredValue(value), lockIndex: 0, holder: undefined })
     : value;
   return createHash('sha256').update(content).digest('binary');

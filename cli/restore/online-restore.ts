@@ -8,11 +8,11 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
 import type { RandomAccess } from '../../common/snapshot/bbolt/random-access.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
+import { hostRecords } from '../../registry/records/access/join-records.ts';
 import { withFormatGuard } from '../../registry/records/format-guard.ts';
-import type { Intention } from '../../registry/records/intentions/intention.ts';
+import { type Intention, intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { weakeningText } from '../../registry/records/intentions/intention-change.ts';
-import { hostsPrefix, intentionsPrefix, rulesPrefix } from '../../registry/records/key-kinds.ts';
-import { parseRules } from '../../registry/records/routing/service-rules.ts';
+import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { splitText } from '../../registry/records/routing/split.ts';
 import { emptiedServices } from '../../registry/resolve/split-parts.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
@@ -100,7 +100,11 @@ async function compare(session: Session, file: RandomAccess, prefix: string): Pr
   if (backup.hasIntentions) session.out.complain(intentionsWarning(prefix));
   const client = withFormatGuard(session.client, { clock: session.clock, log: silentLogger });
   const cluster = new ClusterKeys(client, session);
-  const refusedHosts = await countMissing(backup.hosts, cluster, prefix.startsWith(hostsPrefix) ? prefix : hostsPrefix);
+  const refusedHosts = await countMissing(
+    backup.hosts,
+    cluster,
+    prefix.startsWith(hostRecords.prefix) ? prefix : hostRecords.prefix,
+  );
   if (refusedHosts > 0) session.out.complain(hostsWarning(prefix, refusedHosts));
   const plan = await progress.during(
     (keys) => `Comparing: ${keys} keys of the cluster read`,
@@ -111,14 +115,16 @@ async function compare(session: Session, file: RandomAccess, prefix: string): Pr
 }
 
 async function warnOfWeakenedIntentions({ out }: Session, { backup, cluster, plan }: Comparison): Promise<void> {
-  const writes = [...plan.puts.values(), ...plan.deletions].filter(({ key }) => key.startsWith(intentionsPrefix()));
+  const writes = [...plan.puts.values(), ...plan.deletions].filter(({ key }) =>
+    key.startsWith(intentionRecords.prefix),
+  );
   if (writes.length === 0) return;
   const saved = new Map<string, Intention | undefined>();
   for await (const [key, value] of backup.values(plan.puts)) saved.set(key, ifReadable({ value }));
   // Hosts keep their last intention in place of an unreadable one.
   for (const { key } of writes.filter(({ action, key }) => action === 'delete' || saved.get(key))) {
     const text = weakeningText({ before: ifReadable((await cluster.read([key]))[0]), after: saved.get(key) });
-    if (text) out.complain(`Warning: this weakens the intention of ${key.slice(intentionsPrefix().length)}: ${text}`);
+    if (text) out.complain(`Warning: this weakens the intention of ${intentionRecords.nameOf(key)}: ${text}`);
   }
 }
 
@@ -165,10 +171,10 @@ function print({ out }: Session, lines: Iterable<string>): void {
  * middle of a deploy, and name tags that are gone or hide those that serve now.
  */
 async function dropHidingSplits(session: Session, { puts }: RestorePlan, backup: BackupKeys): Promise<void> {
-  const keys = new Set([...puts.keys()].filter((key) => key.startsWith(rulesPrefix())));
+  const keys = new Set([...puts.keys()].filter((key) => key.startsWith(rulesRecords.prefix)));
   if (keys.size === 0) return;
   for await (const [key, value] of backup.values(keys)) {
-    const [service, parsed] = [key.slice(rulesPrefix().length), parseRules(value)];
+    const [service, parsed] = [rulesRecords.nameOf(key), rulesRecords.read(value)];
     const split = ('value' in parsed && parsed.value.split) || [];
     if (split.every(({ percent }) => percent > 0)) continue;
     if (emptiedServices(split, await readDivided(session, service)).length === 0) continue;

@@ -4,8 +4,7 @@
 import { unless } from '../../common/wire/api/errors.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { isKeptRecord, purgedAmong } from '../../registry/kv/kept-records.ts';
-import { dataPrefix, locksPrefix } from '../../registry/records/key-kinds.ts';
-import { lockedKey } from '../../registry/records/kv/kv-layout.ts';
+import { kvRecords, lockedKey, lockRecords } from '../../registry/records/kv/kv-layout.ts';
 import type { BackupKey } from './backup-keys.ts';
 import { batches } from './batches.ts';
 import type { ClusterKeys } from './cluster-keys.ts';
@@ -79,9 +78,9 @@ async function* comparableKeys(cluster: ClusterKeys, prefix: string): AsyncGener
 /** The keys of Consul's KV that sessions have locked. Undefined for a user with rights to only some keys. */
 async function notedKeys(cluster: ClusterKeys, prefix: string): Promise<ReadonlySet<string> | undefined> {
   const keys = new Set<string>();
-  if (!dataPrefix.startsWith(prefix) && !prefix.startsWith(dataPrefix)) return keys;
+  if (!kvRecords.prefix.startsWith(prefix) && !prefix.startsWith(kvRecords.prefix)) return keys;
   return unless(['permissionDenied'], async () => {
-    for await (const note of cluster.names(locksPrefix)) keys.add(lockedKey(note));
+    for await (const note of cluster.names(lockRecords.prefix)) keys.add(lockedKey(note));
     return keys;
   });
 }

@@ -1,7 +1,9 @@
 // What an online restore prints: its plan before the first write, and its outcome. Keys are quoted,
 // because they can be any bytes. Pure.
 
-import { aclPrefix, hostsPrefix, intentionsPrefix } from '../../registry/records/key-kinds.ts';
+import { aclRecords } from '../../registry/records/access/acl-records.ts';
+import { hostRecords } from '../../registry/records/access/join-records.ts';
+import { intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { goQuote } from '../format/go-quote.ts';
 import type { Write } from './key-rules.ts';
 import type { Outcome } from './plan-writer.ts';
@@ -30,24 +32,24 @@ export function* planLines(plan: RestorePlan, isDryRun: boolean): Generator<stri
 /** For a backup with ACLs. Without it, a new cluster could stay open unnoticed. */
 export function aclWarning(prefix: string): string {
   const mode = 'a restore does not change a mode that the cluster has; see "rollcall acl status"';
-  return prefix.startsWith(aclPrefix)
+  return prefix.startsWith(aclRecords.prefix)
     ? `Warning: this brings back tokens and rights that were removed after the backup; ${mode}`
-    : `Warning: the ACLs of the backup are left out, unless you give --prefix ${aclPrefix}; ${mode}`;
+    : `Warning: the ACLs of the backup are left out, unless you give --prefix ${aclRecords.prefix}; ${mode}`;
 }
 
 /** For a backup with intentions. Without it, a service could stay open unnoticed. */
 export function intentionsWarning(prefix: string): string {
-  return prefix.startsWith(intentionsPrefix())
+  return prefix.startsWith(intentionRecords.prefix)
     ? 'Warning: this brings back the callers and modes of the backup without any check, and removes newer intentions'
-    : `Warning: the intentions of the backup are left out, unless you give --prefix ${intentionsPrefix()}`;
+    : `Warning: the intentions of the backup are left out, unless you give --prefix ${intentionRecords.prefix}`;
 }
 
 /** For hosts that had joined at the time of the backup, and that the cluster refuses now. */
 export function hostsWarning(prefix: string, count: number): string {
   const hosts = `the cluster refuses ${count} of the hosts in the backup, because their records were deleted`;
-  return prefix.startsWith(hostsPrefix)
+  return prefix.startsWith(hostRecords.prefix)
     ? `Warning: ${hosts}; this lets them in again, including those that you have removed with "node forget"`
-    : `Warning: ${hosts}; to let them in again, repeat this command with --prefix ${hostsPrefix}`;
+    : `Warning: ${hosts}; to let them in again, repeat this command with --prefix ${hostRecords.prefix}`;
 }
 
 /** Lists every key that was not restored, because no later run can tell which they were. */

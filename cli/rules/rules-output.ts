@@ -2,12 +2,11 @@
 // and the hosts that ignore rules.
 
 import type { RulesTable } from '../../registry/catalog/rules-table.ts';
-import { readersPrefix, rulesPrefix } from '../../registry/records/key-kinds.ts';
-import { parseReaderRecord, type ReaderRecord } from '../../registry/records/reports/reader-record.ts';
+import type { ReaderRecord } from '../../registry/records/reports/reader-record.ts';
 import { everyService } from '../../registry/records/routing/routing-keys.ts';
-import { type RulesChange, rulesChangeText } from '../../registry/records/routing/service-rules.ts';
+import { type RulesChange, rulesChangeText, rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { listed } from '../format/columns.ts';
-import { readRowsIfAllowed } from '../reads/registry-read.ts';
+import { recordedReaders } from '../reads/node-read.ts';
 import { readServiceRouting } from '../reads/routing-read.ts';
 import type { Session } from '../session.ts';
 import { readOwnRules } from './rules-record.ts';
@@ -22,7 +21,7 @@ export async function printChange(session: Session, service: string, change: Rul
 export async function readShownRules(session: Session, name: string | undefined): Promise<RulesTable> {
   const { table, unreadable } = await readServiceRouting(session);
   if (name !== undefined) await readOwnRules(session, name);
-  const prefix = rulesPrefix() + (name === undefined ? '' : everyService);
+  const prefix = rulesRecords.prefix + (name === undefined ? '' : everyService);
   for (const { key, problem } of unreadable) {
     if (key.startsWith(prefix)) session.out.complain(`unreadable: ${key}: ${problem}`);
   }
@@ -39,7 +38,6 @@ export function oldReadersText(readers: readonly ReaderRecord[]): string | undef
 
 /** Never rejects, because the change has been made. */
 export async function warnOfOldReaders(session: Session): Promise<void> {
-  const rows = await readRowsIfAllowed(session, readersPrefix()).catch(() => []);
-  const text = oldReadersText(rows.flatMap(({ value }) => parseReaderRecord(value) ?? []));
+  const text = oldReadersText(await recordedReaders(session).catch(() => []));
   if (text !== undefined) session.out.complain(`Warning: ${text}`);
 }

@@ -2,14 +2,13 @@
 // split-trial.ts judges, and split-rollback.ts takes the split back.
 
 import { isDenied } from '../../common/client/is-denied.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { polled, sleep, waitUntil } from '../../common/runtime/wait.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
-import { callersPrefix, looksPrefix, trafficPrefix } from '../../registry/records/key-kinds.ts';
-import { reportedKey } from '../../registry/records/reports/proxy-reports.ts';
+import { reportedKey, subscriptionRecords, trafficRecords } from '../../registry/records/reports/proxy-reports.ts';
+import { usageRecords } from '../../registry/records/reports/usage-record.ts';
 import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
 import { noRules } from '../../registry/records/routing/service-rules.ts';
 import { noSplit, type Split } from '../../registry/records/routing/split.ts';
@@ -177,9 +176,9 @@ async function withConfirmedLook(
   use: (look: TrafficLook) => Promise<void>,
 ): Promise<void> {
   const { client, clock, global, random } = session;
-  const reports = RangeRequest.create({ ...prefixRange(trafficPrefix()), countOnly: true });
+  const reports = RangeRequest.create({ ...trafficRecords.range, countOnly: true });
   const [usage] = await Promise.all([readUsage(session), pagesOf(session)(reports)]).catch((error: Error) => {
-    const rights = `read ${callersPrefix()}* and ${trafficPrefix()}*, and to write ${looksPrefix()}*`;
+    const rights = `read ${usageRecords.prefix}* and ${trafficRecords.prefix}*, and to write ${subscriptionRecords.prefix}*`;
     throw isDenied(error.cause) ? cannotWatch(`${error.message}; this user needs to ${rights}`) : error;
   });
   const hosts = proxyingHosts(usage).get(label)?.size ?? 0;

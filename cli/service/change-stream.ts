@@ -9,24 +9,23 @@ import { unless } from '../../common/wire/api/errors.ts';
 import { type Event, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import { ChangeReader, withoutLists } from '../../registry/journal/change-reader.ts';
-import { parseBatch } from '../../registry/journal/journal-batch.ts';
+import { instanceRecords } from '../../registry/records/instances/instance-value.ts';
+import { intentionRecords } from '../../registry/records/intentions/intention.ts';
+import { journalRecords } from '../../registry/records/journal/journal-batch.ts';
 import { isReported, type JournalEntry } from '../../registry/records/journal/journal-entry.ts';
 import { registryPrefix } from '../../registry/records/keeper/keeper-keys.ts';
-import {
-  intentionsPrefix,
-  journalPrefix,
-  nodesPrefix,
-  rulesPrefix,
-  servicesPrefix,
-} from '../../registry/records/key-kinds.ts';
 import { registryRange } from '../../registry/records/layouts/key-layout.ts';
+import { nodeRecords } from '../../registry/records/nodes/node.ts';
 import { routingPrefix } from '../../registry/records/routing/routing-keys.ts';
+import { rulesRecords } from '../../registry/records/routing/service-rules.ts';
 import { askCluster } from '../cluster-call.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 
 /** The registry without the records that have secrets. */
-const viewersRanges = [nodesPrefix(), registryPrefix(), rulesPrefix(), servicesPrefix()].map(prefixRange);
+const viewersRanges = [nodeRecords.prefix, registryPrefix(), rulesRecords.prefix, instanceRecords.prefix].map(
+  prefixRange,
+);
 const gatherMs = 200;
 
 /**
@@ -45,7 +44,7 @@ export async function followChanges(
   };
   const mayReadAll = await mayRead(routingPrefix());
   const ranges = mayReadAll ? [registryRange()] : [...viewersRanges];
-  if (!mayReadAll && (await mayRead(intentionsPrefix()))) ranges.push(prefixRange(intentionsPrefix()));
+  if (!mayReadAll && (await mayRead(intentionRecords.prefix))) ranges.push(intentionRecords.range);
   let watchers: readonly Watcher[] = [];
   const close = (): void => {
     for (const watcher of watchers) watcher.close();
@@ -100,10 +99,10 @@ export function followErrors(session: Session, onEntries: (entries: readonly Jou
   createWatcher(client, {
     clock,
     random,
-    ...prefixRange(journalPrefix()),
+    ...journalRecords.range,
     onEvents(events) {
       // A later version of a batch has old entries, which were thinned.
-      const entries = events.flatMap(({ kv }) => (kv?.version === 1 ? parseBatch(kv.value).entries : []));
+      const entries = events.flatMap(({ kv }) => (kv?.version === 1 ? journalRecords.parse(kv.value).entries : []));
       onEntries(entries.filter(isReported));
     },
     onCompacted: () => followErrors(session, onEntries),

@@ -6,7 +6,7 @@ import {
   holderText,
   type LeaseRecord,
   leaseRecordKey,
-  parseLeaseRecord,
+  leaseRecords,
 } from '../../registry/records/leases/lease-record.ts';
 import { syncHolder } from '../../registry/records/sync/sync-records.ts';
 import { changeWithNote } from '../change-author.ts';
@@ -44,7 +44,7 @@ async function holderOf(session: Session, listed: ListedInstance | undefined): P
   if (listed === undefined || listed.lease === 0n) return undefined;
   const key = Buffer.from(leaseRecordKey(listed.instance.node, listed.lease));
   const { kvs } = await askCluster(session, 'range', { key });
-  return kvs[0] === undefined ? undefined : parseLeaseRecord(kvs[0].value);
+  return kvs[0] === undefined ? undefined : leaseRecords.parse(kvs[0].value);
 }
 
 /** The most frequent complaint about registries: a removed service returns. */

@@ -3,9 +3,8 @@
 
 import { put, remove } from '../../common/wire/api/txn.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
-import { retiredPrefix } from '../../registry/records/key-kinds.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
-import { formatRetirement, vacanciesMax } from '../../registry/records/reports/vacancy.ts';
+import { retirementRecords, vacanciesMax } from '../../registry/records/reports/vacancy.ts';
 import { foundNames } from '../../registry/usage/vacant-services.ts';
 import { changeWithNote } from '../change-author.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
@@ -31,7 +30,7 @@ export const serviceRetire = defineVerb({
     const entries = await readJournalIfPossible(session, session.clock.wallMs() - goneForMs);
     const { retired, vacancies } = await readVacancies(session, entries);
     if (values.undo) {
-      await changeWithNote(session, [remove(retiredPrefix() + label)], 'rollcall service retire --undo');
+      await changeWithNote(session, [remove(retirementRecords.key(label))], 'rollcall service retire --undo');
       session.out.write(`${service} ${retired.has(label) ? 'is no longer' : 'was not'} retired\n`, {
         service,
         isRetired: false,
@@ -42,7 +41,7 @@ export const serviceRetire = defineVerb({
     if (!hasInstances && !retired.has(label) && !vacancies.has(label)) await refuseUnknown(session, service);
     if (!retired.has(label) && retired.size >= vacanciesMax)
       throw new ExitError(exitCodes.error, `${vacanciesMax} services are retired already, which is the limit`);
-    const record = put(retiredPrefix() + label, formatRetirement(session.clock.wallMs()));
+    const record = put(retirementRecords.key(label), retirementRecords.format({ atMs: session.clock.wallMs() }));
     await changeWithNote(session, [record], 'rollcall service retire');
     const rest = hasInstances ? '; its instances stay until you stop them' : '';
     session.out.write(`${service} is retired until a new instance registers${rest}\n`, { service, isRetired: true });

@@ -11,16 +11,17 @@ import {
   LeaseRevokeRequest,
   LeaseTimeToLiveRequest,
 } from '../../common/wire/api/generated/messages.ts';
-import { authorityKey, datacenterNamesKey, datacentersPrefix } from '../../registry/records/key-kinds.ts';
+import { authorityRecord } from '../../registry/records/access/join-records.ts';
 import { defaultDatacenter } from '../../registry/records/names/dns-label.ts';
 import {
   type DatacenterRecord,
   datacenterLimits,
+  datacenterNamesRecord,
   datacenterProblem,
-  formatDatacenter,
+  datacenterRecords,
   parseRemoteUrls,
 } from '../../registry/records/routing/datacenter-record.ts';
-import { askCluster } from '../cluster-call.ts';
+import { storeOf } from '../cluster-call.ts';
 import { failure, ifAllowed, orExit } from '../exit-error.ts';
 import { inRemote, linkProblem, readClusterId } from '../reads/remote-session.ts';
 import { anyAgent, ownDatacenter, readRouting } from '../reads/routing-read.ts';
@@ -75,8 +76,7 @@ export const datacenterAdd = defineVerb({
     if (before?.link !== undefined)
       throw failure(`${name} is linked: give --join again, or remove the datacenter first`);
     const clusterId = (await identify(session, unknown)) ?? before?.clusterId ?? '';
-    const value = Buffer.from(formatDatacenter({ ...unknown, clusterId }));
-    await askCluster(session, 'put', { key: keyOf(name), value });
+    await datacenterRecords.put(storeOf(session), name, { ...unknown, clusterId });
     await publishNames(session);
     const taken = [...datacenters.values()].flatMap((other) => (other.name === name ? [] : other.clusterId));
     if (clusterId !== '' && [defaultClusterId, session.client.clusterId?.toString(16), ...taken].includes(clusterId)) {
@@ -121,7 +121,7 @@ export const datacenterList = defineVerb({
       json: listed,
     });
     for (const { key, problem } of unreadable) {
-      if (key.startsWith(datacentersPrefix())) session.out.complain(`unreadable: ${key}: ${problem}`);
+      if (key.startsWith(datacenterRecords.prefix)) session.out.complain(`unreadable: ${key}: ${problem}`);
     }
     return 0;
   },
@@ -136,9 +136,9 @@ export const datacenterRemove = defineVerb({
     const lower = nameOf(args, 'remove');
     const { table, unreadable } = await readRouting(session);
     const { policies } = table;
-    const name = unreadable.some(({ key }) => key === datacentersPrefix() + args[0]) ? args[0]! : lower;
-    const { deleted } = await askCluster(session, 'deleteRange', { key: keyOf(name) });
-    if (deleted === 0) throw failure(`there is no datacenter "${name}"; see "rollcall datacenter list"`);
+    const name = unreadable.some(({ key }) => key === datacenterRecords.prefix + args[0]) ? args[0]! : lower;
+    if (!(await datacenterRecords.delete(storeOf(session), name)))
+      throw failure(`there is no datacenter "${name}"; see "rollcall datacenter list"`);
     await publishNames(session);
     session.out.write(`removed ${name}\n`, { name });
     if (table.datacenters.get(name)?.link !== undefined) session.out.complain(`Warning: ${linkStays(name)}`);
@@ -150,8 +150,8 @@ export const datacenterRemove = defineVerb({
 
 /** A deployer's policy is checked against these names, because the records have secrets. */
 async function publishNames(session: Session): Promise<void> {
-  const value = Buffer.from([...(await readRouting(session)).table.datacenters.keys()].join());
-  await ifAllowed(askCluster(session, 'put', { key: Buffer.from(datacenterNamesKey()), value }));
+  const names = [...(await readRouting(session)).table.datacenters.keys()];
+  await ifAllowed(datacenterNamesRecord.put(storeOf(session), '', names.join()));
 }
 
 function nameOf([name, ...more]: readonly string[], verb: string): string {
@@ -163,10 +163,6 @@ function linkStays(name: string): string {
   return `${name} keeps the link until you revoke its token there, with "rollcall join-token revoke"`;
 }
 
-function keyOf(name: string): Buffer {
-  return Buffer.from(datacentersPrefix() + name);
-}
-
 async function link(
   session: Session,
   { datacenter, own, token }: { datacenter: DatacenterRecord; own: string; token: JoinToken },
@@ -175,7 +171,7 @@ async function link(
     throw usageError('--join: a datacenter needs a token of "rollcall join-token create --reader"');
   if (datacenter.urls.some((url) => !url.startsWith('https:'))) throw usageError('--urls: a link needs https');
   const store = new JoinStore(session.client, () => session.call());
-  const cluster = (await orExit(store.read([authorityKey]))).authority?.cluster;
+  const cluster = (await orExit(store.read([authorityRecord.key()]))).authority?.cluster;
   if (cluster === undefined)
     throw failure(
       '--join: only a cluster that was started with --init can renew a link; see docs/reference/datacenters.md',

@@ -2,15 +2,15 @@
 
 import type { OptionValues } from '../../common/config/option.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import { datacenterNamesKey } from '../../registry/records/key-kinds.ts';
+import { datacenterNamesRecord } from '../../registry/records/routing/datacenter-record.ts';
 import {
   policyDefaults,
   policyLimits,
   type ServicePolicy,
   warningRules,
 } from '../../registry/records/routing/service-policy.ts';
+import { storeOf } from '../cluster-call.ts';
 import { ifAllowed } from '../exit-error.ts';
-import { readRowsIfAllowed } from '../reads/registry-read.ts';
 import { ownDatacenter, readRoutingIfAllowed } from '../reads/routing-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
@@ -66,12 +66,13 @@ export function policyOf(values: PolicyValues): ServicePolicy {
 export async function readFailoverCheck(session: Session): Promise<(policy: ServicePolicy) => string | undefined> {
   let isHidden = false;
   const { datacenters, policies } = (await readRoutingIfAllowed(session, () => (isHidden = true))).table;
-  const [row] = isHidden ? await readRowsIfAllowed(session, datacenterNamesKey()) : [];
-  const published = row?.value.toString().split(',') ?? [...policies.values()].flatMap((it) => it?.failover ?? []);
+  const stored = isHidden ? await ifAllowed(datacenterNamesRecord.get(storeOf(session))) : undefined;
+  const published = stored?.record.split(',') ?? [...policies.values()].flatMap((it) => it?.failover ?? []);
   const names = new Set(isHidden ? published.filter(Boolean) : datacenters.keys());
   const own = await ifAllowed(ownDatacenter(session));
   const known = names.size === 0 ? 'none is known' : `known are ${[...names].join(', ')}`;
-  const older = isHidden && !row ? '; if a release before 0.7.0 has added it, root must name it in a policy first' : '';
+  const older =
+    isHidden && !stored ? '; if a release before 0.7.0 has added it, root must name it in a policy first' : '';
   return ({ failover }) => {
     const unknown = failover.find((each) => !names.has(each));
     if (unknown === undefined) return undefined;

@@ -1,10 +1,9 @@
 // `service policy set`, `show` and `remove`: where the clients of a service are sent.
 
 import { formatDuration } from '../../common/runtime/units.ts';
-import { policiesPrefix } from '../../registry/records/key-kinds.ts';
 import { everyService, policyName } from '../../registry/records/routing/routing-keys.ts';
-import { formatPolicy, policyText, type ServicePolicy } from '../../registry/records/routing/service-policy.ts';
-import { askCluster } from '../cluster-call.ts';
+import { policyRecords, policyText, type ServicePolicy } from '../../registry/records/routing/service-policy.ts';
+import { storeOf } from '../cluster-call.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readServiceRouting } from '../reads/routing-read.ts';
 import { deployerOf, withRoleAdvice } from '../role-advice.ts';
@@ -41,14 +40,13 @@ async function set(session: Session, name: string, policy: ServicePolicy): Promi
     const why = (await readFailoverCheck(session))(policy);
     if (why !== undefined) throw new ExitError(exitCodes.error, `--failover: ${why}`);
   }
-  const value = Buffer.from(formatPolicy(policy));
-  await withRoleAdvice(askCluster(session, 'put', { key: keyOf(name), value }), deployerOf(name));
+  await withRoleAdvice(policyRecords.put(storeOf(session), name, policy), deployerOf(name));
   print(session, `policy of ${name}: ${policyText(policy, session.words)}`, { service: name, ...policy });
 }
 
 async function remove(session: Session, name: string): Promise<void> {
-  const { deleted } = await withRoleAdvice(askCluster(session, 'deleteRange', { key: keyOf(name) }), deployerOf(name));
-  if (deleted === 0) throw new ExitError(exitCodes.error, `"${name}" has no policy of its own`);
+  const hasExisted = await withRoleAdvice(policyRecords.delete(storeOf(session), name), deployerOf(name));
+  if (!hasExisted) throw new ExitError(exitCodes.error, `"${name}" has no policy of its own`);
   print(session, `removed the policy of ${name}`, { service: name, removed: true });
 }
 
@@ -64,7 +62,7 @@ async function show(session: Session, name: string | undefined): Promise<void> {
     policy !== undefined && (wanted ?? service) === service ? [{ service, ...policy }] : [],
   );
   const broken = unreadable.filter(({ key }) =>
-    wanted === undefined ? key.startsWith(policiesPrefix()) : key === policiesPrefix() + wanted,
+    wanted === undefined ? key.startsWith(policyRecords.prefix) : key === policyRecords.key(wanted),
   );
   for (const { key, problem } of broken) session.out.complain(`unreadable: ${key}: ${problem}`);
   if (name !== undefined && listed.length === 0) throw new ExitError(exitCodes.error, `no policy applies to "${name}"`);
@@ -80,8 +78,4 @@ async function show(session: Session, name: string | undefined): Promise<void> {
     ]),
     json: listed,
   });
-}
-
-function keyOf(name: string): Buffer {
-  return Buffer.from(policiesPrefix() + name);
 }

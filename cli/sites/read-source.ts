@@ -6,7 +6,8 @@ import { sleep } from '../../common/runtime/wait.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { Catalog, type CatalogOptions } from '../../registry/catalog/catalog.ts';
 import type { Freshness, Obstacle, Source } from '../../registry/catalog/source.ts';
-import { keeperKey, namesPrefix } from '../../registry/records/key-kinds.ts';
+import { keeperRecord } from '../../registry/records/keeper/keeper-keys.ts';
+import { serviceNameRecords } from '../../registry/records/keeper/service-labels.ts';
 import { type KeyLayout, rollcallLayout } from '../../registry/records/layouts/key-layout.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { readRows, readRowsIfAllowed, readServiceNames, readServiceRows } from '../reads/registry-read.ts';
@@ -97,11 +98,11 @@ export class ReadSource implements Source {
     const { rows, revision } = await readServiceRows(session, service);
     const read = (prefix: string): Promise<readonly KeyValue[]> => readRowsIfAllowed(session, prefix, revision);
     const [directory, keeper, routing] = await Promise.all([
-      read(namesPrefix()),
-      read(keeperKey()),
+      read(serviceNameRecords.prefix),
+      read(keeperRecord.key()),
       readRoutingRows(session, read, { revision, onPart: () => (this.knowsOthers = false) }),
     ]);
-    const nameOf = ({ key }: { readonly key: Buffer }): string => key.toString().slice(namesPrefix().length);
+    const nameOf = ({ key }: { readonly key: Buffer }): string => serviceNameRecords.nameOf(key);
     // Without a keeper, nothing is about to be decided, and the directory may be outdated.
     const listed = keeper.length === 0 ? [] : directory.filter((row) => nameOf(row) === '' || isSame(nameOf(row)));
     const isSearched = listed.length === 0 && !rows.some(({ key }) => key.includes(`/${service}/`));

@@ -18,14 +18,14 @@ import {
   type WantedAccess,
 } from '../../access/etcd-roles/wanted-access.ts';
 import { noteGrant } from '../../access/join/note-grant.ts';
-import type { SharedRights } from '../../access/trust/join-records.ts';
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { newSecret } from '../../common/runtime/random.ts';
 import type * as m from '../../common/wire/api/generated/messages.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
-import { defaultPrefix } from '../../registry/records/key-kinds.ts';
+import type { SharedRights } from '../../registry/records/access/join-records.ts';
+import { defaultPrefix } from '../../registry/records/declaration.ts';
 import { nodeOfSlot } from '../../registry/records/layouts/instance-slot.ts';
 import { parseKey } from '../../registry/records/layouts/key-layout.ts';
 import { isSyncNode, nodeNameProblem } from '../../registry/records/names/node-name.ts';

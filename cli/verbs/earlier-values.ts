@@ -2,16 +2,13 @@
 
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
-import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
-import { keptPrefixesBytesMax, parseKeptPrefixes } from '../../registry/kv/kept-prefixes.ts';
 import { folderOf, keyOfFolder, treeOf } from '../../registry/kv/kept-records.ts';
 import { historiesBelow, purgeKeys, type StoreAccess } from '../../registry/kv/kept-store.ts';
-import { dataPrefix, keptPrefixesKey } from '../../registry/records/key-kinds.ts';
 import { entryName, scopeOf } from '../../registry/records/key-owner.ts';
-import { keyBytes } from '../../registry/records/kv/kv-layout.ts';
-import { askCluster } from '../cluster-call.ts';
-import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { keptPrefixesBytesMax, keptPrefixesRecord } from '../../registry/records/kv/history-records.ts';
+import { keyBytes, kvRecords } from '../../registry/records/kv/kv-layout.ts';
+import { storeOf } from '../cluster-call.ts';
+import { badArgs, failure, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import { goQuote } from '../format/go-quote.ts';
 import { pagesOf } from '../reads/registry-read.ts';
@@ -32,12 +29,17 @@ export const earlierValuesKeep = defineVerb({
   async run({ args, session, values: { stop } }) {
     if (stop && args.length === 0) throw badArgs('--stop needs a prefix');
     const named = args.map(consulName);
-    const [stored] = (await askCluster(session, 'range', { key: Buffer.from(keptPrefixesKey) })).kvs;
-    const before = parseKeptPrefixes(stored?.value);
-    const unknown = stop ? named.find((prefix) => !before.includes(prefix)) : undefined;
-    if (unknown !== undefined) throw new ExitError(exitCodes.error, `the prefix ${quoted(unknown)} is not on the list`);
-    const prefixes = stop ? before.filter((it) => !named.includes(it)) : [...new Set([...before, ...named])].sort();
-    if (prefixes.length !== before.length) await writePrefixes(session, prefixes, stored?.modRevision ?? 0);
+    const { after } = await keptPrefixesRecord.update(storeOf(session), '', (stored) => {
+      const before = stored?.record.prefixes ?? [];
+      const unknown = stop ? named.find((prefix) => !before.includes(prefix)) : undefined;
+      if (unknown !== undefined) throw failure(`the prefix ${quoted(unknown)} is not on the list`);
+      const prefixes = stop ? before.filter((it) => !named.includes(it)) : [...new Set([...before, ...named])].sort();
+      if (prefixes.length === before.length) return undefined;
+      if (Buffer.byteLength(keptPrefixesRecord.format({ prefixes })) > keptPrefixesBytesMax)
+        throw badArgs(`the list has at most ${keptPrefixesBytesMax} bytes; choose fewer or shorter prefixes`);
+      return { prefixes: prefixes.length === 0 ? undefined : prefixes };
+    });
+    const prefixes = after?.prefixes ?? [];
     session.out.write(
       prefixes.length === 0
         ? 'Only changes on the dashboard keep earlier values.\n'
@@ -61,7 +63,7 @@ export const earlierValuesPurge = defineVerb({
     if (name === undefined || more.length > 0 || (name === '' && !prefix))
       throw badArgs('earlier-values purge takes one key');
     const access: StoreAccess = { service: session.client, call: () => session.call() };
-    const key = plain ? bytesOf(name) : keyBytes(dataPrefix + consulName(name));
+    const key = plain ? bytesOf(name) : keyBytes(kvRecords.key(consulName(name)));
     const keys = prefix ? await keysBelow(session, access, key) : [key];
     session.out.write(`Kept values deleted: ${await orExit(purgeKeys(access, keys, session.clock.wallMs()))}\n`);
     return 0;
@@ -87,14 +89,4 @@ function consulName(text: string): string {
       `${goQuote(text)}: a name in Consul's KV does not begin with a slash; a purge takes --plain for other keys`,
     );
   return bytesOf(text).toString('latin1');
-}
-
-async function writePrefixes(session: Session, prefixes: readonly string[], revision: number): Promise<void> {
-  const value = Buffer.from(JSON.stringify({ prefixes }));
-  if (value.length > keptPrefixesBytesMax)
-    throw badArgs(`the list has at most ${keptPrefixesBytesMax} bytes; choose fewer or shorter prefixes`);
-  const success = [prefixes.length === 0 ? remove(keptPrefixesKey) : put(keptPrefixesKey, value)];
-  const request = TxnRequest.create({ compare: [isUnchanged(keptPrefixesKey, revision)], success });
-  const { succeeded } = await askCluster(session, 'txn', request);
-  if (!succeeded) throw new ExitError(exitCodes.error, 'somebody else has just changed the list; try again');
 }

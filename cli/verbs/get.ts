@@ -9,7 +9,7 @@ import {
   RangeRequestSortOrder as SortOrder,
   RangeRequestSortTarget as SortTarget,
 } from '../../common/wire/api/generated/messages.ts';
-import { dataPrefix } from '../../registry/records/key-kinds.ts';
+import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
 import { askCluster } from '../cluster-call.ts';
 import { keyRange } from '../etcd/key-range.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
@@ -115,7 +115,7 @@ export const get = defineVerb({
 
 /** People look for Consul's keys here. The hint is a courtesy, so its failure is none of the command. */
 async function hintAtKv(session: Session, key: Buffer): Promise<void> {
-  const request = { key: Buffer.concat([Buffer.from(dataPrefix), key]), countOnly: true, serializable: true };
+  const request = { key: Buffer.concat([Buffer.from(kvRecords.prefix), key]), countOnly: true, serializable: true };
   const found = await askCluster(session, 'range', request).catch(() => undefined);
   if (found?.count) session.out.complain(`Note: Consul's KV has a key of this name; "rollcall kv get" reads it`);
 }

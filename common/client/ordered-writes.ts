@@ -5,6 +5,7 @@ import type { Call } from '../wire/api/call.ts';
 import { type RequestOp, TxnRequest, type TxnResponse } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
 import { isOlder } from '../wire/api/txn.ts';
+import { retryOnConflict } from './conflicts.ts';
 
 const attemptsMax = 5;
 
@@ -19,12 +20,12 @@ export function orderedWriter(service: Service, call: () => Call): OrderedWriter
   let answeredAt = 0;
   return async (writes) => {
     const keys = writes.map(({ requestDeleteRange, requestPut }) => (requestPut ?? requestDeleteRange)!.key);
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const exhausted = (): Error => new Error(`others change ${keys[0]} all the time`);
+    return retryOnConflict({ attemptsMax, exhausted }, async () => {
       const compare = keys.map((key) => isOlder(key, answeredAt + 1));
       const response = await service.txn(TxnRequest.create({ compare, success: [...writes] }), call());
       answeredAt = response.header?.revision ?? 0;
-      if (response.succeeded) return response;
-    }
-    throw new Error(`others change ${keys[0]} all the time`);
+      return response.succeeded ? response : undefined;
+    });
   };
 }

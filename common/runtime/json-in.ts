@@ -1,7 +1,16 @@
-// Reads JSON that comes from outside, where anything else is to be expected.
+// Reads JSON from a disk or the network, where a text may be anything. A schema checks the value, and gives it
+// its type. Pure, so the dashboard's page may import this file too.
+
+import * as v from 'valibot';
+import { messageOf } from './error-text.ts';
+
+/** A value, or why a text is none. */
+export type Parsed<T> = { readonly value: T } | { readonly problem: string };
+
+type Text = string | Buffer | undefined;
 
 /** Undefined if the text is not JSON. */
-export function jsonIn(text: string | Buffer | undefined): unknown {
+export function jsonIn(text: Text): unknown {
   try {
     return JSON.parse(String(text));
   } catch {
@@ -9,10 +18,43 @@ export function jsonIn(text: string | Buffer | undefined): unknown {
   }
 }
 
-/** Undefined unless the text is a JSON object or list. */
-export function objectIn(text: string | Buffer | undefined): object | undefined {
+/** The fields of a JSON object, unchecked. Undefined for any other text. */
+export function objectIn(text: Text): Readonly<Record<string, unknown>> | undefined {
   const value = jsonIn(text);
-  return typeof value === 'object' && value !== null ? value : undefined;
+  return isMapping(value) ? value : undefined;
+}
+
+/** Undefined unless the text is JSON that fits the schema. */
+export function jsonAs<Schema extends v.GenericSchema>(schema: Schema, text: Text): v.InferOutput<Schema> | undefined {
+  const parsed = checkedJson(schema, text ?? '');
+  return 'value' in parsed ? parsed.value : undefined;
+}
+
+/** Throws unless the text is JSON that fits the schema. */
+export function parseJson<Schema extends v.GenericSchema>(
+  schema: Schema,
+  text: string | Buffer,
+): v.InferOutput<Schema> {
+  return v.parse(schema, JSON.parse(text.toString()), { abortEarly: true });
+}
+
+/** The problem is the message of the first part of the schema that the text does not fit. */
+export function checkedJson<Schema extends v.GenericSchema>(
+  schema: Schema,
+  text: string | Buffer,
+  bytesMax = Number.POSITIVE_INFINITY,
+): Parsed<v.InferOutput<Schema>> {
+  if (text.length > bytesMax) return { problem: `value has ${text.length} bytes, more than ${bytesMax}` };
+  let value: unknown;
+  try {
+    value = JSON.parse(text.toString());
+  } catch (error) {
+    return { problem: `value is not valid JSON: ${messageOf(error)}` };
+  }
+  // Valibot takes a list for an object.
+  if (schema.type === 'object' && !isMapping(value)) return { problem: 'value is not a JSON object' };
+  const result = v.safeParse(schema, value, { abortEarly: true });
+  return result.success ? { value: result.output } : { problem: result.issues[0].message };
 }
 
 /** Whether a parsed value has fields: it is neither a list nor null. */
@@ -20,10 +62,7 @@ export function isMapping(value: unknown): value is Readonly<Record<string, unkn
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/**
- * Checks of values that were parsed from JSON. Pure, so the dashboard's page may import it too. Whether a parsed value
- * is a whole number within these bounds.
- */
+/** Whether a parsed value is a whole number within these bounds. */
 export function isWholeIn(value: unknown, min: number, max: number): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
 }

@@ -2,8 +2,8 @@
 // or the keys of a review. key-scan.ts keeps hidden keys out, and limits the calls.
 
 import { type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
-import { dataPrefix } from '../../registry/records/key-kinds.ts';
 import { entryName, scopeOf } from '../../registry/records/key-owner.ts';
+import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
 import { entriesMax, type FolderKey, type KeyEntry, type KeyLevel, type Part } from './folder-messages.ts';
 import { contentOf, type KeyAccess, type KeyRights } from './key-access.ts';
 import { nameText } from './key-name.ts';
@@ -47,7 +47,7 @@ export async function readLevel(
 export async function searchKeys(access: KeyAccess, scan: Scan, text: string): Promise<KeyLevel> {
   const folded = (each: string): string => each.normalize().toLowerCase();
   const words = [...new Set(folded(text).split(/\s+/))];
-  const nameStart = entryName(scan.prefix) === undefined ? 0 : dataPrefix.length;
+  const nameStart = entryName(scan.prefix) === undefined ? 0 : kvRecords.prefix.length;
   const entries: KeyEntry[] = [];
   let searched = 0;
   const rest = await scanKeys(access, scan, {

@@ -5,7 +5,6 @@
 
 import { hash } from 'node:crypto';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { jsonIn } from '../../common/runtime/json-in.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import {
   type KeyValue,
@@ -15,20 +14,16 @@ import {
   type RequestOp,
 } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
-import { actorCharsMax } from '../../registry/records/journal/journal-entry.ts';
-import { entryEditsPrefix, plainEditsPrefix } from '../../registry/records/key-kinds.ts';
 import { scopeOf } from '../../registry/records/key-owner.ts';
-import { fieldsOf } from '../../registry/records/stored-json.ts';
+import { editsMax, entryEditRecords, plainEditRecords } from '../../registry/records/kv/history-records.ts';
 import type { KeyAccess } from './key-access.ts';
-import { editVerbs, type KeyEdit } from './key-messages.ts';
+import type { KeyEdit } from './key-messages.ts';
 
-/** Below each of the two prefixes. */
-export const editsMax = 1_000;
 const listedMax = 50;
 /** More than one, because writers at the same time remove the same record. */
 const removedMax = 16;
 
-const prefixes = { entry: entryEditsPrefix, plain: plainEditsPrefix } as const;
+const prefixes = { entry: entryEditRecords.prefix, plain: plainEditRecords.prefix } as const;
 export type EditedScope = keyof typeof prefixes;
 
 export interface NewEdit extends Pick<KeyEdit, 'atMs' | 'by' | 'verb'> {
@@ -45,8 +40,8 @@ export async function recordOperations(
   const { count, header, kvs } = await service.range(oldest, call());
   const own = `${prefixOfKey(scope, key)}${atMs}-${header?.revision}`;
   const excess = kvs.slice(0, Math.max(0, count + 1 - editsMax));
-  const record = { key: key.toString('base64url'), at: atMs, by: by.slice(0, actorCharsMax), verb };
-  return [put(own, JSON.stringify(record)), ...excess.map((kv) => remove(kv.key))];
+  const record = { key: key.toString('base64url'), at: atMs, by, verb };
+  return [put(own, entryEditRecords.format(record)), ...excess.map((kv) => remove(kv.key))];
 }
 
 /** Newest first. */
@@ -86,9 +81,8 @@ async function readEdits({ service, call }: KeyAccess, prefix: string, limit: nu
 
 /** Undefined if the value is not a record. */
 function parseEdit({ value, modRevision }: KeyValue): KeyEdit | undefined {
-  const { at, by, key, verb: named } = fieldsOf(jsonIn(value));
-  const verb = editVerbs.find((each) => each === named);
-  if (typeof key !== 'string' || typeof at !== 'number' || typeof by !== 'string' || !verb) return undefined;
-  const name = Buffer.from(key, 'base64url').toString('base64url');
-  return { key: name, revision: modRevision, atMs: at, by: by.slice(0, actorCharsMax), verb };
+  const edit = entryEditRecords.parse(value);
+  if (edit === undefined) return undefined;
+  const key = Buffer.from(edit.key, 'base64url').toString('base64url');
+  return { key, revision: modRevision, atMs: edit.at, by: edit.by, verb: edit.verb };
 }

@@ -1,5 +1,7 @@
 // What the view Keys receives: types that the server and the page share.
 
+import type { EditVerb } from '../../registry/records/kv/history-records.ts';
+
 /** `entry`: of Consul's KV. `own`: Rollcall's, and read-only. `plain`: any other key of the store. */
 export type KeyScope = 'entry' | 'own' | 'plain';
 
@@ -35,8 +37,6 @@ export interface CurrentValue extends KeyValueText {
   readonly lock?: 'release' | 'delete';
 }
 
-export const editVerbs = ['created', 'changed', 'deleted', 'put back'] as const;
-
 /** A change that was made on a dashboard. */
 export interface KeyEdit {
   /** base64url. */
@@ -44,7 +44,7 @@ export interface KeyEdit {
   readonly revision: number;
   readonly atMs: number;
   readonly by: string;
-  readonly verb: (typeof editVerbs)[number];
+  readonly verb: EditVerb;
 }
 
 export interface KeyDetails {

@@ -6,8 +6,12 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
 import type { Changes } from '../../common/runtime/wait.ts';
 import type { Source } from '../../registry/catalog/source.ts';
-import type { Confirmation, GuardReport, Sighting } from '../../registry/records/intentions/guard-records.ts';
-import { guardPlacesPrefix } from '../../registry/records/key-kinds.ts';
+import {
+  type Confirmation,
+  type GuardReport,
+  guardEndpointRecords,
+  type Sighting,
+} from '../../registry/records/intentions/guard-records.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import type { ProblemList } from '../../registry/records/nodes/problem-list.ts';
 import { firstFooting, nextFooting } from './footing.ts';
@@ -163,7 +167,7 @@ export class HostIntentions {
   /** For a port that is offered. `unsure`: the cluster may have a new intention. `done`: nothing more will happen. */
   progressOf({ port, service }: Pick<Offer, 'port' | 'service'>): 'unsure' | 'underWay' | 'done' {
     const isOwn = (key: string): boolean =>
-      key.startsWith(`${guardPlacesPrefix}${service}/`) && key.endsWith(`~${port}`);
+      key.startsWith(`${guardEndpointRecords.prefix}${service}/`) && key.endsWith(`~${port}`);
     const { state } = this.#guard;
     if (state === 'none' || state === 'open' || this.#inKernel?.placeKeys.some(isOwn)) return 'done';
     if (this.#knowledge.intentions.get(service)?.mode === 'enforce') return 'underWay';

@@ -7,13 +7,13 @@ import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import {
+  callerRecords,
+  guardEndpointRecords,
   noNode,
-  parseCallerRecord,
   parsePlaceName,
   standbyValue,
 } from '../../registry/records/intentions/guard-records.ts';
 import type { StoredIntention } from '../../registry/records/intentions/intention.ts';
-import { guardCallersPrefix, guardPlacesPrefix } from '../../registry/records/key-kinds.ts';
 import { allowedIn } from './callers.ts';
 import type { View } from './footing.ts';
 import { heldTest } from './gaps.ts';
@@ -68,10 +68,10 @@ export class KnownServices {
       const calledBy = wasFiltered || allowed.some(({ isWhole }) => !isWhole) ? 'programs' : asWhole;
       if (calledBy === undefined && !here.has(service)) return [];
       const scope = calledBy !== undefined || mayFloat.includes(service) ? 'all' : 'own';
-      const placesPrefix = `${guardPlacesPrefix}${service}/${scope === 'all' ? '' : `${machine.node}~`}`;
+      const placesPrefix = `${guardEndpointRecords.prefix}${service}/${scope === 'all' ? '' : `${machine.node}~`}`;
       const places = this.#read(placesPrefix, placeOf);
       const names = here.has(service) ? [...new Set(intention.callers)] : undefined;
-      const lists = names?.map((name) => this.#read(`${guardCallersPrefix}${name}/`, callerOf));
+      const lists = names?.map((name) => this.#read(`${callerRecords.prefix}${name}/`, callerOf));
       if (places !== undefined && !lists?.includes(undefined)) {
         const denials = this.denialsOf(intention, known);
         const callers = lists?.flatMap((list, at) => list!.map((it) => afterDenial(it, denials.get(names![at]!))));
@@ -131,7 +131,7 @@ function afterDenial(caller: KnownCaller, denial = 0): KnownCaller {
 }
 
 function callerOf({ modRevision, value }: KeyValue, node: string): KnownCaller {
-  return { ...parseCallerRecord(value), node, revision: modRevision };
+  return { ...callerRecords.parse(value), node, revision: modRevision };
 }
 
 function placeOf({ createRevision, key, value }: KeyValue): KnownPlace | undefined {

@@ -17,10 +17,11 @@ import { get, isOlder, isUnchanged, onlyIf, put, remove } from '../../common/wir
 import {
   callerKey,
   type GuardReport,
-  parseGuardReport,
+  guardEndpointRecords,
+  guardReportRecords,
   sightingStepMs,
 } from '../../registry/records/intentions/guard-records.ts';
-import { guardPlacesPrefix, guardReportsPrefix, intentionsPrefix } from '../../registry/records/key-kinds.ts';
+import { intentionRecords } from '../../registry/records/intentions/intention.ts';
 import { distinct } from './callers.ts';
 
 const timeoutMs = 5_000;
@@ -88,14 +89,14 @@ export class OwnRecords {
 
   async #write(): Promise<number | undefined> {
     const { node, onFormer, wanted } = this.#options;
-    const key = guardReportsPrefix + node;
+    const key = guardReportRecords.key(node);
     const [stored] = await this.#read([get(key)]);
-    const former = parseGuardReport(stored?.value);
+    const former = guardReportRecords.parse(stored?.value);
     if (!this.#hasRead) onFormer(former);
     this.#hasRead = true;
     const rangesOf = (name: string) => [
       get(callerKey(name, node)),
-      get(prefixRange(`${guardPlacesPrefix}${name}/${node}~`)),
+      get(prefixRange(`${guardEndpointRecords.prefix}${name}/${node}~`)),
     ];
     const found = await this.#read(former.owns.flatMap(rangesOf));
     const { records, report } = wanted() ?? {};
@@ -152,9 +153,7 @@ function changesOf(
   const stored = new Map(found.map(({ key, value }) => [key.toString(), value.toString()]));
   const wanted = new Set(records.map(({ key }) => key));
   const write = ({ asOf, key, value }: WantedRecord): RequestOp =>
-    asOf === undefined
-      ? put(key, value)
-      : onlyIf([isOlder(prefixRange(intentionsPrefix()), asOf + 1)], put(key, value));
+    asOf === undefined ? put(key, value) : onlyIf([isOlder(intentionRecords.range, asOf + 1)], put(key, value));
   return [
     ...[...stored.keys()].flatMap((key) => (wanted.has(key) ? [] : { name: nameOf(key), operation: remove(key) })),
     ...records.flatMap((it) => (stored.get(it.key) === it.value ? [] : { name: nameOf(it.key), operation: write(it) })),

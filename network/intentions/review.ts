@@ -6,20 +6,20 @@ import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import {
   type CallerRecord,
   type Confirmation,
+  callerRecords,
   type DeclaredCaller,
   type GuardReport,
+  guardEndpointRecords,
+  guardReportRecords,
   isAdmittedAt,
   noNode,
   type Place,
-  parseCallerRecord,
-  parseGuardReport,
   parsePlaceName,
   type Sighting,
   sightingKeptMs,
   standbyValue,
 } from '../../registry/records/intentions/guard-records.ts';
 import type { Intention, StoredIntention } from '../../registry/records/intentions/intention.ts';
-import { guardCallersPrefix, guardPlacesPrefix, guardReportsPrefix } from '../../registry/records/key-kinds.ts';
 
 interface Stored {
   readonly node: string;
@@ -42,7 +42,7 @@ export interface RefusedCaller extends Sighting {
 export type Visitor = Pick<RefusedCaller, 'callers' | 'kind' | 'name' | 'node' | 'who'>;
 
 /** Stands for the report of a host that takes no part. */
-export const noReport = parseGuardReport(undefined);
+export const noReport = guardReportRecords.parse(undefined);
 
 /** `kvs` are the keys below `guard/`, read at one revision. */
 export function guardRecordsOf(kvs: readonly KeyValue[]): GuardRecords {
@@ -53,18 +53,20 @@ export function guardRecordsOf(kvs: readonly KeyValue[]): GuardRecords {
       return key.startsWith(prefix) ? { kv, first, second } : [];
     });
   return {
-    callers: below(guardCallersPrefix).map(({ first: name, kv, second: node }) => ({
-      ...parseCallerRecord(kv.value),
+    callers: below(callerRecords.prefix).map(({ first: name, kv, second: node }) => ({
+      ...callerRecords.parse(kv.value),
       name,
       node,
       revision: kv.modRevision,
     })),
-    places: below(guardPlacesPrefix).flatMap(({ first: service, kv, second }) => {
+    places: below(guardEndpointRecords.prefix).flatMap(({ first: service, kv, second }) => {
       const place = parsePlaceName(second);
       const facts = { service, revision: kv.createRevision, isStandby: String(kv.value) === standbyValue };
       return place === undefined || place.node === noNode ? [] : { ...place, ...facts };
     }),
-    reports: new Map(below(guardReportsPrefix).map(({ first, kv }) => [first, parseGuardReport(kv.value)])),
+    reports: new Map(
+      below(guardReportRecords.prefix).map(({ first, kv }) => [first, guardReportRecords.parse(kv.value)]),
+    ),
   };
 }
 

@@ -4,9 +4,9 @@
 // or complete: follow/datacenter.ts knows that, and the resolver decides what clients get.
 
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
+import { defaultPrefix } from '../records/declaration.ts';
 import { DrainMarks } from '../records/drains/drain-marks.ts';
 import type { Instance } from '../records/instances/instance.ts';
-import { defaultPrefix } from '../records/key-kinds.ts';
 import type { KeyLayout, Reading } from '../records/layouts/key-layout.ts';
 import { dnsLabel, serviceOctetsMax } from '../records/names/dns-label.ts';
 import { readCopiedNode } from '../records/sync/copied-nodes.ts';

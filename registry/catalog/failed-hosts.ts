@@ -3,10 +3,10 @@
 // hidden while its node is registered, and that of an instance also while the instance is held.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { failedNodesPrefix } from '../records/key-kinds.ts';
 import { hasPrefix, type KeyLayout, nodeKey, type Reading, rollcallLayout } from '../records/layouts/key-layout.ts';
 import { failedPrefix, keyOfFailed } from '../records/leases/failed-records.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
+import { failedNodeRecords } from '../records/nodes/node.ts';
 import { type InstanceEntry, instanceEntry } from './selection.ts';
 import type { RecordedNode, StoredEntries } from './stored-entries.ts';
 
@@ -42,7 +42,7 @@ export class FailedHosts {
     this.#options = options;
     this.#layout = rollcallLayout(options.prefix);
     this.#ofInstances = Buffer.from(failedPrefix(undefined, options.prefix));
-    this.#ofNodes = Buffer.from(failedNodesPrefix(options.prefix));
+    this.#ofNodes = Buffer.from(failedNodeRecords.under(options.prefix).prefix);
   }
 
   node(name: string): RecordedNode | undefined {

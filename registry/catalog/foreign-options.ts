@@ -3,7 +3,7 @@
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import { defaultPrefix } from '../records/key-kinds.ts';
+import { defaultPrefix } from '../records/declaration.ts';
 import { goZeroLayout, grpcNamingLayout, kratosLayout, skydnsLayout } from '../records/layouts/foreign-layouts.ts';
 import type { KeyLayout } from '../records/layouts/key-layout.ts';
 import { quoted } from '../records/names/dns-label.ts';

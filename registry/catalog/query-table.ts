@@ -7,8 +7,8 @@ import {
   isTemplate,
   isUnnamed,
   type PreparedQuery,
-  parseQuery,
   queryNameCharsMax,
+  queryRecords,
 } from '../records/routing/prepared-query.ts';
 import type { Revisions } from './selection.ts';
 
@@ -54,7 +54,7 @@ export class QueryTable {
   put(key: string, value: string, { createRevision, modRevision }: Revisions): string | undefined {
     const name = key.slice(this.prefix.length);
     const at = name.lastIndexOf('~');
-    const parsed = parseQuery(value);
+    const parsed = queryRecords.read(value);
     const place = { id: name.slice(at + 1), copiedBy: at < 0 ? undefined : name.slice(0, at) };
     const query = 'problem' in parsed ? undefined : { ...parsed.value, ...place, value, createRevision, modRevision };
     this.#rows.set(name, { modRevision, query });

@@ -2,19 +2,15 @@
 // catalog has read them. Pure.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
+import { intentionRecords } from '../records/intentions/intention.ts';
 import { IntentionTable } from '../records/intentions/intention-table.ts';
-import {
-  datacentersPrefix,
-  intentionsPrefix,
-  policiesPrefix,
-  queriesPrefix,
-  rulesPrefix,
-} from '../records/key-kinds.ts';
 import { hasPrefix, type Reading } from '../records/layouts/key-layout.ts';
 import { quoted } from '../records/names/dns-label.ts';
-import { type DatacenterRecord, parseDatacenter } from '../records/routing/datacenter-record.ts';
+import { type DatacenterRecord, datacenterRecords } from '../records/routing/datacenter-record.ts';
+import { queryRecords } from '../records/routing/prepared-query.ts';
 import { everyService, policyName, routingPrefix } from '../records/routing/routing-keys.ts';
-import { parsePolicy, type ServicePolicy } from '../records/routing/service-policy.ts';
+import { policyRecords, type ServicePolicy } from '../records/routing/service-policy.ts';
+import { rulesRecords } from '../records/routing/service-rules.ts';
 import { QueryTable } from './query-table.ts';
 import { RulesTable } from './rules-table.ts';
 import type { Revisions } from './selection.ts';
@@ -46,7 +42,7 @@ export class RoutingTable {
   /** `prefix`: that of the registry. */
   constructor(prefix: string) {
     this.#prefix = prefix;
-    this.queries = new QueryTable(queriesPrefix(prefix));
+    this.queries = new QueryTable(queryRecords.under(prefix).prefix);
     this.#octets = Buffer.from(routingPrefix(prefix));
   }
 
@@ -136,32 +132,32 @@ export class RoutingTable {
     if (guarded !== undefined) return this.intentions.put(guarded, value, revision);
     const ruled = this.#rulesName(key);
     if (ruled !== undefined) return this.rules.put(ruled, value);
-    const datacenter = below(datacentersPrefix(this.#prefix), key);
+    const datacenter = below(datacenterRecords.under(this.#prefix).prefix, key);
     if (datacenter !== undefined) {
-      const parsed = parseDatacenter(value, datacenter);
+      const parsed = datacenterRecords.read(value, datacenter);
       if ('problem' in parsed) return parsed.problem;
       this.#datacenters.set(datacenter, parsed.value);
     }
-    const service = below(policiesPrefix(this.#prefix), key);
+    const service = below(policyRecords.under(this.#prefix).prefix, key);
     if (service === undefined) return undefined;
     if (service !== policyName(service)) return `the key of this policy must end with ${quoted(policyName(service))}`;
-    const parsed = parsePolicy(value);
+    const parsed = policyRecords.read(value);
     this.#policies.set(service, 'problem' in parsed ? undefined : parsed.value);
     return 'problem' in parsed ? `${parsed.problem}; the policy is not applied` : undefined;
   }
 
   #rulesName(key: string): string | undefined {
-    return below(rulesPrefix(this.#prefix), key);
+    return below(rulesRecords.under(this.#prefix).prefix, key);
   }
 
   #intentionName(key: string): string | undefined {
-    return below(intentionsPrefix(this.#prefix), key);
+    return below(intentionRecords.under(this.#prefix).prefix, key);
   }
 
   #forget(key: string): void {
     if (key.startsWith(this.queries.prefix)) this.queries.delete(key);
-    this.#datacenters.delete(below(datacentersPrefix(this.#prefix), key) ?? '');
-    this.#policies.delete(below(policiesPrefix(this.#prefix), key) ?? '');
+    this.#datacenters.delete(below(datacenterRecords.under(this.#prefix).prefix, key) ?? '');
+    this.#policies.delete(below(policyRecords.under(this.#prefix).prefix, key) ?? '');
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { quoted } from '../records/names/dns-label.ts';
 import { everyService, policyName } from '../records/routing/routing-keys.ts';
-import { noRules, parseRules, type ServiceRules } from '../records/routing/service-rules.ts';
+import { noRules, rulesRecords, type ServiceRules } from '../records/routing/service-rules.ts';
 import { noSplit, type Split } from '../records/routing/split.ts';
 
 export class RulesTable {
@@ -33,7 +33,7 @@ export class RulesTable {
   /** Returns the problem of a value that is unreadable. The last readable one then stays. */
   put(name: string, value: Buffer | string): string | undefined {
     if (name !== policyName(name)) return `the key of these rules must end with ${quoted(policyName(name))}`;
-    const parsed = parseRules(value);
+    const parsed = rulesRecords.read(value);
     if ('problem' in parsed) return `${parsed.problem}; hosts keep the last rules that they could read`;
     this.delete(name);
     this.#own.set(name, parsed.value);

@@ -11,20 +11,23 @@
 import { grouped } from '../../common/runtime/grouped.ts';
 import { Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Hold, Instance } from '../records/instances/instance.ts';
+import { instanceRecords } from '../records/instances/instance-value.ts';
 import { expiries } from '../records/journal/registry-change.ts';
-import { isCatchingUp, leaseCountOf, progressOf, registryPrefix } from '../records/keeper/keeper-keys.ts';
 import {
-  failedNodesPrefix,
-  keeperKey,
-  leaseCountKey,
-  leasesPrefix,
-  namesPrefix,
-  progressKey,
-  servicesPrefix,
-} from '../records/key-kinds.ts';
+  isCatchingUp,
+  keeperRecord,
+  leaseCountOf,
+  leaseCountRecord,
+  progressOf,
+  progressRecord,
+  registryPrefix,
+} from '../records/keeper/keeper-keys.ts';
+import { serviceNameRecords } from '../records/keeper/service-labels.ts';
 import { hasPrefix } from '../records/layouts/key-layout.ts';
-import { heldPrefix, keyOfHeld, parseHeldRecord } from '../records/leases/held-record.ts';
+import { heldPrefix, holdRecords, keyOfHeld } from '../records/leases/held-record.ts';
+import { leaseRecords } from '../records/leases/lease-record.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
+import { failedNodeRecords } from '../records/nodes/node.ts';
 import {
   type FullStore,
   type KeeperFacts,
@@ -122,7 +125,9 @@ export class SilentInstances {
       if (this.isOurs(kv.key)) return this.#ownChange(type === EventEventType.PUT, kv) ?? [event];
       const key = kv.key.toString('latin1');
       const isSilent =
-        type === EventEventType.DELETE && expired.has(kv.modRevision) && key.startsWith(servicesPrefix(this.#prefix));
+        type === EventEventType.DELETE &&
+        expired.has(kv.modRevision) &&
+        key.startsWith(instanceRecords.under(this.#prefix).prefix);
       if (isSilent) this.#undecided.set(key, { kind: 'instance', revision: kv.modRevision, isUnseen: false, spent: 0 });
       else this.#undecided.delete(key);
       // The agent has registered it again, or somebody has deregistered it: an earlier hold is
@@ -138,10 +143,11 @@ export class SilentInstances {
    */
   contents(own: readonly KeyValue[], present: ReadonlySet<Key>, revision: number): readonly KeyValue[] {
     const valueAt = (key: string): Buffer | undefined => own.find((kv) => kv.key.toString() === key)?.value;
-    const leases = own.filter(({ key }) => key.toString().startsWith(leasesPrefix(this.#prefix)));
+    const leases = own.filter(({ key }) => key.toString().startsWith(leaseRecords.under(this.#prefix).prefix));
     const created = leases.map(({ createRevision }) => createRevision);
-    this.#leaseCount = valueAt(leaseCountKey(this.#prefix));
-    this.#census = this.#leaseCount && valueAt(progressKey(this.#prefix)) && { revision, created, spent: 0 };
+    this.#leaseCount = valueAt(leaseCountRecord.under(this.#prefix).key());
+    this.#census = this.#leaseCount &&
+      valueAt(progressRecord.under(this.#prefix).key()) && { revision, created, spent: 0 };
     for (const key of this.#undecided.keys()) if (present.has(key)) this.#undecided.delete(key);
     this.#holds.clear();
     this.hasKeeper = false;
@@ -166,7 +172,9 @@ export class SilentInstances {
    * the snapshot at `revision` lacks it, because the keeper may be about to hold it.
    */
   survivors(own: readonly KeyValue[], revision: number): (key: Key, missing: Missing) => boolean {
-    const [leases, failed, progress] = [leasesPrefix, failedNodesPrefix, progressKey].map((of) => of(this.#prefix));
+    const [leases, failed, progress] = [leaseRecords, failedNodeRecords, progressRecord].map(
+      (kind) => kind.under(this.#prefix).prefix,
+    );
     /** By node: since when it has had one of its present leases, or 0 if it is listed as failed. */
     const accounted = new Map<string, number>();
     let decided = 0;
@@ -242,20 +250,20 @@ export class SilentInstances {
   /** Undefined if the key does not concern silent instances. */
   #ownChange(isPut: boolean, kv: KeyValue): Event[] | undefined {
     const name = kv.key.toString();
-    if (name === keeperKey(this.#prefix)) {
+    if (name === keeperRecord.under(this.#prefix).key()) {
       this.hasKeeper = isPut;
       this.#isKeeperCurrent = isPut && !isCatchingUp(kv.value);
       this.names.keeperIs(this.#isKeeperCurrent);
-    } else if (name === progressKey(this.#prefix)) {
+    } else if (name === progressRecord.under(this.#prefix).key()) {
       const decided = isPut ? progressOf(kv.value) : 0;
       this.#counted = { decided, leaseCount: leaseCountOf(this.#leaseCount, decided) };
       this.#reviewCensus();
       return this.#deletions(this.#keeper(decided), kv.modRevision);
-    } else if (name === leaseCountKey(this.#prefix)) {
+    } else if (name === leaseCountRecord.under(this.#prefix).key()) {
       // The keeper writes it before the progress.
       this.#leaseCount = Buffer.from(kv.value);
-    } else if (name.startsWith(namesPrefix(this.#prefix))) {
-      const service = name.slice(namesPrefix(this.#prefix).length);
+    } else if (name.startsWith(serviceNameRecords.under(this.#prefix).prefix)) {
+      const service = name.slice(serviceNameRecords.under(this.#prefix).prefix.length);
       if (isPut) this.names.listed(service);
       else this.#unlisted(service);
     } else if (name.startsWith(heldPrefix(undefined, this.#prefix))) {
@@ -285,7 +293,7 @@ export class SilentInstances {
     const octets = Buffer.from(name);
     const key = octets.toString('latin1');
     if (!isPut) return this.#holds.delete(key) ? [deletion(octets, modRevision)] : [];
-    const record = parseHeldRecord(value);
+    const record = holdRecords.parse(value);
     if (record === undefined) return [];
     this.#undecided.delete(key);
     const { sinceMs, untilMs, reason } = record;

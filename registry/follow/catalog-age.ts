@@ -10,7 +10,7 @@ import { polled, waitUntil } from '../../common/runtime/wait.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Source } from '../catalog/source.ts';
-import { formatKey } from '../records/key-kinds.ts';
+import { formatRecord } from '../records/format-guard.ts';
 import type { KeyLayout } from '../records/layouts/key-layout.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import type { Feed } from './feed.ts';
@@ -111,7 +111,10 @@ export class CatalogAge {
     const { catalog } = this.#options.source;
     if (this.#connection === undefined) throw this.#outage();
     const knownRevision = catalog.revision;
-    const request = RangeRequest.create({ key: Buffer.from(formatKey(catalog.layouts[0]!.prefix)), countOnly: true });
+    const request = RangeRequest.create({
+      key: Buffer.from(formatRecord.under(catalog.layouts[0]!.prefix).key()),
+      countOnly: true,
+    });
     const { header } = await this.#connection.service.range(request, outgoingCall({ timeoutMs }));
     const revision = header?.revision ?? 0;
     if (revision < knownRevision) throw new Error('the cluster has been restored, and is being read again');

@@ -9,9 +9,8 @@ import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { FullStore } from '../catalog/may-be-held.ts';
-import { formatRefusal } from '../records/format-guard.ts';
-import { parseJitterMs } from '../records/keeper/keeper-keys.ts';
-import { formatKey, jitterKey } from '../records/key-kinds.ts';
+import { formatRecord, formatRefusal } from '../records/format-guard.ts';
+import { jitterRecord, parseJitterMs } from '../records/keeper/keeper-keys.ts';
 import type { KeyLayout } from '../records/layouts/key-layout.ts';
 import { type Coverage, wholeKey } from './coverage.ts';
 import { PartialFeed } from './partial-feed.ts';
@@ -54,9 +53,9 @@ export class Feed {
     const { catalog, clock, coverage, follow, loads, log, onChange, onConnection, random, service } = options;
     const pace = options.pace ?? new Pace(options);
     for (const layout of catalog.layouts) {
-      const marker = Buffer.from(formatKey(layout.prefix));
+      const marker = Buffer.from(formatRecord.under(layout.prefix).key());
       const { holdsExpired, prefix, range } = layout;
-      const jitter = layout === catalog.layouts[0] ? Buffer.from(jitterKey(prefix)) : undefined;
+      const jitter = layout === catalog.layouts[0] ? Buffer.from(jitterRecord.under(prefix).key()) : undefined;
       const isJitter = (kv: KeyValue | undefined): boolean =>
         kv?.key.length === jitter?.length && kv!.key.equals(jitter!);
       const mirrored = {

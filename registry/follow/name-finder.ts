@@ -9,8 +9,8 @@ import type { MirrorReads } from '../../common/client/watch/mirror-reads.ts';
 import { TokenBucket } from '../../common/runtime/limits/token-bucket.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { drainedPrefix } from '../records/drains/drained-instances.ts';
-import { parseLabelRecord } from '../records/keeper/service-labels.ts';
-import { labelsPrefix, servicesPrefix } from '../records/key-kinds.ts';
+import { instanceRecords } from '../records/instances/instance-value.ts';
+import { labelRecords } from '../records/keeper/service-labels.ts';
 import { parseKey, servicePrefix } from '../records/layouts/key-layout.ts';
 import { failedPrefix } from '../records/leases/failed-records.ts';
 import { heldPrefix } from '../records/leases/held-record.ts';
@@ -95,11 +95,11 @@ export class NameFinder {
     const followed = [servicePrefix, heldPrefix, drainedPrefix].map((of) => prefixRange(of(name, prefix)));
     const anyFailed = RangeRequest.create({ ...prefixRange(failedPrefix(name, prefix)), limit: 1, keysOnly: true });
     const [[labels, instances, held, , failed]] = await Promise.all([
-      reads.ahead([oneKey(labelsPrefix(prefix) + label), ...followed], [anyFailed], timeoutMs),
+      reads.ahead([oneKey(labelRecords.under(prefix).key(label)), ...followed], [anyFailed], timeoutMs),
       directory.isUnkept ? this.#searchOnce() : undefined,
     ]);
     const record = directory.has('labels') ? labels!.kvs[0] : undefined;
-    const listed = (record && parseLabelRecord(record.value)?.names) ?? [];
+    const listed = (record && labelRecords.parse(record.value)?.names) ?? [];
     const exists = [instances, held, failed].some((found) => found!.kvs.length > 0);
     const names = [...new Set([...listed, ...(exists ? [name] : []), ...this.namesOf(label)])];
     if (names.length > 0) directory.follow(label, listed);
@@ -122,7 +122,7 @@ export class NameFinder {
   async #searchAll(): Promise<number> {
     const { onFound, prefix, service } = this.#options;
     const found = new Map<string, readonly string[]>();
-    let { key, rangeEnd } = prefixRange(servicesPrefix(prefix));
+    let { key, rangeEnd } = instanceRecords.under(prefix).range;
     for (let pages = 1; ; pages++) {
       const request = RangeRequest.create({ key, rangeEnd, limit: pageKeys, keysOnly: true });
       const { kvs, more } = await service.range(request, outgoingCall({ timeoutMs }));
@@ -134,7 +134,7 @@ export class NameFinder {
         return pages;
       }
       const last = kvs.at(-1)!.key;
-      const slash = last.indexOf('/', Buffer.byteLength(servicesPrefix(prefix)));
+      const slash = last.indexOf('/', Buffer.byteLength(instanceRecords.under(prefix).prefix));
       key = slash === -1 ? Buffer.concat([last, Buffer.of(0)]) : prefixRange(last.subarray(0, slash + 1)).rangeEnd;
     }
   }

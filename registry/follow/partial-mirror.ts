@@ -13,20 +13,16 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { FullStore, KeeperState } from '../catalog/may-be-held.ts';
 import { deletion } from '../catalog/silent-instances.ts';
 import type { NodeTopic, ServiceTopic, Topic } from '../catalog/source.ts';
-import {
-  drainedNodesPrefix,
-  failedNodesPrefix,
-  formatKey,
-  indexedPrefix,
-  keeperKey,
-  namesPrefix,
-  nodesPrefix,
-  syncsPrefix,
-} from '../records/key-kinds.ts';
+import { nodeDrainRecords } from '../records/drains/drained-instances.ts';
+import { formatRecord } from '../records/format-guard.ts';
+import { indexRecords, keeperRecord } from '../records/keeper/keeper-keys.ts';
+import { serviceNameRecords } from '../records/keeper/service-labels.ts';
 import { nodeKey } from '../records/layouts/key-layout.ts';
 import { failedPrefix } from '../records/leases/failed-records.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
+import { failedNodeRecords, nodeRecords } from '../records/nodes/node.ts';
 import { routingPrefix } from '../records/routing/routing-keys.ts';
+import { syncRecords } from '../records/sync/sync-records.ts';
 import { AddressFinder } from './address-finder.ts';
 import { CopiedKeys, oneKey, putEvent } from './copied-keys.ts';
 import { FollowedService, type OpenMirror } from './followed-service.ts';
@@ -108,7 +104,10 @@ export class PartialMirror implements Mirror {
       ...options,
       onSettled: ({ name }) => options.onCoverage(labelOfService(name), this.revision),
     });
-    const ofKeeper = { key: Buffer.from(indexedPrefix(prefix)), rangeEnd: oneKey(keeperKey(prefix)).rangeEnd };
+    const ofKeeper = {
+      key: Buffer.from(indexRecords.under(prefix).prefix),
+      rangeEnd: oneKey(keeperRecord.under(prefix).key()).rangeEnd,
+    };
     this.#copies = new CopiedKeys({
       // A host has many mirrors, so only this one logs.
       open: (mirrored) => this.#open(mirrored, mirrored.range === ofKeeper ? log : silentLogger),
@@ -118,7 +117,10 @@ export class PartialMirror implements Mirror {
       },
       onSnapshot: () => this.isLoaded && options.onCopied(),
     });
-    const others = [oneKey(formatKey(prefix)), ...[routingPrefix(prefix), drainedNodesPrefix(prefix)].map(prefixRange)];
+    const others = [
+      oneKey(formatRecord.under(prefix).key()),
+      ...[routingPrefix(prefix), nodeDrainRecords.under(prefix).prefix].map(prefixRange),
+    ];
     for (const range of [ofKeeper, ...others]) this.#copies.add(always, range);
   }
 
@@ -156,10 +158,11 @@ export class PartialMirror implements Mirror {
     if (!this.directory.isReady) return;
     const key = keyOfTopic(topic);
     if (topic === 'nodes') {
-      const prefixes = [nodesPrefix(prefix), failedNodesPrefix(prefix), syncsPrefix];
+      const prefixes = [nodeRecords.under(prefix).prefix, failedNodeRecords.under(prefix).prefix, syncRecords.prefix];
       for (const each of prefixes) this.#copies.add(key, prefixRange(each));
     } else if ('node' in topic) {
-      const record = topic.isFailed === true ? failedNodesPrefix(prefix) + topic.node : nodeKey(topic.node, prefix);
+      const record =
+        topic.isFailed === true ? failedNodeRecords.under(prefix).key(topic.node) : nodeKey(topic.node, prefix);
       const isOnce = topic.glance !== undefined;
       const covering = [keyOfTopic('nodes'), ...(isOnce ? [key, keyOfTopic({ node: topic.node })] : [])];
       if (!covering.some((other) => this.#copies.has(other))) this.#copies.add(key, oneKey(record), isOnce);
@@ -213,7 +216,7 @@ export class PartialMirror implements Mirror {
 
   #namesChanged(label: string, removed: readonly string[]): void {
     this.#options.onNames(label);
-    const prefix = namesPrefix(this.#options.prefix);
+    const prefix = serviceNameRecords.under(this.#options.prefix).prefix;
     if (this.#services.has(label))
       this.#pass(removed.map((name) => deletion(Buffer.from(prefix + name), this.revision)));
   }
@@ -242,7 +245,7 @@ export class PartialMirror implements Mirror {
 
   /** The keys that the directory has for a label. The catalog needs them: undecided-names.ts. */
   #listings(label: string): readonly KeyValue[] {
-    const prefix = namesPrefix(this.#options.prefix);
+    const prefix = serviceNameRecords.under(this.#options.prefix).prefix;
     return (this.directory.namesOf(label) ?? []).map((name) => KeyValue.create({ key: Buffer.from(prefix + name) }));
   }
 

@@ -3,10 +3,9 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Pace } from '../../common/client/pace.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type Event, EventEventType, type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { servicesPrefix } from '../records/key-kinds.ts';
+import { instanceRecords } from '../records/instances/instance-value.ts';
 
 const instancesMax = { atStart: 20_000, whileSmall: 22_000, whileLarge: 18_000 } as const;
 const mebibyte = 1024 * 1024;
@@ -66,7 +65,7 @@ export async function countInstances(options: {
   readonly pace?: Pace | undefined;
 }): Promise<number> {
   const { pace, prefix, service } = options;
-  const request = RangeRequest.create({ ...prefixRange(servicesPrefix(prefix)), countOnly: true });
+  const request = RangeRequest.create({ ...instanceRecords.under(prefix).range, countOnly: true });
   await pace?.room(request.key);
   return (await service.range(request, outgoingCall({ timeoutMs }))).count;
 }

@@ -3,14 +3,19 @@
 // only while unknown names are too many to look up, or if it serves as a fallback. It follows the list
 // of all names only if nobody writes labels: under a keeper of version 0.2, or before the first keeper.
 
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Mirror } from '../../common/client/watch/mirror.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { decisionMaxMs } from '../catalog/may-be-held.ts';
-import { indexedKey, isCatchingUp, keepsIndexes } from '../records/keeper/keeper-keys.ts';
-import { bucketHas, hashOfLabel, type LabelRecord, parseLabelRecord } from '../records/keeper/service-labels.ts';
-import { keeperKey, labelHashesPrefix, labelsPrefix, namesPrefix } from '../records/key-kinds.ts';
+import { indexedKey, isCatchingUp, keeperRecord, keepsIndexes } from '../records/keeper/keeper-keys.ts';
+import {
+  bucketHas,
+  hashOfLabel,
+  type LabelRecord,
+  labelHashRecords,
+  labelRecords,
+  serviceNameRecords,
+} from '../records/keeper/service-labels.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import { oneKey } from './copied-keys.ts';
 import type { OpenMirror } from './followed-service.ts';
@@ -58,13 +63,13 @@ export class ServiceDirectory {
   }
 
   get keeper(): 'none' | 'catching up' | 'current' {
-    const value = this.#keeperKeys?.get(keeperKey(this.#options.prefix));
+    const value = this.#keeperKeys?.get(keeperRecord.under(this.#options.prefix).key());
     return value === undefined ? 'none' : isCatchingUp(value) ? 'catching up' : 'current';
   }
 
   /** There is a keeper that writes labels and addresses. */
   get isIndexing(): boolean {
-    const value = this.#keeperKeys?.get(keeperKey(this.#options.prefix));
+    const value = this.#keeperKeys?.get(keeperRecord.under(this.#options.prefix).key());
     return value !== undefined && keepsIndexes(value);
   }
 
@@ -137,7 +142,7 @@ export class ServiceDirectory {
     const take = (kv: KeyValue | undefined, removedAt = 0): void => {
       const before = watched.names ?? [];
       // A label is removed only when nothing of its services is left.
-      const record = (kv && parseLabelRecord(kv.value)) ?? { names: [], decided: removedAt, deleted: removedAt };
+      const record = (kv && labelRecords.parse(kv.value)) ?? { names: [], decided: removedAt, deleted: removedAt };
       watched.names = record.names;
       watched.record = record;
       onRecord(label, record);
@@ -145,7 +150,7 @@ export class ServiceDirectory {
     };
     const mirror = open({
       prefix: '',
-      range: oneKey(labelsPrefix(prefix) + label),
+      range: oneKey(labelRecords.under(prefix).key(label)),
       onSnapshot: ([kv]) => take(kv),
       onChange: (events) => {
         for (const { type, kv } of events) take(type === EventEventType.PUT ? kv : undefined, kv!.modRevision);
@@ -174,7 +179,7 @@ export class ServiceDirectory {
 
   #followHashes(): { readonly mirror: Mirror; readonly buckets: Map<string, string>; usedAtMs: number } {
     const { onHashes, open } = this.#options;
-    const prefix = labelHashesPrefix(this.#options.prefix);
+    const prefix = labelHashRecords.under(this.#options.prefix).prefix;
     const buckets = new Map<string, string>();
     // A deletion has an empty value.
     const set = ({ key, value }: KeyValue): void =>
@@ -195,7 +200,7 @@ export class ServiceDirectory {
 
   #followAllNames(): { readonly mirror: Mirror; readonly byLabel: Map<string, readonly string[]> } {
     const { onNames, onReady, open } = this.#options;
-    const range = prefixRange(namesPrefix(this.#options.prefix));
+    const range = serviceNameRecords.under(this.#options.prefix).range;
     const byLabel = new Map<string, readonly string[]>();
     const nameOf = ({ key }: KeyValue): string => key.toString('utf8', range.key.length);
     const mirror = open({

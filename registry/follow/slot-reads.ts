@@ -6,8 +6,7 @@ import { copyOfKeyValue } from '../../common/client/watch/event-copy.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
-import { progressOf } from '../records/keeper/keeper-keys.ts';
-import { progressKey } from '../records/key-kinds.ts';
+import { progressOf, progressRecord } from '../records/keeper/keeper-keys.ts';
 
 /** Five reads for each, within etcd's 128 operations. */
 export const slotsPerCall = 25;
@@ -41,7 +40,9 @@ export async function readSlots(
   questions: readonly SlotQuestion[],
 ): Promise<SlotStates> {
   const reads = questions.map(readsOf);
-  const request = m.TxnRequest.create({ success: [read(Buffer.from(progressKey(prefix))), ...reads.flat()] });
+  const request = m.TxnRequest.create({
+    success: [read(Buffer.from(progressRecord.under(prefix).key())), ...reads.flat()],
+  });
   const { header, responses } = await service.txn(request, outgoingCall({ metadata: requireLeader, timeoutMs }));
   const [progress, ...found] = responses.map(({ responseRange }) => responseRange?.kvs.map(copyOfKeyValue)[0]);
   const states = reads.map(({ length }) => {

@@ -10,9 +10,9 @@ import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messag
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import { mayBeHeld, patienceMs } from '../catalog/may-be-held.ts';
-import { leaseCountOf, progressOf } from '../records/keeper/keeper-keys.ts';
-import { leaseCountKey, leasesPrefix, progressKey } from '../records/key-kinds.ts';
+import { leaseCountOf, leaseCountRecord, progressOf, progressRecord } from '../records/keeper/keeper-keys.ts';
 import { heldPrefix } from '../records/leases/held-record.ts';
+import { leaseRecords } from '../records/leases/lease-record.ts';
 import type { FollowedService } from './followed-service.ts';
 
 /** The reader asks the cluster itself, so it counts on a keeper. */
@@ -83,10 +83,10 @@ export class UnseenExpiries {
   /** The keeper has decided, and this reader has its holds. */
   async #isSettled(followed: FollowedService): Promise<boolean> {
     const { prefix, service } = this.#options;
-    const [leases, holds] = [leasesPrefix(prefix), heldPrefix(followed.name, prefix)];
+    const [leases, holds] = [leaseRecords.under(prefix).prefix, heldPrefix(followed.name, prefix)];
     const success = [
-      get(progressKey(prefix)),
-      get(leaseCountKey(prefix)),
+      get(progressRecord.under(prefix).key()),
+      get(leaseCountRecord.under(prefix).key()),
       get({ ...prefixRange(leases), countOnly: true }),
       get({ ...prefixRange(holds), keysOnly: true }),
     ];

@@ -5,11 +5,17 @@
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import { grouped } from '../../common/runtime/grouped.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { drainedTtlSeconds, keyOfDrained } from '../records/drains/drained-instances.ts';
+import { defaultPrefix } from '../records/declaration.ts';
+import {
+  drainedTtlSeconds,
+  drainRecords,
+  keyOfDrained,
+  nodeDrainRecords,
+} from '../records/drains/drained-instances.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import { parseInstanceValue } from '../records/instances/instance-value.ts';
 import { hasNoResult, problemOf, verdictOf } from '../records/instances/verdict.ts';
-import { type ChangeNote, clusterActor, noteKey, parseNote } from '../records/journal/change-note.ts';
+import { type ChangeNote, clusterActor, noteKey, noteRecords } from '../records/journal/change-note.ts';
 import {
   type JournalEntry,
   journalEntry,
@@ -20,22 +26,17 @@ import {
 } from '../records/journal/journal-entry.ts';
 import { changesOf, type RegistryChange } from '../records/journal/registry-change.ts';
 import {
-  addressesPrefix,
-  defaultPrefix,
-  drainedNodesPrefix,
-  failedNodesPrefix,
-  labelHashesPrefix,
-  labelsPrefix,
-  leasesPrefix,
-  namesPrefix,
-  notesPrefix,
-} from '../records/key-kinds.ts';
+  addressRecords,
+  labelHashRecords,
+  labelRecords,
+  serviceNameRecords,
+} from '../records/keeper/service-labels.ts';
 import { idOfSlot, nodeOfSlot } from '../records/layouts/instance-slot.ts';
 import { instanceKey, parseKey } from '../records/layouts/key-layout.ts';
 import { failedPrefix } from '../records/leases/failed-records.ts';
-import { type HeldRecord, heldPrefix, keyOfHeld, parseHeldRecord } from '../records/leases/held-record.ts';
-import { holderText, type LeaseRecord, parseLeaseRecord } from '../records/leases/lease-record.ts';
-import { countOf, parseFields } from '../records/stored-json.ts';
+import { type HeldRecord, heldPrefix, holdRecords, keyOfHeld } from '../records/leases/held-record.ts';
+import { holderText, type LeaseRecord, leaseRecords } from '../records/leases/lease-record.ts';
+import { failedNodeRecords } from '../records/nodes/node.ts';
 import { narrowed } from './change-times.ts';
 import { rulesFacts } from './rules-entry.ts';
 
@@ -58,10 +59,10 @@ export interface ChangeTime {
 /** The parts of a range that contains `registry/`, without the lists that no entry is made from. */
 export function withoutLists({ key, rangeEnd }: KeyRange, prefix: string = defaultPrefix): readonly KeyRange[] {
   const skipped = [
-    [addressesPrefix(prefix), addressesPrefix(prefix)],
-    [failedNodesPrefix(prefix), failedPrefix(undefined, prefix)],
-    [labelHashesPrefix(prefix), labelsPrefix(prefix)],
-    [namesPrefix(prefix), namesPrefix(prefix)],
+    [addressRecords.under(prefix).prefix, addressRecords.under(prefix).prefix],
+    [failedNodeRecords.under(prefix).prefix, failedPrefix(undefined, prefix)],
+    [labelHashRecords.under(prefix).prefix, labelRecords.under(prefix).prefix],
+    [serviceNameRecords.under(prefix).prefix, serviceNameRecords.under(prefix).prefix],
   ] as const;
   const starts = [key, ...skipped.map(([, last]) => prefixRange(last).rangeEnd)];
   const ends = [...skipped.map(([first]) => Buffer.from(first)), rangeEnd];
@@ -92,8 +93,8 @@ export class ChangeReader {
     const drained = keyOfDrained(name, this.#prefix);
     if (drained !== undefined) this.#drained.set(drained, false);
     if (this.#drained.has(name)) this.#drained.set(name, true);
-    if (!name.startsWith(leasesPrefix(this.#prefix))) return;
-    const record = parseLeaseRecord(value);
+    if (!name.startsWith(leaseRecords.under(this.#prefix).prefix)) return;
+    const record = leaseRecords.parse(value);
     if (record !== undefined) this.#holders.set(lease, record);
   }
 
@@ -114,15 +115,15 @@ export class ChangeReader {
     for (const { type, kv, prevKv } of events) {
       const key = kv?.key.toString() ?? '';
       if (kv === undefined || !key.startsWith(this.#prefix)) continue;
-      if (key.startsWith(notesPrefix(this.#prefix))) {
-        const note = type === EventEventType.PUT ? parseNote(kv.value) : undefined;
+      if (key.startsWith(noteRecords.under(this.#prefix).prefix)) {
+        const note = type === EventEventType.PUT ? noteRecords.parse(kv.value) : undefined;
         if (note !== undefined) notes.set(kv.modRevision, note);
         if (note?.node !== undefined && key === noteKey(clusterActor, this.#prefix)) {
           this.#removal = { ...note, atMs: timeOf(kv.modRevision).atMs };
           const facts = { kind: 'node', event: 'deregistered', name: note.node, node: note.node } as const;
           marked.push(withNote(journalEntry({ ...timeOf(kv.modRevision), ...facts, revision: kv.modRevision }), note));
         }
-      } else if (key.startsWith(leasesPrefix(this.#prefix))) {
+      } else if (key.startsWith(leaseRecords.under(this.#prefix).prefix)) {
         if (type === EventEventType.PUT) this.#know(kv);
         else if (prevKv !== undefined) this.#end(prevKv);
       }
@@ -159,7 +160,7 @@ export class ChangeReader {
   }
 
   #end(record: KeyValue): void {
-    const holder = this.#holders.get(record.lease) ?? parseLeaseRecord(record.value);
+    const holder = this.#holders.get(record.lease) ?? leaseRecords.parse(record.value);
     this.#holders.delete(record.lease);
     if (holder === undefined) return;
     this.#ended.set(record.lease, holder);
@@ -270,7 +271,7 @@ export class ChangeReader {
   }
 
   #nodeDrainFacts(key: string, event: Event, note: ChangeNote | undefined, time: ChangeTime): Facts | undefined {
-    const [below, isDrained] = [drainedNodesPrefix(this.#prefix), event.type === EventEventType.PUT];
+    const [below, isDrained] = [nodeDrainRecords.under(this.#prefix).prefix, event.type === EventEventType.PUT];
     if (!key.startsWith(below) || (isDrained && event.prevKv !== undefined)) return undefined;
     const node = key.slice(below.length);
     const isRemoved = !isDrained && this.#removal?.node === node && time.atMs - this.#removal.atMs < removalMs;
@@ -317,7 +318,7 @@ function returnedEntry(entry: JournalEntry, before: RecordedState | undefined): 
 
 function drainReason({ prevKv, type }: Event, note: ChangeNote | undefined, { atMs }: ChangeTime) {
   if (note !== undefined || type === EventEventType.PUT) return { actor: note?.by ?? '', cause: note?.why ?? '' };
-  const hasExpired = Boolean(prevKv?.lease) && atMs - countOf(parseFields(prevKv?.value).since) >= expiredMarkMs;
+  const hasExpired = Boolean(prevKv?.lease) && atMs - (drainRecords.parse(prevKv?.value).since ?? 0) >= expiredMarkMs;
   return { cause: hasExpired ? 'the drain has expired' : 'the mark of the drain was deleted' };
 }
 
@@ -342,7 +343,7 @@ interface HeldInstance {
 /** `key`: that of the instance. Undefined if the record cannot be read. */
 function heldInstance(key: string, value: Buffer | undefined, prefix: string): HeldInstance | undefined {
   const place = parseKey(key, prefix);
-  const record = value === undefined ? undefined : parseHeldRecord(value);
+  const record = value === undefined ? undefined : holdRecords.parse(value);
   if (place.kind !== 'instance' || record === undefined) return undefined;
   const { instance } = instanceOf({ value: Buffer.from(record.value) }, place);
   return { service: place.service, slot: place.id, instance, record };

@@ -2,12 +2,13 @@
 // new entries. It has the size of the stored journal (journal-retention.ts), a few megabytes at
 // most, so open it only while somebody needs it.
 
-import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
+import type { FollowedKeys } from '../../common/client/watch/follow-keys.ts';
+import type { FollowOptions } from '../../common/records/record-keys.ts';
 import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { defaultPrefix } from '../records/declaration.ts';
+import { batchTime, journalRecords } from '../records/journal/journal-batch.ts';
 import type { JournalEntry } from '../records/journal/journal-entry.ts';
-import { defaultPrefix, journalPrefix } from '../records/key-kinds.ts';
-import { batchTime, parseBatch } from './journal-batch.ts';
 
 export interface JournalFeedOptions extends TaskEnvironment {
   readonly service: Service;
@@ -71,13 +72,8 @@ export class JournalFeed {
       this.#entries = undefined;
       onChange?.();
     };
-    this.#followed = followKeys({
+    const following: FollowOptions = {
       ...this.#options,
-      prefix: journalPrefix(prefix),
-      parse: ({ key, value }) => {
-        const writtenMs = batchTime(key.toString(), prefix);
-        return writtenMs === undefined ? undefined : { writtenMs, entries: parseBatch(value).entries };
-      },
       onChange: () => {
         this.#pastMs ??= this.#batches().at(-1)?.writtenMs ?? 0;
         this.#latestMs ??= this.#pastMs;
@@ -88,6 +84,10 @@ export class JournalFeed {
         this.#problem = state === 'lost' ? (error?.message ?? 'the connection was lost') : undefined;
         changed();
       },
+    };
+    this.#followed = journalRecords.under(prefix).follow(following, ({ key, record }) => {
+      const writtenMs = batchTime(key.toString(), prefix);
+      return writtenMs === undefined ? undefined : { writtenMs, entries: record.entries };
     });
   }
 

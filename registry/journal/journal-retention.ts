@@ -6,8 +6,6 @@
 import { isMergeable, isReported, type JournalEntry, subjectOf } from '../records/journal/journal-entry.ts';
 import { mergedEntry } from './pending-entries.ts';
 
-export { journalAgeMaxMs } from '../records/key-kinds.ts';
-
 export const journalEntriesMax = 20_000;
 /** A window is rewritten in one transaction, which etcd limits to 1.5 MiB: about 1 KiB an entry. */
 const windowEntriesMax = 1_500;

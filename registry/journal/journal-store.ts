@@ -10,18 +10,17 @@ import { put, remove } from '../../common/wire/api/txn.ts';
 import type { Term } from '../keeper/election.ts';
 import { keeperCall } from '../keeper/keeper-calls.ts';
 import { keyOfDrained } from '../records/drains/drained-instances.ts';
-import type { JournalEntry } from '../records/journal/journal-entry.ts';
-import { registryPrefix } from '../records/keeper/keeper-keys.ts';
-import { withoutLists } from './change-reader.ts';
 import {
   batchesBetween,
   batchesSince,
   batchKey,
   batchTime,
-  formatBatch,
   type JournalBatch,
-  parseBatch,
-} from './journal-batch.ts';
+  journalRecords,
+} from '../records/journal/journal-batch.ts';
+import type { JournalEntry } from '../records/journal/journal-entry.ts';
+import { registryPrefix } from '../records/keeper/keeper-keys.ts';
+import { withoutLists } from './change-reader.ts';
 import type { BatchSize } from './journal-retention.ts';
 
 const pageKeys = 200;
@@ -54,7 +53,7 @@ export class JournalStore {
       untilMs === undefined ? batchesSince(sinceMs, this.#prefix) : batchesBetween(sinceMs, untilMs + 1, this.#prefix);
     await this.#eachPage(range, ({ key, value }) => {
       const writtenMs = batchTime(key.toString(), this.#prefix);
-      if (writtenMs !== undefined) visit({ writtenMs, ...parseBatch(value) });
+      if (writtenMs !== undefined) visit({ writtenMs, ...journalRecords.parse(value) });
     });
   }
 
@@ -115,7 +114,7 @@ export class JournalStore {
 
   #put(writtenMs: number, batch: JournalBatch): m.RequestOp {
     const key = Buffer.from(batchKey(writtenMs, this.#prefix));
-    return put(key, formatBatch(batch));
+    return put(key, journalRecords.format(batch));
   }
 
   #delete(fromMs: number, toMs: number): m.RequestOp {

@@ -1,15 +1,8 @@
 // What happened to the members of the cluster: added, removed, silent, back, elected. Pure: what
 // was known and what is seen in, entries out.
 
+import type { KnownMembers } from '../records/journal/journal-batch.ts';
 import { keeperName as actor, type JournalEntry, journalEntry } from '../records/journal/journal-entry.ts';
-
-/** Written with each batch, so that the next keeper continues with it. */
-export interface KnownMembers {
-  /** By name: whether the member accepts connections. */
-  readonly reachable: Readonly<Record<string, boolean>>;
-  /** Its name; empty if there is none. */
-  readonly leader: string;
-}
 
 const passing = { status: 'passing', isServing: true } as const;
 const critical = { status: 'critical', isServing: false } as const;
@@ -50,12 +43,4 @@ export function memberChanges(
     entries.push(entry(seen.leader, { event: 'status', before: passing, after: passing, cause }));
   }
   return entries;
-}
-
-/** Undefined if the value is none. */
-export function parseKnownMembers(value: unknown): KnownMembers | undefined {
-  const { reachable, leader } = (typeof value === 'object' && value !== null ? value : {}) as Record<string, unknown>;
-  if (typeof reachable !== 'object' || reachable === null || typeof leader !== 'string') return undefined;
-  const members = Object.entries(reachable).filter((pair): pair is [string, boolean] => typeof pair[1] === 'boolean');
-  return { reachable: Object.fromEntries(members), leader };
 }

@@ -9,8 +9,9 @@ import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { type Member, StatusRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Reach } from '../keeper/tcp-reach.ts';
+import type { KnownMembers } from '../records/journal/journal-batch.ts';
 import type { JournalEntry } from '../records/journal/journal-entry.ts';
-import { type KnownMembers, memberChanges } from './member-changes.ts';
+import { memberChanges } from './member-changes.ts';
 
 const periodMs = 10_000;
 const callTimeoutMs = 5_000;

@@ -3,11 +3,11 @@
 // the changes is known, and rarely when they happened.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
+import { defaultPrefix } from '../records/declaration.ts';
 import { drained, keyOfDrained } from '../records/drains/drained-instances.ts';
 import type { Instance } from '../records/instances/instance.ts';
 import { problemOf, verdictOf } from '../records/instances/verdict.ts';
 import { type JournalEntry, journalEntry, recordedState, subjectOf } from '../records/journal/journal-entry.ts';
-import { defaultPrefix } from '../records/key-kinds.ts';
 import { parseKey, rollcallLayout } from '../records/layouts/key-layout.ts';
 import { keyOfHeld } from '../records/leases/held-record.ts';
 import type { Node } from '../records/nodes/node.ts';

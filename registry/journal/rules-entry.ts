@@ -2,18 +2,17 @@
 // it is also right for a change that was made with `put` or by a restore. Pure.
 
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { parseIntention } from '../records/intentions/intention.ts';
+import { intentionRecords } from '../records/intentions/intention.ts';
 import { intentionChangeText } from '../records/intentions/intention-change.ts';
 import type { ChangeNote } from '../records/journal/change-note.ts';
 import type { JournalEntry } from '../records/journal/journal-entry.ts';
-import { intentionsPrefix, rulesPrefix } from '../records/key-kinds.ts';
-import { noRules, parseRules, rulesChangeText } from '../records/routing/service-rules.ts';
+import { noRules, rulesChangeText, rulesRecords } from '../records/routing/service-rules.ts';
 
 type RulesFacts = Pick<JournalEntry, 'actor' | 'cause' | 'event' | 'kind' | 'name' | 'service'>;
 
 const subjects = [
-  { prefixOf: rulesPrefix, event: 'rules-changed', textOf: rulesText },
-  { prefixOf: intentionsPrefix, event: 'intention-changed', textOf: intentionText },
+  { kind: rulesRecords, event: 'rules-changed', textOf: rulesText },
+  { kind: intentionRecords, event: 'intention-changed', textOf: intentionText },
 ] as const;
 
 /** Undefined for other keys, and if the record means the same as before. */
@@ -22,16 +21,16 @@ export function rulesFacts(
   event: Event,
   note: ChangeNote | undefined,
 ): RulesFacts | undefined {
-  const subject = subjects.find(({ prefixOf }) => key.startsWith(prefixOf(prefix)));
+  const subject = subjects.find(({ kind }) => key.startsWith(kind.under(prefix).prefix));
   if (subject === undefined) return undefined;
-  const [name, change] = [key.slice(subject.prefixOf(prefix).length), subject.textOf(event)];
+  const [name, change] = [subject.kind.under(prefix).nameOf(key), subject.textOf(event)];
   if (change === '' || name === '') return undefined;
   const cause = note?.why ? `${change}; ${note.why}` : change;
   return { kind: 'rules', event: subject.event, service: name, name, cause, actor: note?.by ?? '' };
 }
 
 function intentionText({ kv, prevKv, type }: Event): string {
-  const read = (record: KeyValue | undefined) => (record ? parseIntention(record.value) : { value: undefined });
+  const read = (record: KeyValue | undefined) => (record ? intentionRecords.read(record.value) : { value: undefined });
   const [before, after] = [read(prevKv), read(type === EventEventType.PUT ? kv : undefined)];
   if ('problem' in after) return `unreadable: ${after.problem}`;
   if ('value' in before) return intentionChangeText({ before: before.value, after: after.value });
@@ -39,7 +38,8 @@ function intentionText({ kv, prevKv, type }: Event): string {
 }
 
 function rulesText({ kv, prevKv, type }: Event): string {
-  const read = (record: KeyValue | undefined) => (record === undefined ? { value: noRules } : parseRules(record.value));
+  const read = (record: KeyValue | undefined) =>
+    record === undefined ? { value: noRules } : rulesRecords.read(record.value);
   const [before, after] = [read(prevKv), read(type === EventEventType.PUT ? kv : undefined)];
   if ('problem' in after) return `unreadable: ${after.problem}`;
   if ('value' in before) return rulesChangeText({ before: before.value, after: after.value });

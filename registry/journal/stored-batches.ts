@@ -3,9 +3,9 @@
 
 import type { Logger } from '../../common/log.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { type JournalBatch, journalAgeMaxMs } from '../records/journal/journal-batch.ts';
 import type { JournalEntry } from '../records/journal/journal-entry.ts';
-import type { JournalBatch } from './journal-batch.ts';
-import { type BatchSize, journalAgeMaxMs, journalEntriesMax, nextWindow, thinnedEntries } from './journal-retention.ts';
+import { type BatchSize, journalEntriesMax, nextWindow, thinnedEntries } from './journal-retention.ts';
 import type { JournalStore } from './journal-store.ts';
 
 export class StoredBatches {

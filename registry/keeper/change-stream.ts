@@ -3,7 +3,6 @@
 // one beyond that; its successor reads the changes after it from the store's history. Duties that
 // readers do not wait for get each batch afterwards (follow-up.ts).
 
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import { copyOfEvent } from '../../common/client/watch/event-copy.ts';
 import { watchUntilEnd } from '../../common/client/watch/watch-task.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
@@ -13,9 +12,18 @@ import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { get, put, remove } from '../../common/wire/api/txn.ts';
 import { changesOf, expiries, type RegistryChange } from '../records/journal/registry-change.ts';
-import { formatLeaseCount, formatProgress, jitterMsFor, progressOf } from '../records/keeper/keeper-keys.ts';
-import { backlogKey, jitterKey, keeperKey, leaseCountKey, leasesPrefix, progressKey } from '../records/key-kinds.ts';
+import {
+  backlogRecord,
+  formatLeaseCount,
+  jitterMsFor,
+  jitterRecord,
+  keeperRecord,
+  leaseCountRecord,
+  progressOf,
+  progressRecord,
+} from '../records/keeper/keeper-keys.ts';
 import { hasPrefix, registryRange } from '../records/layouts/key-layout.ts';
+import { leaseRecords } from '../records/leases/lease-record.ts';
 import type { ChangeBatch, Decisions, Duty } from './duty.ts';
 import { FollowUp } from './follow-up.ts';
 import { duringTerm, keeperCall, keeperTask, type TermContext } from './keeper-calls.ts';
@@ -192,7 +200,7 @@ export class ChangeStream {
   }
 
   #noteDecided({ changes, events, followsGap, revision }: ChangeBatch): void {
-    const leases = Buffer.from(leasesPrefix(this.#options.prefix));
+    const leases = Buffer.from(leaseRecords.under(this.#options.prefix).prefix);
     const steps = events.flatMap(({ kv, type }) =>
       !hasPrefix(kv!.key, leases) ? [] : type === m.EventEventType.DELETE ? -1 : kv!.version === 1 ? 1 : [],
     );
@@ -211,7 +219,9 @@ export class ChangeStream {
   }
 
   #isOwnKey({ key, modRevision }: m.KeyValue): boolean {
-    return modRevision > this.#options.term.revision && key.toString() === keeperKey(this.#options.prefix);
+    return (
+      modRevision > this.#options.term.revision && key.toString() === keeperRecord.under(this.#options.prefix).key()
+    );
   }
 
   /** The revision up to which all duties are done. */
@@ -232,7 +242,7 @@ export class ChangeStream {
     const toldMs = this.#jitterMs;
     if (this.#leaseCount !== undefined) this.#jitterMs = jitterMsFor(this.#leaseCount, toldMs);
     if (this.#jitterMs === toldMs) return [];
-    const key = jitterKey(this.#options.prefix);
+    const key = jitterRecord.under(this.#options.prefix).key();
     return [this.#jitterMs === 0 ? remove(key) : put(key, String(this.#jitterMs))];
   }
 
@@ -248,7 +258,9 @@ export class ChangeStream {
     const hasCaughtUp = this.#isCatchingUp && decided >= term.revision;
     this.#leaseCount ??= await countLeases(this.#options, decided);
     const count =
-      this.#leaseCount === undefined ? [] : [put(leaseCountKey(prefix), formatLeaseCount(decided, this.#leaseCount))];
+      this.#leaseCount === undefined
+        ? []
+        : [put(leaseCountRecord.under(prefix).key(), formatLeaseCount(decided, this.#leaseCount))];
     const writes = [
       ...count,
       ...this.#jitterWrites(),
@@ -290,7 +302,7 @@ interface Progress {
 
 /** Undefined if no keeper has saved any. */
 async function readProgress({ prefix, service, term }: TermContext): Promise<Progress | undefined> {
-  const success = [progressKey(prefix), backlogKey(prefix)].map((key) => get(key));
+  const success = [progressRecord.under(prefix).key(), backlogRecord.under(prefix).key()].map((key) => get(key));
   const { responses } = await service.txn(m.TxnRequest.create({ success }), keeperCall());
   const [progress, backlog] = responses.map(({ responseRange }) => responseRange?.kvs[0]);
   const decided = progress === undefined ? Number.NaN : progressOf(progress.value);
@@ -304,7 +316,7 @@ async function readProgress({ prefix, service, term }: TermContext): Promise<Pro
 
 /** Undefined if that revision is compacted. */
 function countLeases(context: TermContext, revision: number): Promise<number | undefined> {
-  const request = m.RangeRequest.create({ ...prefixRange(leasesPrefix(context.prefix)), revision, countOnly: true });
+  const request = m.RangeRequest.create({ ...leaseRecords.under(context.prefix).range, revision, countOnly: true });
   return duringTerm(context, 'count the leases', () =>
     unless(['compacted'], async () => (await context.service.range(request, keeperCall())).count),
   );
@@ -313,7 +325,9 @@ function countLeases(context: TermContext, revision: number): Promise<number | u
 /** They belong in one transaction. */
 function progressWrites({ decided, followed }: Progress, prefix: string): readonly m.RequestOp[] {
   return [
-    put(progressKey(prefix), formatProgress(decided)),
-    followed < decided ? put(backlogKey(prefix), formatProgress(followed)) : remove(backlogKey(prefix)),
+    put(progressRecord.under(prefix).key(), String(decided)),
+    followed < decided
+      ? put(backlogRecord.under(prefix).key(), String(followed))
+      : remove(backlogRecord.under(prefix).key()),
   ];
 }

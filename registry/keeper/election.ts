@@ -17,7 +17,8 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { createdAt, put } from '../../common/wire/api/txn.ts';
-import { defaultPrefix, keeperKey } from '../records/key-kinds.ts';
+import { defaultPrefix } from '../records/declaration.ts';
+import { keeperRecord } from '../records/keeper/keeper-keys.ts';
 
 const lookPeriodMs = 60_000;
 /** How long candidates wait at most, so that a thousand do not write at once. */
@@ -56,7 +57,7 @@ export interface Office {
 
 function keeperOffice(prefix: string): Office {
   return {
-    key: keeperKey(prefix),
+    key: keeperRecord.under(prefix).key(),
     title: 'the keeper of the registry',
     leaseTtlSeconds: 3,
     // A new keeper reads the whole registry, and every host is told of it.

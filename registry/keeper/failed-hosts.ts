@@ -10,10 +10,10 @@ import { get, isAbsent, onlyIf, put } from '../../common/wire/api/txn.ts';
 import { callsOf } from '../records/call-limits.ts';
 import type { RegistryChange } from '../records/journal/registry-change.ts';
 import { hasKey } from '../records/keeper/service-labels.ts';
-import { failedNodesPrefix } from '../records/key-kinds.ts';
 import { nodeKey } from '../records/layouts/key-layout.ts';
 import { failedPrefix, failedTtlSeconds } from '../records/leases/failed-records.ts';
 import { agentHolder } from '../records/leases/lease-record.ts';
+import { failedNodeRecords } from '../records/nodes/node.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { duringTerm, eachBelow, keeperCall, type TermContext } from './keeper-calls.ts';
 
@@ -51,7 +51,7 @@ export class FailedHosts implements Duty {
 
   constructor(context: TermContext) {
     this.#context = context;
-    this.#nodes = failedNodesPrefix(context.prefix);
+    this.#nodes = failedNodeRecords.under(context.prefix).prefix;
   }
 
   /** Rejects only before it has written anything. */
@@ -159,7 +159,7 @@ function failuresIn(changes: readonly RegistryChange[], prefix: string): readonl
   const failures = new Map<number, Failure>();
   for (const { before, revision, subject } of expired) {
     if (subject.kind !== 'node') continue;
-    const records = [[failedNodesPrefix(prefix) + subject.name, before!.value] as const];
+    const records = [[failedNodeRecords.under(prefix).key(subject.name), before!.value] as const];
     failures.set(revision, { node: subject.name, revision, records });
   }
   for (const { before, revision, subject } of expired) {

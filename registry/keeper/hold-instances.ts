@@ -3,13 +3,12 @@
 // return the instance for as long as it passes and nobody takes its place (succession.ts), for one
 // more lease time if it cannot be probed, and for ten minutes at most.
 
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { dropsExpired } from '../records/instances/hold-terms.ts';
 import type { Instance } from '../records/instances/instance.ts';
+import { instanceRecords } from '../records/instances/instance-value.ts';
 import { expiries, type RegistryChange } from '../records/journal/registry-change.ts';
-import { servicesPrefix } from '../records/key-kinds.ts';
 import { parseInstance } from '../records/layouts/key-layout.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { Evidence } from './evidence.ts';
@@ -67,8 +66,8 @@ export class HoldInstances implements Duty {
     if (this.#rules.see(events)) this.#succession.reconsider();
     const hasReturnedAgent = this.#agents.see(events);
     this.#holds.see(batch);
-    const leaseRecords = expiries(events, prefix);
-    const losses = changes.flatMap((change) => this.#see(change, leaseRecords.get(change.revision)) ?? []);
+    const expired = expiries(events, prefix);
+    const losses = changes.flatMap((change) => this.#see(change, expired.get(change.revision)) ?? []);
     await this.#decide(losses, batch);
     await this.#release(changes);
     if (isFresh || hasReturnedAgent) this.#dropUnwanted();
@@ -210,7 +209,7 @@ async function claimedAmong(
   const evidence = new Evidence(context, evidenceMs);
   const leases = new LeaseWatch(service, evidence, longestTtl(losses));
   const request = m.RangeRequest.create({
-    ...prefixRange(servicesPrefix(prefix)),
+    ...instanceRecords.under(prefix).range,
     minCreateRevision: losses.reduce((least, { heardRevision }) => Math.min(least, heardRevision), Infinity) + 1,
     sortTarget: m.RangeRequestSortTarget.CREATE,
     sortOrder: m.RangeRequestSortOrder.DESCEND,

@@ -13,12 +13,11 @@ import { noteOperation, withOptionalNote } from '../records/journal/change-note.
 import { keeperName } from '../records/journal/journal-entry.ts';
 import { parseInstance } from '../records/layouts/key-layout.ts';
 import {
-  formatHeldRecord,
   type HeldRecord,
   heldKeyOf,
   heldPrefix,
+  holdRecords,
   keyOfHeld,
-  parseHeldRecord,
   type SilentAgent,
 } from '../records/leases/held-record.ts';
 import type { ChangeBatch } from './duty.ts';
@@ -117,7 +116,7 @@ export class Holds {
     const held: Loss[] = [];
     for (const [ttl, group] of grouped(losses, holdSeconds)) {
       let leaseId: bigint | undefined;
-      for (const part of callsOf(group, (loss) => Buffer.byteLength(formatHeldRecord(recordOf(loss, 0))))) {
+      for (const part of callsOf(group, (loss) => Buffer.byteLength(holdRecords.format(recordOf(loss, 0))))) {
         await duringTerm(this.#options, 'hold instances', async () => {
           if (!part.some(isWanted)) return;
           leaseId ??= (await grantDiscoveryLease(service, m.LeaseGrantRequest.create({ ttl }), keeperCall())).id;
@@ -161,7 +160,7 @@ export class Holds {
     );
     const responses = await term.write(
       losses.map((loss) => {
-        const record = formatHeldRecord(recordOf(loss, clock.wallMs()));
+        const record = holdRecords.format(recordOf(loss, clock.wallMs()));
         return onlyIf([isAbsent(loss.key)], put(heldKeyOf(loss.key, prefix), record, leaseId));
       }),
     );
@@ -191,7 +190,7 @@ export class Holds {
   #read({ key: heldKey, value, createRevision, modRevision, lease }: m.KeyValue): Hold | undefined {
     const { prefix, succession } = this.#options;
     const key = keyOfHeld(heldKey.toString(), prefix);
-    const record = key === undefined ? undefined : parseHeldRecord(value);
+    const record = key === undefined ? undefined : holdRecords.parse(value);
     if (key === undefined || record === undefined) return undefined;
     const parsed = parseInstance(key, record.value, prefix);
     if (!('instance' in parsed)) return undefined;

@@ -5,9 +5,9 @@
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { defaultPrefix } from '../records/declaration.ts';
 import { dropsExpired } from '../records/instances/hold-terms.ts';
 import type { Instance } from '../records/instances/instance.ts';
-import { defaultPrefix } from '../records/key-kinds.ts';
 import { ChangeStream } from './change-stream.ts';
 import type { Duty } from './duty.ts';
 import { Election } from './election.ts';

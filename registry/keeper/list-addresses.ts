@@ -6,10 +6,11 @@ import { addressOctets } from '../../common/host/address-octets.ts';
 import type { KeyValue, RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
 import { callsOf } from '../records/call-limits.ts';
-import { indexedKey, keepsIndexes } from '../records/keeper/keeper-keys.ts';
-import { hintsPrefix } from '../records/keeper/service-labels.ts';
-import { addressesPrefix, keeperKey, nodesPrefix, servicesPrefix } from '../records/key-kinds.ts';
+import { instanceRecords } from '../records/instances/instance-value.ts';
+import { indexedKey, keeperRecord, keepsIndexes } from '../records/keeper/keeper-keys.ts';
+import { addressRecords, hintsPrefix } from '../records/keeper/service-labels.ts';
 import { type KeyLayout, rollcallLayout } from '../records/layouts/key-layout.ts';
+import { nodeRecords } from '../records/nodes/node.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { duringTerm, eachBelow, type TermContext } from './keeper-calls.ts';
 
@@ -35,7 +36,7 @@ export class ListAddresses implements Duty {
   /** Every write can be repeated, so a batch that comes again ends in the same state. */
   async handle({ changes, events, followsGap }: ChangeBatch): Promise<void> {
     const { prefix } = this.#context;
-    const keeper = Buffer.from(keeperKey(prefix));
+    const keeper = Buffer.from(keeperRecord.under(prefix).key());
     const followsOlder = events.some(({ prevKv }) => prevKv?.key.equals(keeper) && !keepsIndexes(prevKv.value));
     if (!this.#isLoaded || followsGap || followsOlder) await this.#load(followsGap || followsOlder);
     const hints = new Map<string, boolean>();
@@ -61,10 +62,10 @@ export class ListAddresses implements Duty {
       const hint = this.#hintOf(kv);
       if (hint?.isNeeded) hints.set(hint.key, true);
     };
-    await eachBelow(service, { below: nodesPrefix(prefix) }, add);
+    await eachBelow(service, { below: nodeRecords.under(prefix).prefix }, add);
     if (!isComplete) {
-      await eachBelow(service, { below: servicesPrefix(prefix) }, add);
-      await eachBelow(service, { below: addressesPrefix(prefix), keysOnly: true }, ({ key }) => {
+      await eachBelow(service, { below: instanceRecords.under(prefix).prefix }, add);
+      await eachBelow(service, { below: addressRecords.under(prefix).prefix, keysOnly: true }, ({ key }) => {
         if (!hints.delete(key.toString())) hints.set(key.toString(), false);
       });
       await this.#write(hints);

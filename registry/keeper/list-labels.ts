@@ -9,8 +9,13 @@ import { eitherOr, isAbsent, onlyIf, put, remove } from '../../common/wire/api/t
 import { callsOf } from '../records/call-limits.ts';
 import { drainedPrefix } from '../records/drains/drained-instances.ts';
 import { indexedKey } from '../records/keeper/keeper-keys.ts';
-import { formatBucket, formatLabelRecord, hashOfLabel, parseLabelRecord } from '../records/keeper/service-labels.ts';
-import { labelHashesPrefix, labelsPrefix, namesPrefix } from '../records/key-kinds.ts';
+import {
+  formatBucket,
+  hashOfLabel,
+  labelHashRecords,
+  labelRecords,
+  serviceNameRecords,
+} from '../records/keeper/service-labels.ts';
 import { heldPrefix } from '../records/leases/held-record.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
@@ -56,7 +61,7 @@ export class ListLabels implements Duty {
   async handle({ changes, events, followsGap, revision }: ChangeBatch): Promise<void> {
     const { prefix } = this.#context;
     if (this.#loaded === 0 || followsGap) await this.#load();
-    const [names, marks] = [namesPrefix(prefix), drainedPrefix(undefined, prefix)];
+    const [names, marks] = [serviceNameRecords.under(prefix).prefix, drainedPrefix(undefined, prefix)];
     for (const { type, kv } of events) {
       const [key, isPut] = [kv!.key.toString(), type === m.EventEventType.PUT];
       if (key.startsWith(names) && kv!.modRevision > this.#loaded) this.#setName(key.slice(names.length), isPut);
@@ -83,15 +88,15 @@ export class ListLabels implements Duty {
         void values.set(key.toString().slice(below.length), Buffer.from(value));
       return [values, await eachBelow(service, { below }, visit)];
     };
-    const [labels] = await read(labelsPrefix(prefix));
-    const [buckets] = await read(labelHashesPrefix(prefix));
-    const [names, revision] = await read(namesPrefix(prefix));
+    const [labels] = await read(labelRecords.under(prefix).prefix);
+    const [buckets] = await read(labelHashRecords.under(prefix).prefix);
+    const [names, revision] = await read(serviceNameRecords.under(prefix).prefix);
     const waiting = new Set(this.#changed.keys());
     this.#labels = new Map();
     this.#buckets = new Map();
     for (const name of names.keys()) this.#setName(name, true);
     for (const [label, value] of labels) {
-      const [stored, known] = [parseLabelRecord(value), this.#labels.get(label)];
+      const [stored, known] = [labelRecords.parse(value), this.#labels.get(label)];
       if (known !== undefined) known.deleted = stored?.deleted ?? 0;
       const isRight = known !== undefined && String(stored?.names) === String([...known.names].sort());
       if (!isRight) this.#touch(label);
@@ -150,7 +155,10 @@ export class ListLabels implements Duty {
     for (const bucket of buckets ?? []) this.#changedBuckets.delete(bucket);
     if (buckets !== undefined) {
       return buckets.map((bucket) => {
-        const [key, value] = [labelHashesPrefix(prefix) + bucket, formatBucket(this.#buckets.get(bucket) ?? [])];
+        const [key, value] = [
+          labelHashRecords.under(prefix).key(bucket),
+          formatBucket(this.#buckets.get(bucket) ?? []),
+        ];
         return value === '' ? remove(key) : put(key, value);
       });
     }
@@ -163,16 +171,16 @@ export class ListLabels implements Duty {
   #takeLabel(label: string): m.RequestOp {
     const { prefix } = this.#context;
     const [key, known, deletedKeys] = [
-      labelsPrefix(prefix) + label,
+      labelRecords.under(prefix).key(label),
       this.#labels.get(label),
       this.#changed.get(label)!,
     ];
     this.#changed.delete(label);
     if (known === undefined) return remove(key);
     const record = { names: [...known.names].sort(), decided: this.#decided, deleted: known.deleted };
-    const ask = put(key, formatLabelRecord({ ...record, mustAsk: true }));
+    const ask = put(key, labelRecords.format({ ...record, mustAsk: true }));
     if (record.names.length + deletedKeys.size > conditionsMax) return ask;
     const noHolds = record.names.map((name) => isAbsent(prefixRange(Buffer.from(heldPrefix(name, prefix)))));
-    return eitherOr([...noHolds, ...Array.from(deletedKeys, isAbsent)], [put(key, formatLabelRecord(record))], [ask]);
+    return eitherOr([...noHolds, ...Array.from(deletedKeys, isAbsent)], [put(key, labelRecords.format(record))], [ask]);
   }
 }

@@ -8,8 +8,8 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { get, isAbsent, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
-import { anyKeyBelow, hasKey } from '../records/keeper/service-labels.ts';
-import { namesPrefix, servicesPrefix } from '../records/key-kinds.ts';
+import { instanceRecords } from '../records/instances/instance-value.ts';
+import { anyKeyBelow, hasKey, serviceNameRecords } from '../records/keeper/service-labels.ts';
 import { heldPrefix } from '../records/leases/held-record.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { eachBelow, keeperCall, type TermContext } from './keeper-calls.ts';
@@ -44,8 +44,8 @@ export class ListNames implements Duty {
     const bytes = (text: string): string => Buffer.from(text).toString('latin1');
     this.#context = context;
     this.#task = new Task(context, { name: this.name, retry, isPatient: true, run: () => this.#work() });
-    this.#places = [servicesPrefix(prefix), heldPrefix(undefined, prefix)].map(bytes);
-    this.#names = bytes(namesPrefix(prefix));
+    this.#places = [instanceRecords.under(prefix).prefix, heldPrefix(undefined, prefix)].map(bytes);
+    this.#names = bytes(serviceNameRecords.under(prefix).prefix);
   }
 
   close(): void {

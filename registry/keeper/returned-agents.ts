@@ -4,9 +4,8 @@
 
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Instance } from '../records/instances/instance.ts';
-import { leasesPrefix } from '../records/key-kinds.ts';
 import type { HeldRecord, SilentAgent } from '../records/leases/held-record.ts';
-import { agentHolder, type LeaseRecord, parseLeaseRecord } from '../records/leases/lease-record.ts';
+import { agentHolder, type LeaseRecord, leaseRecords } from '../records/leases/lease-record.ts';
 import { eachBelow, type TermContext } from './keeper-calls.ts';
 
 /** More are forgotten, the oldest first. */
@@ -24,12 +23,12 @@ export class ReturnedAgents {
   /** Rejects if the cluster does not answer. */
   async load(): Promise<void> {
     const { prefix, service } = this.#options;
-    await eachBelow(service, { below: leasesPrefix(prefix) }, (kv) => this.#add(kv));
+    await eachBelow(service, { below: leaseRecords.under(prefix).prefix }, (kv) => this.#add(kv));
   }
 
   /** Returns whether an agent has become complete. */
   see(events: readonly Event[]): boolean {
-    const leases = leasesPrefix(this.#options.prefix);
+    const leases = leaseRecords.under(this.#options.prefix).prefix;
     let hasChanged = false;
     for (const { type, kv } of events) {
       if (type === EventEventType.PUT && kv?.key.toString().startsWith(leases) && this.#add(kv)) hasChanged = true;
@@ -46,7 +45,7 @@ export class ReturnedAgents {
   }
 
   #add({ createRevision, value }: KeyValue): boolean {
-    const record = parseLeaseRecord(value);
+    const record = leaseRecords.parse(value);
     if (record?.holder !== agentHolder || !record.isComplete || record.address === undefined) return false;
     const name = `${record.node} ${record.address}`;
     if (createRevision <= (this.#complete.get(name)?.leaseRevision ?? 0)) return false;

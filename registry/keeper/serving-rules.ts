@@ -5,14 +5,14 @@
 import { copyOfKeyValue } from '../../common/client/watch/event-copy.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { DrainMarks } from '../records/drains/drain-marks.ts';
-import { drainedPrefix } from '../records/drains/drained-instances.ts';
+import { drainedPrefix, nodeDrainRecords } from '../records/drains/drained-instances.ts';
 import type { Instance } from '../records/instances/instance.ts';
+import { intentionRecords } from '../records/intentions/intention.ts';
 import { IntentionTable } from '../records/intentions/intention-table.ts';
-import { drainedNodesPrefix, intentionsPrefix, policiesPrefix, rulesPrefix } from '../records/key-kinds.ts';
 import { instanceKey } from '../records/layouts/key-layout.ts';
 import { everyService, policyName, routingPrefix } from '../records/routing/routing-keys.ts';
-import { parsePolicy, policyDefaults, type WarningRule } from '../records/routing/service-policy.ts';
-import { noRules, parseRules, type ServiceRules } from '../records/routing/service-rules.ts';
+import { policyDefaults, policyRecords, type WarningRule } from '../records/routing/service-policy.ts';
+import { noRules, rulesRecords, type ServiceRules } from '../records/routing/service-rules.ts';
 import { isHiddenBy, noSplit, type Split } from '../records/routing/split.ts';
 import { eachBelow, type TermContext } from './keeper-calls.ts';
 import { revisionOf } from './newest-events.ts';
@@ -39,9 +39,9 @@ export class ServingRules {
     const { prefix } = options;
     this.#options = options;
     this.#marks = new DrainMarks(prefix);
-    this.#policies = policiesPrefix(prefix);
-    this.#rules = rulesPrefix(prefix);
-    this.#prefixes = [drainedPrefix(undefined, prefix), drainedNodesPrefix(prefix), routingPrefix(prefix)];
+    this.#policies = policyRecords.under(prefix).prefix;
+    this.#rules = rulesRecords.under(prefix).prefix;
+    this.#prefixes = [drainedPrefix(undefined, prefix), nodeDrainRecords.under(prefix).prefix, routingPrefix(prefix)];
   }
 
   /** Rejects if the cluster does not answer. */
@@ -101,15 +101,15 @@ export class ServingRules {
 
   /** A policy that cannot be read has the defaults. */
   #set(kv: KeyValue, isSet: boolean): void {
-    const [key, guarded] = [kv.key.toString(), intentionsPrefix(this.#options.prefix)];
+    const [key, guarded] = [kv.key.toString(), intentionRecords.under(this.#options.prefix).prefix];
     if (key.startsWith(this.#policies)) {
       const name = key.slice(this.#policies.length);
-      const policy = isSet ? parsePolicy(kv.value) : undefined;
+      const policy = isSet ? policyRecords.read(kv.value) : undefined;
       if (policy === undefined) this.#warningRules.delete(name);
       else this.#warningRules.set(name, ('value' in policy ? policy.value : policyDefaults).warning);
     } else if (key.startsWith(this.#rules)) {
       const name = key.slice(this.#rules.length);
-      const rules = isSet ? parseRules(kv.value) : undefined;
+      const rules = isSet ? rulesRecords.read(kv.value) : undefined;
       if (rules === undefined) this.#trafficRules.delete(name);
       else this.#trafficRules.set(name, 'value' in rules ? rules.value : 'unreadable');
     } else if (key.startsWith(guarded)) {

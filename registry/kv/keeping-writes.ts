@@ -9,11 +9,11 @@ import { unless } from '../../common/wire/api/errors.ts';
 import { KeyValue, type TxnResponse } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { noParts, type TxnParts } from '../../common/wire/api/txn.ts';
-import { keptPrefixesKey } from '../records/key-kinds.ts';
+import { keptPrefixesRecord } from '../records/kv/history-records.ts';
 import { dataKey, keyBytes } from '../records/kv/kv-layout.ts';
 import { unpacked } from './change-request.ts';
 import { commitKeeping, type EndingValue } from './keep-values.ts';
-import { chosenParts, parseKeptPrefixes } from './kept-prefixes.ts';
+import { chosenParts } from './kept-prefixes.ts';
 import type { StoreAccess } from './kept-store.ts';
 import {
   callTimeoutMs,
@@ -66,11 +66,13 @@ export class KeepingWrites {
 
   /** Reads the keys and the chosen prefixes in one call. A role that was made by hand may cover only the keys. */
   async read(keys: readonly string[], reading: Reading = {}): Promise<ChangeBasis> {
-    const both = await unless(['permissionDenied'], () => readKeys(this.#service, [...keys, keptPrefixesKey], reading));
+    const both = await unless(['permissionDenied'], () =>
+      readKeys(this.#service, [...keys, keptPrefixesRecord.key()], reading),
+    );
     if (both === undefined) return { ...(await readKeys(this.#service, keys, reading)), chosen: this.#chosenIfHidden };
     const { revision, rows } = both;
-    if (rows.at(-1)?.key !== keptPrefixesKey) return { revision, rows, chosen: [] };
-    return { revision, rows: rows.slice(0, -1), chosen: parseKeptPrefixes(rows.at(-1)!.value) };
+    if (rows.at(-1)?.key !== keptPrefixesRecord.key()) return { revision, rows, chosen: [] };
+    return { revision, rows: rows.slice(0, -1), chosen: keptPrefixesRecord.parse(rows.at(-1)!.value).prefixes };
   }
 
   async commit(

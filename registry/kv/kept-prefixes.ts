@@ -1,14 +1,4 @@
-// The prefixes of Consul's KV whose earlier values hosts keep: `{"prefixes":["config/"]}`, in latin1. Pure.
-
-import { parseFields } from '../records/stored-json.ts';
-
-/** Hosts read the record with every change. */
-export const keptPrefixesBytesMax = 4_096;
-
-export function parseKeptPrefixes(value: Buffer | undefined): readonly string[] {
-  const prefixes = value && parseFields(value.toString()).prefixes;
-  return Array.isArray(prefixes) ? prefixes.filter((prefix) => typeof prefix === 'string') : [];
-}
+// Finds the parts of a deleted tree whose earlier values hosts keep.
 
 /** The parts of `trees` that are `chosen`, as prefixes that do not overlap. */
 export function chosenParts({ chosen, trees }: Record<'chosen' | 'trees', readonly string[]>): readonly string[] {

@@ -5,7 +5,8 @@
 //     /rollcall-kv/versions/6462/1767225500000-purged
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { dataPrefix, entryVersionsPrefix, keptAgeMaxMs, plainVersionsPrefix } from '../records/key-kinds.ts';
+import { entryVersionRecords, keptAgeMaxMs, plainVersionRecords } from '../records/kv/history-records.ts';
+import { kvRecords } from '../records/kv/kv-layout.ts';
 
 const mebibyte = 1024 * 1024;
 
@@ -20,7 +21,7 @@ export const keptLimits = {
   partBytes: mebibyte / 4,
 } as const;
 
-export const keptAreas: readonly string[] = [entryVersionsPrefix, plainVersionsPrefix];
+export const keptAreas: readonly string[] = [entryVersionRecords.prefix, plainVersionRecords.prefix];
 
 export interface KeptValue {
   /** The prefix of its parts. */
@@ -49,13 +50,13 @@ export interface KeptHistory {
 }
 
 export function areaOf(key: Buffer): string {
-  return key.toString('latin1').startsWith(dataPrefix) ? entryVersionsPrefix : plainVersionsPrefix;
+  return key.toString('latin1').startsWith(kvRecords.prefix) ? entryVersionRecords.prefix : plainVersionRecords.prefix;
 }
 
 /** The prefix of the records of all keys that begin with `key`. */
 export function treeOf(key: Buffer): string {
   const area = areaOf(key);
-  return area + key.toString('hex', area === entryVersionsPrefix ? dataPrefix.length : 0);
+  return area + key.toString('hex', area === entryVersionRecords.prefix ? kvRecords.prefix.length : 0);
 }
 
 export function folderOf(key: Buffer): string {
@@ -63,7 +64,7 @@ export function folderOf(key: Buffer): string {
 }
 
 export function keyOfFolder(folder: string): Buffer {
-  const root = folder.startsWith(entryVersionsPrefix) ? dataPrefix : '';
+  const root = folder.startsWith(entryVersionRecords.prefix) ? kvRecords.prefix : '';
   return Buffer.concat([Buffer.from(root), Buffer.from(folder.split('/').at(-2)!, 'hex')]);
 }
 

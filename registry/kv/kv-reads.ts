@@ -12,8 +12,8 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
-import { dataPrefix } from '../records/key-kinds.ts';
 import { type KvEntry, readStoredValue } from '../records/kv/kv-entry.ts';
+import { kvRecords } from '../records/kv/kv-layout.ts';
 
 export const callTimeoutMs = 5000;
 /** Options for a write that may go to a second member if the first does not answer. */
@@ -120,7 +120,7 @@ export async function countTree(service: Service, prefix: string): Promise<numbe
 
 export function entryOf({ key, value, createRevision, modRevision }: StoredRow): KvEntry {
   return {
-    key: key.slice(dataPrefix.length),
+    key: kvRecords.nameOf(key),
     ...readStoredValue(value),
     createIndex: createRevision,
     modifyIndex: modRevision,

@@ -1,12 +1,12 @@
 // The journal and the forgotten hosts, in memory while the dashboard or the metrics need them. Without
 // the permission to read them, the history stays empty.
 
-import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
+import type { FollowedKeys } from '../../common/client/watch/follow-keys.ts';
 import type { TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { JournalFeed } from '../journal/journal-feed.ts';
 import type { JournalEntry } from '../records/journal/journal-entry.ts';
-import { forgottenNodesPrefix } from '../records/key-kinds.ts';
+import { forgottenNodeRecords } from '../records/nodes/node.ts';
 import { History } from './history.ts';
 
 const silenceMs = 60_000;
@@ -54,17 +54,12 @@ export class JournalFollower {
       onChange,
     });
     this.#feed.start();
-    this.#marks = followKeys({
-      ...this.#options,
-      silenceMs,
-      deniedPauseMs: silenceMs,
-      prefix: forgottenNodesPrefix(),
-      parse: ({ modRevision }) => modRevision,
-      onChange: () => {
-        this.#history.forgetHosts(this.#marks?.values ?? new Map());
-        onChange();
-      },
-    });
+    const onMarks = (): void => {
+      this.#history.forgetHosts(this.#marks?.values ?? new Map());
+      onChange();
+    };
+    const options = { ...this.#options, silenceMs, deniedPauseMs: silenceMs, onChange: onMarks };
+    this.#marks = forgottenNodeRecords.follow(options, ({ modRevision }) => modRevision);
   }
 
   stop(): void {

@@ -8,21 +8,13 @@ import { get } from '../../common/wire/api/txn.ts';
 import type { StoreAccess } from '../kv/kept-store.ts';
 import { callsOf } from '../records/call-limits.ts';
 import { drainedKey, drainedPrefix, parseMark, processOfSlot } from '../records/drains/drained-instances.ts';
-import { syncsPrefix } from '../records/key-kinds.ts';
-import {
-  drainReportsPrefix,
-  identityKey,
-  isBridgeSource,
-  type Listing,
-  parseDrainReport,
-  parseIdentity,
-} from '../records/sync/consul-bridge.ts';
+import { drainReportRecords, identityRecords, isBridgeSource, type Listing } from '../records/sync/consul-bridge.ts';
 import {
   copiedNodes,
-  parseSyncStatus,
-  syncLeaderKey,
+  syncLeaderRecords,
   syncListPrefix,
-  syncStatusKey,
+  syncRecords,
+  syncStatusRecords,
 } from '../records/sync/sync-records.ts';
 import type { Drain } from './drain-progress.ts';
 
@@ -45,7 +37,7 @@ export async function concernedBridges(
 ): Promise<readonly ConcernedBridge[]> {
   const keys = new Set<string>();
   try {
-    const range = { ...prefixRange(syncsPrefix), keysOnly: true };
+    const range = { ...syncRecords.range, keysOnly: true };
     await eachKey(
       (request) => access.service.range(request, access.call()),
       range,
@@ -54,17 +46,18 @@ export async function concernedBridges(
   } catch (error) {
     if (!isDenied(error)) throw error;
   }
-  const nodes = [...new Set(Array.from(keys, (key) => key.slice(syncsPrefix.length).split('/')[0]!))];
+  const nodes = [...new Set(Array.from(keys, (key) => syncRecords.nameOf(key).split('/')[0]!))];
   const rows = await read(
     access,
-    nodes.flatMap((node) => [syncStatusKey(node), identityKey(node)]),
+    nodes.flatMap((node) => [syncStatusRecords.key(node), identityRecords.key(node)]),
   );
   const hosts = instances.flatMap(({ slot }) => processOfSlot(slot)?.split('/')[0] ?? []);
   return nodes.flatMap((node) => {
-    const status = parseSyncStatus(rows.get(syncStatusKey(node))?.value);
-    const identity = parseIdentity(rows.get(identityKey(node))?.value);
+    const status = syncStatusRecords.parse(rows.get(syncStatusRecords.key(node))?.value);
+    const identity = identityRecords.parse(rows.get(identityRecords.key(node))?.value);
     const hasExports = status?.exports === true || (identity !== undefined && !identity.isRetired);
-    const isWorking = isBridgeSource(status?.source) && keys.has(syncLeaderKey(node)) && status?.trouble === undefined;
+    const isWorking =
+      isBridgeSource(status?.source) && keys.has(syncLeaderRecords.key(node)) && status?.trouble === undefined;
     const hasHost = hosts.some((host) => keys.has(syncListPrefix(node, copiedNodes) + host));
     return hasExports || isWorking || hasHost
       ? { node, reportsDrains: status === undefined || status.reportsDrains === true }
@@ -83,7 +76,7 @@ export async function bridgeProgress(
     marked.map(({ service, slot }) => ({
       node,
       mark: drainedKey(service, slot),
-      report: `${drainReportsPrefix(node)}${service}/${slot}`,
+      report: `${drainReportRecords.key(node)}${service}/${slot}`,
     })),
   );
   const rows = await read(
@@ -92,7 +85,7 @@ export async function bridgeProgress(
   );
   const missing = new Set<string>();
   const listings = questions.flatMap(({ mark, node, report }) => {
-    const { listing, revision } = parseDrainReport(rows.get(report)?.value);
+    const { listing, revision } = drainReportRecords.parse(rows.get(report)?.value);
     if (revision >= (rows.get(mark)?.modRevision ?? Number.POSITIVE_INFINITY)) return listing ?? [];
     missing.add(node);
     return [];

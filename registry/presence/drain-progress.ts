@@ -4,17 +4,15 @@
 // other datacenters write their records into their own clusters.
 
 import { isDenied } from '../../common/client/is-denied.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { drainedPrefix } from '../records/drains/drained-instances.ts';
-import { readersPrefix } from '../records/key-kinds.ts';
+import { drainRecords } from '../records/drains/drained-instances.ts';
 import {
   type OpenTraffic,
-  parseReaderRecord,
   type ReaderRecord,
   type ReadPosition,
+  readerRecords,
 } from '../records/reports/reader-record.ts';
 
 /** So many readers may confirm at the same time. */
@@ -58,11 +56,10 @@ export async function confirmationSpreadMs(
   call: Call,
 ): Promise<number> {
   try {
-    const { kvs } = await service.range(RangeRequest.create(prefixRange(readersPrefix())), call);
     const names = [...new Set(instances.map((instance) => instance.service))];
-    const readers = kvs
-      .flatMap(({ value }) => parseReaderRecord(value) ?? [])
-      .filter(({ follows }) => follows === undefined || names.some((name) => Object.hasOwn(follows, name)));
+    const readers = (await readerRecords.values({ service, call: () => call })).filter(
+      ({ follows }) => follows === undefined || names.some((name) => Object.hasOwn(follows, name)),
+    );
     return Math.ceil(Math.max(0, readers.length - promptReadersMax) * msPerReader);
   } catch (error) {
     // A user who may set marks is not refused for that.
@@ -78,8 +75,8 @@ export async function drainProgress(
   call: Call,
   remote?: RemoteReaders,
 ): Promise<DrainProgress> {
-  const { kvs } = await (remote?.service ?? service).range(RangeRequest.create(prefixRange(readersPrefix())), call);
-  const records = kvs.flatMap(({ value }) => parseReaderRecord(value) ?? []);
+  const { kvs } = await (remote?.service ?? service).range(RangeRequest.create(readerRecords.range), call);
+  const records = kvs.flatMap(({ value }) => readerRecords.parse(value) ?? []);
   const names = [...new Set(instances.map((instance) => instance.service))];
   const followedBy = ({ follows = {} }: Reader): string[] => names.filter((name) => Object.hasOwn(follows, name));
   const readers = (remote === undefined ? records : records.flatMap((record) => readersOfUs(record, remote))).filter(
@@ -87,16 +84,10 @@ export async function drainProgress(
   );
   const marked = new Map<string, number>();
   for (const name of new Set(readers.flatMap(followedBy))) {
-    const marks = await service.range(
-      RangeRequest.create({ ...prefixRange(drainedPrefix(name)), keysOnly: true }),
-      call,
-    );
+    const marks = await drainRecords.revisions({ service, call: () => call }, { below: `${name}/` });
     marked.set(
       name,
-      marks.kvs.reduce(
-        (newest, { modRevision }) => (modRevision <= revision ? Math.max(newest, modRevision) : newest),
-        0,
-      ),
+      [...marks.values()].reduce((newest, at) => (at <= revision ? Math.max(newest, at) : newest), 0),
     );
   }
   const isBehind = (reader: Reader): boolean =>
@@ -106,7 +97,7 @@ export async function drainProgress(
   const behind = readers.filter(isBehind).map(({ name }) => name);
   // Such a reader may have read a service just before its mark.
   const undecided = (remote === undefined ? kvs : []).flatMap(({ modRevision, value }) => {
-    const record = modRevision < revision && value.includes('"isAdding"') ? parseReaderRecord(value) : undefined;
+    const record = modRevision < revision && value.includes('"isAdding"') ? readerRecords.parse(value) : undefined;
     return record?.isAdding && record.follows && followedBy(record).length < names.length ? record.name : [];
   });
   const missing = [...behind, ...undecided.filter((name) => !behind.includes(name))];

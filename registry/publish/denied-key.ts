@@ -2,10 +2,10 @@
 // permission for each service, and a new service needs another one.
 
 import { isApiError } from '../../common/wire/api/errors.ts';
-import { queriesPrefix } from '../records/key-kinds.ts';
 import { nodeOfSlot } from '../records/layouts/instance-slot.ts';
 import { parseKey } from '../records/layouts/key-layout.ts';
 import { deniedProblem } from '../records/nodes/node.ts';
+import { queryRecords } from '../records/routing/prepared-query.ts';
 
 /** Returns other errors as they are. */
 export function withAdvice(error: unknown, key: string): unknown {
@@ -13,8 +13,8 @@ export function withAdvice(error: unknown, key: string): unknown {
 }
 
 export function deniedKeyText(key: string): string {
-  if (key.startsWith(queriesPrefix())) {
-    const bridge = key.slice(queriesPrefix().length, key.lastIndexOf('~'));
+  if (key.startsWith(queryRecords.prefix)) {
+    const bridge = key.slice(queryRecords.prefix.length, key.lastIndexOf('~'));
     return `this sync may not write ${key}; to allow it: rollcall auth setup --agent ${bridge} --queries`;
   }
   const parsed = parseKey(key);

@@ -4,7 +4,7 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { type LeaseRecord, leaseRecordsOf, parseLeaseRecord } from '../records/leases/lease-record.ts';
+import { type LeaseRecord, leaseRecords, leaseRecordsOf } from '../records/leases/lease-record.ts';
 
 const timeoutMs = 5_000;
 
@@ -23,7 +23,7 @@ export async function heldLeases(
   const leases = kvs
     .toSorted((a, b) => a.createRevision - b.createRevision)
     .flatMap(({ lease, value }) => {
-      const record = parseLeaseRecord(value);
+      const record = leaseRecords.parse(value);
       return record?.holder === holder ? { leaseId: lease, record } : [];
     });
   return { clusterId: header?.clusterId ?? 0n, leases };

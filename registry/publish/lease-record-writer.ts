@@ -3,7 +3,7 @@
 
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
-import { nodesPrefix } from '../records/key-kinds.ts';
+import { nodeRecords } from '../records/nodes/node.ts';
 import { type LeaseHolder, type OwnLease, ownLeaseRecord } from './own-lease-record.ts';
 import type { PublishedKeys } from './published-keys.ts';
 import type { WantedRecords } from './wanted-records.ts';
@@ -90,7 +90,7 @@ export class LeaseRecordWriter {
     if (this.#lease === undefined || leaseKey === undefined || this.#lease.isComplete) return false;
     if (this.#leasesGranted < this.#firstCompleteLease) return false;
     // A namesake may keep the record of the node for ever.
-    if (![...(all?.keys() ?? [])].every((key) => key.startsWith(nodesPrefix()) || isRegistered(key))) return false;
+    if (![...(all?.keys() ?? [])].every((key) => key.startsWith(nodeRecords.prefix) || isRegistered(key))) return false;
     this.#lease = { ...this.#lease, isComplete: true };
     return true;
   }

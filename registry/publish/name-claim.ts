@@ -5,7 +5,7 @@
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { nodeKey } from '../records/layouts/key-layout.ts';
-import { leaseRecordKey, parseLeaseRecord } from '../records/leases/lease-record.ts';
+import { leaseRecordKey, leaseRecords } from '../records/leases/lease-record.ts';
 import { parseNodeValue } from '../records/nodes/node.ts';
 import { readKeys } from './record-calls.ts';
 
@@ -69,7 +69,7 @@ export class NameClaim {
     if (found === undefined || !isForeign(found.leaseId)) return this.set(true);
     const [parsed, recordKey] = [parseNodeValue(found.value, node), leaseRecordKey(node, found.leaseId)];
     const record = (await readKeys(service, [recordKey])).get(recordKey);
-    const isOfCopy = record !== undefined && parseLeaseRecord(record.value)?.mayBeCopy === true;
+    const isOfCopy = record !== undefined && leaseRecords.parse(record.value)?.mayBeCopy === true;
     this.set(!mayBeCopy && (isOfCopy || ('node' in parsed && parsed.node.address === hostAddress.current)));
   }
 }

@@ -1,11 +1,6 @@
 // The record of this process's lease, in the form of its other records.
 
-import {
-  formatLeaseRecord,
-  type HolderPlace,
-  type LeaseRecord,
-  leaseRecordKey,
-} from '../records/leases/lease-record.ts';
+import { type HolderPlace, type LeaseRecord, leaseRecordKey, leaseRecords } from '../records/leases/lease-record.ts';
 import type { DesiredRecord } from './desired-record.ts';
 
 export interface LeaseHolder {
@@ -26,6 +21,6 @@ export function ownLeaseRecord(
   { node, name, dropExpired, place }: LeaseHolder,
   { leaseId, ...lease }: OwnLease,
 ): readonly [string, DesiredRecord] {
-  const value = formatLeaseRecord({ node, holder: name, ...lease, dropExpired, ...place?.() });
+  const value = leaseRecords.format({ node, holder: name, ...lease, dropExpired, ...place?.() });
   return [leaseRecordKey(node, leaseId), { value, essence: value }];
 }

@@ -3,6 +3,7 @@
 // and says what to write instead. The records are watched, so that the owner learns of a change
 // before a crash or a stop could lose it.
 
+import { retryOnConflict } from '../../common/client/conflicts.ts';
 import { WatchStream, type WatchStreamOptions } from '../../common/client/watch/watch-stream.ts';
 import { createWatcher, type Watcher } from '../../common/client/watch/watcher.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -56,7 +57,8 @@ export class SharedRecords {
   async put(key: string, wanted: DesiredRecord, leaseId: bigint): Promise<PutOutcome & { record: DesiredRecord }> {
     const { merge, service } = this.#options;
     let record = wanted;
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const exhausted = (): Error => new Error(`others change ${key} all the time`);
+    return retryOnConflict({ attemptsMax, exhausted }, async () => {
       const outcome = await putIf(
         service,
         { key, value: record.value, leaseId },
@@ -70,8 +72,8 @@ export class SharedRecords {
       const stored = (await readKeys(service, [key])).get(key);
       record = (stored && merge?.(key, stored)) ?? record;
       this.#seen.set(key, stored?.modRevision ?? 0);
-    }
-    throw new Error(`others change ${key} all the time`);
+      return undefined;
+    });
   }
 
   /** Reports the writes of this key that this process has not seen, until `forget`. */

@@ -2,6 +2,7 @@
 // drained, the new key gets a mark first. The put fails if a drain begins or ends meanwhile, so a drained
 // process is never returned in between.
 
+import { retryOnConflict } from '../../common/client/conflicts.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
@@ -30,7 +31,8 @@ export async function putSuccessor(
   const former = { ...instance, service: place.service, slot: place.id };
   const [marks, ownKey] = [prefixRange(drainedPrefix(former.service)), drainedKey(instance.service, instance.slot)];
   let carried = 0;
-  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+  const exhausted = (): Error => new Error(`the drains of ${former.service} keep changing`);
+  return retryOnConflict({ attemptsMax, exhausted }, async () => {
     let found: m.KeyValue | undefined;
     let hasOwn = false;
     const revision = await eachKey(
@@ -52,17 +54,15 @@ export async function putSuccessor(
         service.txn(m.TxnRequest.create({ compare, success: [...success, ...notes] }), call()),
       );
       if (succeeded) carried = found.modRevision;
-      continue;
+      return undefined;
     }
     // The drain was taken back before anybody could know the new key.
     if (found === undefined && carried > 0)
       await service.txn(m.TxnRequest.create({ success: [remove(ownKey)] }), call());
     const value = found !== undefined || hasOwn ? withMarkHint(record.value) : record.value;
     const unchanged = [marks, record.key].map((keys) => isOlder(keys, revision + 1));
-    const outcome = await putIf(service, { ...record, value }, ...unchanged);
-    if (outcome !== undefined) return outcome;
-  }
-  throw new Error(`the drains of ${former.service} keep changing`);
+    return putIf(service, { ...record, value }, ...unchanged);
+  });
 }
 
 /** A user may not share the lease of a mark that it may not write. */

@@ -13,7 +13,8 @@ import { productVersion } from '../../common/version.ts';
 import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import { type KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { formatKey } from './key-kinds.ts';
+import { declareKey } from './declaration.ts';
+import { overwritten } from './lifetimes.ts';
 import { quoted } from './names/dns-label.ts';
 
 /** A call after this time reads the format again, without waiting for it. */
@@ -83,7 +84,7 @@ class FormatGuard {
 
   async #read(call: Call): Promise<void> {
     const { clock, log, prefix } = this.#options;
-    const request = RangeRequest.create({ key: Buffer.from(formatKey(prefix)), serializable: true });
+    const request = RangeRequest.create({ key: Buffer.from(formatRecord.under(prefix).key()), serializable: true });
     try {
       const [row] = (await this.#service.range(request, call)).kvs;
       const refusal = row === undefined ? undefined : formatRefusal(row);
@@ -119,3 +120,12 @@ export function formatRefusal({ key, value }: Pick<KeyValue, 'key' | 'value'>): 
       `knows only format ${keyFormat}, and leaves them as they are: upgrade rollcall on this host`,
   );
 }
+
+/** The number of the format (`formatRefusal`). */
+export const formatRecord = declareKey({
+  key: 'registry/format',
+  description: 'the [format of the keys](upgrading.md), if it is not 1',
+  writers: ['keeper'],
+  lifetime: overwritten,
+  encoding: 'text',
+});

@@ -1,15 +1,11 @@
 // Which keys belong to service discovery, and to whom. When the store is full, only these keys are
 // still written, and their owners share the room (server/cluster/reserve.ts). Pure.
 
-import {
-  dataPrefix,
-  defaultPrefix,
-  joinPrefix,
-  kindOf,
-  lastUsesPrefix,
-  notesPrefix,
-  ownPrefixes,
-} from './key-kinds.ts';
+import { tokenUseRecords } from './access/acl-records.ts';
+import { defaultPrefix, joinPrefix } from './declaration.ts';
+import { noteRecords } from './journal/change-note.ts';
+import { kvRecords } from './kv/kv-layout.ts';
+import { kindOf, ownPrefixes } from './record-kinds.ts';
 
 /** Every key of discovery is below one of these. */
 export const discoveryAreas: readonly string[] = [defaultPrefix, joinPrefix];
@@ -27,13 +23,13 @@ export function ownerOfKey(key: string): KeyOwner | 'cluster' | undefined {
   const kind = discoveryAreas.some((area) => key.startsWith(area)) ? kindOf(key) : undefined;
   if (kind === undefined || kind.writers.includes('kv')) return undefined;
   // Every host may write any number of these, and their names do not say which one has.
-  if (kind.prefix === lastUsesPrefix) return undefined;
+  if (kind.prefix === tokenUseRecords.prefix) return undefined;
   if (kind.writers.every((writer) => writer === 'keeper' || writer === 'core')) return 'cluster';
   const { prefix, rest } = kind;
   const own = key.slice(prefix.length);
   const service = rest.startsWith('SERVICE/') ? own.slice(0, Math.max(0, own.indexOf('/'))) : undefined;
   // An operator may write the note of any command, and must not get a share for each name.
-  const node = key.startsWith(`${notesPrefix()}cli-`) ? undefined : nodeIn(own, rest);
+  const node = key.startsWith(`${noteRecords.prefix}cli-`) ? undefined : nodeIn(own, rest);
   const writer = node === undefined ? `writers of ${prefix}` : `host ${node}`;
   return { writer, service, isRegistration: kind.restore === 'registration' };
 }
@@ -58,5 +54,5 @@ export function scopeOf(key: Buffer): 'entry' | 'own' | 'plain' {
 /** The name of a key or folder in Consul's KV, in latin1. Empty for its root, and undefined outside. */
 export function entryName(key: Buffer): string | undefined {
   const name = key.toString('latin1');
-  return name.startsWith(dataPrefix) ? name.slice(dataPrefix.length) : undefined;
+  return name.startsWith(kvRecords.prefix) ? name.slice(kvRecords.prefix.length) : undefined;
 }

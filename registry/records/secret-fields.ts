@@ -1,8 +1,8 @@
-// Takes out of a record the fields that key-kinds.ts declares as secret. Everything that shows stored records to
+// Takes out of a record the fields that record-kinds.ts declares as secret. Everything that shows stored records to
 // a client reads them through this, whatever rights the client has. Pure.
 
 import { objectIn } from '../../common/runtime/json-in.ts';
-import { kindOf } from './key-kinds.ts';
+import { kindOf } from './record-kinds.ts';
 
 /** The same buffer if it has no secret. With a `placeholder`, the fields stay, and have that as their value. */
 export function withoutSecrets(key: Buffer, value: Buffer, placeholder?: string): Buffer {

@@ -7,7 +7,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Source, Sources } from '../catalog/source.ts';
 import { Subscribers } from '../catalog/subscribers.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
-import { formatPolicy, policyDefaults, type ServicePolicy } from '../records/routing/service-policy.ts';
+import { policyDefaults, policyRecords, type ServicePolicy } from '../records/routing/service-policy.ts';
 import type { Place } from './choice.ts';
 import { Placement } from './placement.ts';
 
@@ -92,7 +92,7 @@ export class Placements {
       const now = this.policyOf(label);
       const sources = this.placesOf(service, label, now).map(({ source }) => source);
       const hasSamePlaces = sources.length === places.length && places.every((it, at) => it.source === sources[at]);
-      if (!hasSamePlaces || formatPolicy(now) !== formatPolicy(policy)) {
+      if (!hasSamePlaces || policyRecords.format(now) !== policyRecords.format(policy)) {
         this.#drop(label);
         this.#open(service, label).review();
       } else if (placement.hasOldSplit) placement.review();

@@ -4,8 +4,7 @@
 // Worked example: the marks are [[0, 0 h], [40, 1 h], [90, 2 h]], so the time is 2 h. A key of revision 41 was
 // written between 1 h and 2 h. It is at least 0 h old, and at most 1 h.
 
-import { jsonIn } from '../../common/runtime/json-in.ts';
-import { countOf, listOf } from '../records/stored-json.ts';
+import { calendarRecord } from '../records/keeper/keeper-keys.ts';
 
 /** The store had reached this revision at this time. */
 type Mark = readonly [revision: number, atMs: number];
@@ -16,14 +15,11 @@ export type Calendar = readonly Mark[];
 const beginning: Mark = [0, 0];
 /** Two marks may be this share of their age apart. */
 const precision = 1 / 32;
-/** A century needs fewer. */
-const marksMax = 1_000;
 
 /** A value that is no calendar of this store, such as a copy from another cluster, counts as a new one. */
 export function parseCalendar(kv: { readonly value: Buffer; readonly modRevision: number } | undefined): Calendar {
   const marks: Mark[] = [beginning];
-  for (const row of listOf(jsonIn(kv?.value), marksMax)) {
-    const [revision = 0, atMs = 0] = listOf(row, 2).map(countOf);
+  for (const [revision = 0, atMs = 0] of calendarRecord.parse(kv?.value)) {
     const [lastRevision, lastMs] = marks.at(-1)!;
     if (revision <= lastRevision || revision >= kv!.modRevision || atMs < lastMs) return [beginning];
     marks.push([revision, atMs]);

@@ -1,12 +1,16 @@
 // What the name or the value of a single key says about its end, beyond the rule of its kind. Pure.
 
 import { anonymousAccessor } from '../../common/consul/consul-api.ts';
-import { jsonIn } from '../../common/runtime/json-in.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { historiesIn } from '../kv/kept-records.ts';
-import * as kinds from '../records/key-kinds.ts';
-import { parseUsageRecord } from '../records/reports/usage-record.ts';
-import { countOf, fieldsOf, listOf, parseFields } from '../records/stored-json.ts';
+import { denialRecords, tokenUseRecords } from '../records/access/acl-records.ts';
+import { joinTokenRecords } from '../records/access/join-records.ts';
+import type { RecordKind } from '../records/declaration.ts';
+import { journalRecords } from '../records/journal/journal-batch.ts';
+import { entryVersionRecords, plainVersionRecords } from '../records/kv/history-records.ts';
+import { nodeSessionRecords } from '../records/kv/kv-layout.ts';
+import { usageRecords } from '../records/reports/usage-record.ts';
+import { emptyServiceRecords, retirementRecords } from '../records/reports/vacancy.ts';
 
 export interface Terms {
   /** When it was written, by the wall clock of its writer. */
@@ -29,8 +33,6 @@ interface TermsReader {
 
 const ofName = (read: TermsReader['read']): TermsReader => ({ needsValue: false, read });
 const ofValue = (read: TermsReader['read']): TermsReader => ({ needsValue: true, read });
-const timeIn = (value: unknown): number | undefined => countOf(value) || undefined;
-const denialsMax = 100;
 
 const earlierValue = ofName((kv) => {
   const [history] = historiesIn([kv]).values();
@@ -45,7 +47,7 @@ const batch = ofName(({ createRevision, key }) => {
 });
 
 const report = ofValue(({ value }) => {
-  const record = parseUsageRecord(value);
+  const record = usageRecords.parse(value);
   if (record === undefined) return {};
   const { missing, uses, writtenMs } = record;
   const evidence = [...uses, ...missing].map(
@@ -56,42 +58,41 @@ const report = ofValue(({ value }) => {
 });
 
 const denials = ofValue(({ value }) => {
-  const times = listOf(jsonIn(value), denialsMax).map((row) => countOf(fieldsOf(row).lastMs));
-  return { writtenMs: timeIn(Math.max(0, ...times)) };
+  return { writtenMs: denialRecords.parse(value).reduce((last, { lastMs }) => Math.max(last, lastMs), 0) || undefined };
 });
 
 const vacancy = ofValue(({ createRevision, value }) => {
-  const { alarmMs, sinceMs } = parseFields(value);
-  return alarmMs === undefined ? { writtenMs: timeIn(sinceMs), sinceRevision: createRevision } : undefined;
+  const { alarmMs, sinceMs } = emptyServiceRecords.parse(value);
+  return alarmMs === undefined ? { writtenMs: sinceMs || undefined, sinceRevision: createRevision } : undefined;
 });
 
 /** The token of a sync or a link is its only credential, and stays so that it can be revoked. */
 const joinToken = ofValue(({ value }) => {
-  const { createdMs, expiresMs, isReader, kind, revokedMs, sync, usedBy, usesMax } = parseFields(value);
-  if (revokedMs !== undefined) return { writtenMs: timeIn(revokedMs) };
+  const token = joinTokenRecords.parse(value);
+  if (token === undefined) return undefined;
+  const { createdMs, expiresMs = 0, isReader, kind, revokedMs, sync, usedBy = [], usesMax = 0 } = token;
+  if (revokedMs !== undefined) return { writtenMs: revokedMs || undefined };
   if (sync !== undefined || isReader === true) return undefined;
-  const isUsedUp = kind === 'host' && countOf(usesMax) > 0 && Array.isArray(usedBy) && usedBy.length >= Number(usesMax);
-  if (isUsedUp) return {};
-  const lifeMs = countOf(expiresMs) - countOf(createdMs);
-  return lifeMs > 0 ? { writtenMs: timeIn(createdMs), extraMs: lifeMs } : undefined;
+  if (kind === 'host' && usesMax > 0 && usedBy.length >= usesMax) return {};
+  return expiresMs > createdMs ? { writtenMs: createdMs || undefined, extraMs: expiresMs - createdMs } : undefined;
 });
 
 /** By the prefix of the kind. */
 const readers = new Map<string, TermsReader>([
-  [kinds.entryVersionsPrefix, earlierValue],
-  [kinds.plainVersionsPrefix, earlierValue],
-  [kinds.journalPrefix(), batch],
-  [kinds.callersPrefix(), report],
-  [kinds.denialsPrefix, denials],
-  [kinds.vacantPrefix(), vacancy],
-  [kinds.retiredPrefix(), ofValue(({ value }) => ({ writtenMs: timeIn(parseFields(value).atMs) }))],
-  [kinds.tokensPrefix, joinToken],
+  [entryVersionRecords.prefix, earlierValue],
+  [plainVersionRecords.prefix, earlierValue],
+  [journalRecords.prefix, batch],
+  [usageRecords.prefix, report],
+  [denialRecords.prefix, denials],
+  [emptyServiceRecords.prefix, vacancy],
+  [retirementRecords.prefix, ofValue(({ value }) => ({ writtenMs: retirementRecords.parse(value).atMs || undefined }))],
+  [joinTokenRecords.prefix, joinToken],
   // The anonymous token exists without a key.
-  [kinds.lastUsesPrefix, ofName(({ key }) => (key.toString().endsWith(`/${anonymousAccessor}`) ? undefined : {}))],
+  [tokenUseRecords.prefix, ofName(({ key }) => (key.toString().endsWith(`/${anonymousAccessor}`) ? undefined : {}))],
   // A session with a TTL lasts for as long as its client renews it.
-  [kinds.nodesOfSessionsPrefix, ofValue(({ value }) => (parseFields(value).ttlMs === 0 ? {} : undefined))],
+  [nodeSessionRecords.prefix, ofValue(({ value }) => (nodeSessionRecords.parse(value)?.ttlMs === 0 ? {} : undefined))],
 ]);
 
-export function termsReaderOf({ prefix }: kinds.KeyKind): TermsReader {
+export function termsReaderOf({ prefix }: RecordKind): TermsReader {
   return readers.get(prefix) ?? ofName(() => ({}));
 }

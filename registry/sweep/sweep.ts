@@ -1,4 +1,4 @@
-// The one task that ends keys by their age or their owner, as key-kinds.ts declares. It keeps the calendar,
+// The one task that ends keys by their age or their owner, as record-kinds.ts declares. It keeps the calendar,
 // reads each kind, and deletes the keys that are due. DESIGN.md has the rules, and says who runs it.
 
 import { eachKey } from '../../common/client/pages.ts';
@@ -16,17 +16,12 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, hasLease, isAbsent, isUnchanged, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import { sendAll } from '../kv/kept-store.ts';
 import { callsOf } from '../records/call-limits.ts';
-import { formatRefusal } from '../records/format-guard.ts';
-import { dayMs, hourMs, type SweepRule } from '../records/key-ends.ts';
-import {
-  calendarKey,
-  defaultPrefix,
-  formatKey,
-  type KeyKind,
-  keyKinds,
-  kvPrefix,
-  sweptKey,
-} from '../records/key-kinds.ts';
+import { defaultPrefix, kvPrefix, type RecordKind } from '../records/declaration.ts';
+import { formatRecord, formatRefusal } from '../records/format-guard.ts';
+import { calendarRecord } from '../records/keeper/keeper-keys.ts';
+import { kvSweepRecord } from '../records/kv/history-records.ts';
+import { dayMs, hourMs, type SweepRule } from '../records/lifetimes.ts';
+import { recordKinds } from '../records/record-kinds.ts';
 import { advanced, ageOf, type Calendar, formatCalendar, parseCalendar } from './calendar.ts';
 import { type Terms, termsReaderOf } from './key-terms.ts';
 
@@ -35,6 +30,11 @@ const firstMs = 60_000;
 const retry = { minMs: 30_000, maxMs: 60_000 } as const;
 /** Most values have 1 kB, but one may have hundreds. */
 const valuesPerPage = 200;
+
+/** Kinds without owners come first, because the end of one of their keys may end a key of another kind. */
+const sweptKinds = recordKinds
+  .filter(({ lifetime }) => lifetime.sweep)
+  .sort((a, b) => Number(a.lifetime.sweep!.owners !== undefined) - Number(b.lifetime.sweep!.owners !== undefined));
 
 export interface SweepOptions extends TaskEnvironment {
   readonly service: Pick<Service, 'leaseRevoke' | 'range' | 'txn'>;
@@ -59,7 +59,7 @@ export class Sweep {
   /** The revision of `sweptKey` at the last look. */
   #sweptRevision = 0;
   /** By kind and key: since when each sweep has found no owner, on the monotonic clock. */
-  readonly #orphans = new Map<KeyKind, ReadonlyMap<string, number>>();
+  readonly #orphans = new Map<RecordKind, ReadonlyMap<string, number>>();
 
   constructor(options: SweepOptions) {
     const { clock, prefix = defaultPrefix, random, role } = options;
@@ -82,7 +82,7 @@ export class Sweep {
 
   /** Costs one read a day while others sweep. */
   async #runAsHost(): Promise<number> {
-    const [swept] = await sendAll(this.#options, [get(sweptKey)]);
+    const [swept] = await sendAll(this.#options, [get(kvSweepRecord.key())]);
     const before = this.#sweptRevision;
     this.#sweptRevision = swept?.responseRange?.kvs[0]?.modRevision ?? 0;
     if (this.#sweptRevision === before) await this.#run();
@@ -97,23 +97,23 @@ export class Sweep {
       this.#orphans.clear();
       return hourMs;
     }
-    const found: KeyKind[] = [];
-    for (const kind of keyKinds.filter(({ end, prefix }) => end.sweep && prefix.startsWith(areas[role]))) {
+    const found: RecordKind[] = [];
+    for (const kind of sweptKinds.filter(({ prefix }) => prefix.startsWith(areas[role]))) {
       if (await unless(['permissionDenied'], () => this.#sweep(kind, turn.calendar))) found.push(kind);
     }
-    if (found.some(({ end }) => end.by === 'age')) await turn.save();
+    if (found.some(({ lifetime }) => lifetime.by === 'age')) await turn.save();
     else this.#calendar = { ...this.#calendar, atMs: clock.monotonicMs() };
     if (found.some(({ area }) => area === kvPrefix))
-      this.#sweptRevision = (await this.#write(sweptKey, String(clock.wallMs()))) ?? this.#sweptRevision;
+      this.#sweptRevision = (await this.#write(kvSweepRecord.key(), String(clock.wallMs()))) ?? this.#sweptRevision;
     return hourMs;
   }
 
   /** Undefined if the keys have a newer format. */
   async #readCalendar(): Promise<{ calendar: Calendar; save(): Promise<void> } | undefined> {
     const { clock } = this.#options;
-    const key = calendarKey(this.#root);
+    const key = calendarRecord.under(this.#root).key();
     const askedMs = clock.monotonicMs();
-    const [format, stored] = (await sendAll(this.#options, [get(formatKey(this.#root)), get(key)])).map(
+    const [format, stored] = (await sendAll(this.#options, [get(formatRecord.under(this.#root).key()), get(key)])).map(
       ({ responseRange }) => responseRange!,
     );
     if (format!.kvs.some(formatRefusal)) return undefined;
@@ -141,9 +141,9 @@ export class Sweep {
   }
 
   /** Resolves with whether the kind had keys. */
-  async #sweep(kind: KeyKind, calendar: Calendar): Promise<boolean> {
+  async #sweep(kind: RecordKind, calendar: Calendar): Promise<boolean> {
     const { call, clock, log, service } = this.#options;
-    const rule = kind.end.sweep!;
+    const rule = kind.lifetime.sweep!;
     const below = kind.prefix.replace(defaultPrefix, () => this.#root);
     const [read, keys] = [keyReader(kind, below, this.#root), [] as SweptKey[]];
     const page = termsReaderOf(kind).needsValue ? { limit: valuesPerPage } : { keysOnly: true };
@@ -215,15 +215,15 @@ interface SweptKey extends Terms, Pick<KeyValue, 'key' | 'lease' | 'modRevision'
  * Decides which keys of a kind are old enough to end, and which other keys would keep them. Its result is undefined
  * for a key that the sweep must leave alone. `root` is the prefix of the registry.
  */
-export function keyReader(kind: KeyKind, below: string, root: string): (kv: KeyValue) => SweptKey | undefined {
+export function keyReader(kind: RecordKind, below: string, root: string): (kv: KeyValue) => SweptKey | undefined {
   const form = new RegExp(`^${kind.rest.replace(/[A-Z]+/g, '(?<$&>[^/~]*)')}$`);
   const { read } = termsReaderOf(kind);
   return (kv) => {
     const words = form.exec(kv.key.toString().slice(below.length))?.groups;
     // A lease that its kind does not have is somebody else's decision.
-    const terms = words !== undefined && (kv.lease !== 0n) === (kind.end.by === 'lease') ? read(kv) : undefined;
+    const terms = words !== undefined && (kv.lease !== 0n) === (kind.lifetime.by === 'lease') ? read(kv) : undefined;
     if (terms === undefined) return undefined;
-    const owners = (kind.end.sweep?.owners ?? []).map((pattern) => {
+    const owners = (kind.lifetime.sweep?.owners ?? []).map((pattern) => {
       const key = root + pattern.replace(/[A-Z]+/g, (word) => words![word]!);
       return pattern.endsWith('~') ? prefixRange(key) : { key: Buffer.from(key), rangeEnd: Buffer.alloc(0) };
     });

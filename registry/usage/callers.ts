@@ -3,7 +3,7 @@
 
 import { editDistance, nearestNames } from '../../common/config/nearest.ts';
 import type { Instance } from '../records/instances/instance.ts';
-import { usageAgeMaxMs } from '../records/key-kinds.ts';
+import { usageAgeMaxMs } from '../records/lifetimes.ts';
 import { labelOfService, namesBelow } from '../records/names/dns-label.ts';
 import {
   coveredUntilMs,

@@ -1,14 +1,11 @@
 // Reads what all hosts of one datacenter have reported, and which hosts run without reporting.
 
-import { eachKey, type ReadPage } from '../../common/client/pages.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
-import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { callersPrefix, leasesPrefix, readersPrefix } from '../records/key-kinds.ts';
-import { agentHolder, parseLeaseRecord } from '../records/leases/lease-record.ts';
+import type { RecordStore } from '../../common/records/record-keys.ts';
+import { agentHolder, leaseRecords } from '../records/leases/lease-record.ts';
 import { isSyncNode } from '../records/names/node-name.ts';
-import { readerOfKey } from '../records/reports/reader-record.ts';
+import { readerOfName, readerRecords } from '../records/reports/reader-record.ts';
 import { type Reporter, reporterKey, reporterOf } from '../records/reports/usage-keys.ts';
-import { coveredUntilMs, parseUsageRecord, type UsageRecord } from '../records/reports/usage-record.ts';
+import { coveredUntilMs, type UsageRecord, usageRecords } from '../records/reports/usage-record.ts';
 
 /** Most records have 1 kB, but one may have hundreds. */
 const pageKeys = 200;
@@ -25,22 +22,15 @@ export interface ClusterUsage {
   readonly nowMs: number;
 }
 
-export async function readClusterUsage(read: ReadPage, nowMs: number, prefix?: string): Promise<ClusterUsage> {
-  const each = (below: string, keysOnly: boolean, visit: (kv: KeyValue) => void): Promise<number> =>
-    eachKey(read, { ...prefixRange(below), keysOnly, ...(keysOnly ? {} : { limit: pageKeys }) }, visit);
-  const running: Reporter[] = [];
-  const stored: (UsageRecord & Reporter)[] = [];
-  await Promise.all([
-    each(readersPrefix(prefix), true, ({ key }) => running.push(readerOfKey(key, prefix))),
-    each(leasesPrefix(prefix), false, ({ value }) => {
-      const { holder, node = '' } = parseLeaseRecord(value) ?? {};
-      if (holder === agentHolder && !isSyncNode(node)) running.push({ node, role: 'agent' });
-    }),
-    each(callersPrefix(prefix), false, ({ key, value }) => {
-      const record = parseUsageRecord(value);
-      if (record !== undefined) stored.push({ ...record, ...reporterOf(key, callersPrefix(prefix)) });
-    }),
+export async function readClusterUsage(store: RecordStore, nowMs: number, prefix?: string): Promise<ClusterUsage> {
+  const [readers, leases, reports] = await Promise.all([
+    readerRecords.under(prefix).revisions(store),
+    leaseRecords.under(prefix).values(store, { pageKeys }),
+    usageRecords.under(prefix).list(store, { pageKeys }),
   ]);
+  const agents = leases.filter(({ holder, node }) => holder === agentHolder && !isSyncNode(node));
+  const running = [...Array.from(readers.keys(), readerOfName), ...agents.map(({ node }) => ({ node, role: 'agent' }))];
+  const stored = reports.map(({ name, record }) => ({ ...record, ...reporterOf(name) }));
   return clusterUsage(stored, running, nowMs);
 }
 

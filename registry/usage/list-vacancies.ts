@@ -2,20 +2,19 @@
 // those that have callers, and of ending retirements. DESIGN.md has the rules.
 
 import { isDenied } from '../../common/client/is-denied.ts';
-import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
+import type { FollowedKeys } from '../../common/client/watch/follow-keys.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
 import { EventEventType, type RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { eitherOr, isAbsent, isUnchanged, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import type { ChangeBatch, Duty } from '../keeper/duty.ts';
-import { eachBelow, type TermContext } from '../keeper/keeper-calls.ts';
+import { eachBelow, keeperCall, type TermContext } from '../keeper/keeper-calls.ts';
 import { callsOf } from '../records/call-limits.ts';
-import { namesPrefix, retiredPrefix, vacantPrefix } from '../records/key-kinds.ts';
+import { serviceNameRecords } from '../records/keeper/service-labels.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import {
-  formatVacancy,
-  parseRetirement,
-  parseVacancy,
+  emptyServiceRecords,
   type Retirement,
+  retirementRecords,
   type Vacancy,
   vacanciesMax,
 } from '../records/reports/vacancy.ts';
@@ -81,15 +80,12 @@ export class ListVacancies implements Duty {
     const retry = { minMs: 500, maxMs: 60_000 };
     this.#task = new Task(context, { name: this.name, retry, isPatient: true, run: () => this.#run() });
     this.#callers = new VacancyCallers(context, onChange);
-    const prefix = retiredPrefix(context.prefix);
-    this.#retired = followKeys({
-      ...context,
-      silenceMs,
-      deniedPauseMs: silenceMs,
-      prefix,
-      parse: parseRetirement,
-      onChange,
-    });
+    this.#retired = retirementRecords
+      .under(context.prefix)
+      .follow({ ...context, silenceMs, deniedPauseMs: silenceMs, onChange }, ({ modRevision, record }) => ({
+        ...record,
+        revision: modRevision,
+      }));
   }
 
   get #isDenied(): boolean {
@@ -104,7 +100,7 @@ export class ListVacancies implements Duty {
   }
 
   async handle({ changes, events, followsGap, revision }: ChangeBatch): Promise<void> {
-    const below = namesPrefix(this.#context.prefix);
+    const below = serviceNameRecords.under(this.#context.prefix).prefix;
     if (this.#loaded === 0 || followsGap) await this.#load(below);
     this.#revision = revision;
     for (const { kv, type } of events) {
@@ -241,7 +237,7 @@ export class ListVacancies implements Duty {
     for (const label of this.#registered.keys())
       if (!this.#present.has(label) && !retired.has(label)) this.#registered.delete(label);
     for (const part of callsOf(ended)) {
-      const keyOf = (label: string): string => retiredPrefix(prefix) + label;
+      const keyOf = (label: string): string => retirementRecords.under(prefix).key(label);
       await term.write(
         part.map(([label, { revision }]) => onlyIf([isUnchanged(keyOf(label), revision)], remove(keyOf(label)))),
       );
@@ -252,12 +248,9 @@ export class ListVacancies implements Duty {
   }
 
   async #read(): Promise<Vacancies> {
-    const below = vacantPrefix(this.#context.prefix);
-    const stored = new Map<string, Vacancy>();
-    await eachBelow(this.#context.service, { below }, ({ key, value }) => {
-      const label = key.toString().slice(below.length);
-      stored.set(label, parseVacancy(value, label));
-    });
+    const { prefix, service } = this.#context;
+    const all = await emptyServiceRecords.under(prefix).list({ service, call: keeperCall });
+    const stored = new Map(all.map(({ name, record }) => [name, record]));
     [this.#stored, this.#readMs] = [stored, this.#context.clock.monotonicMs()];
     return stored;
   }
@@ -271,13 +264,14 @@ export class ListVacancies implements Duty {
     const ranked = after.size > vacanciesMax ? [...after].sort(([, a], [, b]) => rank(b) - rank(a)) : [];
     for (const [label] of ranked.slice(vacanciesMax)) after.delete(label);
     const writes: RequestOp[] = [];
-    for (const label of before.keys()) if (!after.has(label)) writes.push(remove(vacantPrefix(prefix) + label));
+    for (const label of before.keys())
+      if (!after.has(label)) writes.push(remove(emptyServiceRecords.under(prefix).key(label)));
     for (const [label, vacancy] of after) {
       if (vacancy === before.get(label)) continue;
-      const write = put(vacantPrefix(prefix) + label, formatVacancy(vacancy));
+      const write = put(emptyServiceRecords.under(prefix).key(label), emptyServiceRecords.format(vacancy));
       // Only an alarm brings back a vacancy that the sweep has just deleted.
       const isUpdate = before.has(label) && vacancy.alarmMs === undefined;
-      writes.push(isUpdate ? eitherOr([isAbsent(vacantPrefix(prefix) + label)], [], [write]) : write);
+      writes.push(isUpdate ? eitherOr([isAbsent(emptyServiceRecords.under(prefix).key(label))], [], [write]) : write);
     }
     if (writes.length > 0) this.#stored = undefined;
     for (const part of callsOf(writes)) await term.write(part);

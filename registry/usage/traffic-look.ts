@@ -3,22 +3,21 @@
 
 import { isDenied } from '../../common/client/is-denied.ts';
 import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher, type Watcher } from '../../common/client/watch/watcher.ts';
 import { silentLogger } from '../../common/log.ts';
+import { storeWithin } from '../../common/records/record-keys.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
-import { EventEventType, PutRequest } from '../../common/wire/api/generated/messages.ts';
+import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { looksPrefix, trafficPrefix } from '../records/key-kinds.ts';
 import {
   type Look,
   lookPeriodMsMin,
-  parseTrafficReport,
+  subscriptionRecords,
   type TrafficReport,
+  trafficRecords,
 } from '../records/reports/proxy-reports.ts';
 import { reporterKey, reporterOf } from '../records/reports/usage-keys.ts';
 import { type Traffic, TrafficSum } from './traffic-sum.ts';
@@ -111,12 +110,12 @@ export class TrafficLook {
     return createWatcher(service, {
       clock,
       random,
-      ...prefixRange(trafficPrefix()),
+      ...trafficRecords.range,
       onEvents: (events) => {
         for (const { kv, type } of events) {
-          const report = type === EventEventType.PUT ? parseTrafficReport(kv!.value) : undefined;
+          const report = type === EventEventType.PUT ? trafficRecords.parse(kv!.value) : undefined;
           if (!report?.services.includes(label)) continue;
-          const reporter = reporterKey(reporterOf(kv!.key, trafficPrefix()));
+          const reporter = reporterKey(reporterOf(trafficRecords.nameOf(kv!.key)));
           this.#whole.add(reporter, report);
           this.#recent.push({ reporter, report, atMs: clock.monotonicMs() });
         }
@@ -133,9 +132,8 @@ export class TrafficLook {
     const { label, service } = this.#options;
     const lease = this.#lease.leaseId!;
     const look: Look = { service: label, periodMs: this.periodMs };
-    const [key, value] = [Buffer.from(looksPrefix() + lease.toString(16)), Buffer.from(JSON.stringify(look))];
     try {
-      await service.put(PutRequest.create({ key, value, lease }), outgoingCall({ timeoutMs }));
+      await subscriptionRecords.put(storeWithin(service, timeoutMs), lease.toString(16), look, lease);
       this.hasAsked = true;
       this.problem = undefined;
     } catch (error) {
@@ -145,7 +143,7 @@ export class TrafficLook {
   }
 
   #fail(error: unknown): void {
-    const advice = `; this user needs the role viewer, or to read ${trafficPrefix()}* and to write ${looksPrefix()}*`;
+    const advice = `; this user needs the role viewer, or to read ${trafficRecords.prefix}* and to write ${subscriptionRecords.prefix}*`;
     this.problem = { text: messageOf(error) + (isDenied(error) ? advice : ''), isDenied: isDenied(error) };
   }
 

@@ -2,25 +2,25 @@
 // does, it costs one watch.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
+import type { FollowedKeys } from '../../common/client/watch/follow-keys.ts';
 import { WatchStream } from '../../common/client/watch/watch-stream.ts';
+import { storeWithin } from '../../common/records/record-keys.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { inBackground } from '../../common/wire/api/background-call.ts';
-import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Instance } from '../records/instances/instance.ts';
-import { looksPrefix, trafficPrefix } from '../records/key-kinds.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import {
   type FaultKind,
   type Look,
   latencyBucket,
   lookedAtMax,
-  parseLook,
   reportedKey,
+  subscriptionRecords,
   type TrafficReport,
   trafficInstancesMax,
+  trafficRecords,
 } from '../records/reports/proxy-reports.ts';
 import { type Reporter, reporterKey } from '../records/reports/usage-keys.ts';
 
@@ -62,7 +62,6 @@ interface Meter {
 
 export class TrafficReporter {
   readonly #options: TrafficReporterOptions;
-  readonly #key: Buffer;
   readonly #looks: FollowedKeys<Look>;
   readonly #task: Task;
   /** By label. A newer report replaces one that waits, and leaves out its span too, so the rates stay right. */
@@ -73,16 +72,13 @@ export class TrafficReporter {
 
   /** Starts at once. */
   constructor(options: TrafficReporterOptions) {
-    const { clock, prefix, random, reporter, service } = options;
+    const { clock, prefix, random, service } = options;
     this.#options = options;
-    this.#key = Buffer.from(trafficPrefix(prefix) + reporterKey(reporter));
     this.#task = new Task(options, { name: 'report traffic', run: () => this.#write() });
-    this.#looks = followKeys({
+    this.#looks = subscriptionRecords.under(prefix).follow({
       ...options,
       deniedPauseMs,
-      prefix: looksPrefix(prefix),
       stream: new WatchStream(service, { clock, random, silenceMs }),
-      parse: ({ value }) => parseLook(value),
       onChange: (names) => {
         for (const name of names ?? this.#looks.values.keys()) this.#meter(this.#looks.values.get(name));
       },
@@ -138,16 +134,15 @@ export class TrafficReporter {
   }
 
   async #write(): Promise<void> {
-    const { service } = this.#options;
-    const key = this.#key;
+    const { prefix, reporter, service } = this.#options;
+    const [reports, name] = [trafficRecords.under(prefix), reporterKey(reporter)];
     for (const [label, report] of [...this.#unsent]) {
-      const value = Buffer.from(JSON.stringify(report));
-      await service.put(m.PutRequest.create({ key, value }), outgoingCall({ metadata: inBackground, timeoutMs }));
+      await reports.put({ service, call: () => outgoingCall({ metadata: inBackground, timeoutMs }) }, name, report);
       this.#isStored = true;
       if (this.#unsent.get(label) === report) this.#unsent.delete(label);
     }
     if (this.#meters.size > 0 || !this.#isStored) return;
-    await service.deleteRange(m.DeleteRangeRequest.create({ key }), outgoingCall({ timeoutMs }));
+    await reports.delete(storeWithin(service, timeoutMs), name);
     this.#isStored = false;
   }
 }

@@ -4,7 +4,7 @@
 import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { readersPrefix } from '../records/key-kinds.ts';
+import { readerRecords } from '../records/reports/reader-record.ts';
 import { proxyingHosts } from './cluster-usage.ts';
 import { type HostComplaints, hostComplaints, type Trouble, troublesOf } from './troubles.ts';
 import type { UsageCache } from './usage-cache.ts';
@@ -41,7 +41,7 @@ export class TroubleFeed {
     this.#reports = followKeys({
       ...options,
       silenceMs,
-      prefix: readersPrefix(prefix),
+      prefix: readerRecords.under(prefix).prefix,
       parse: (kv) => hostComplaints(kv, prefix),
       onChange: () => {
         options.onReports?.(this.#reports.values);

@@ -7,14 +7,12 @@ import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
 import {
   type Complaint,
-  complaintsIn,
   enoughReporters,
   type FaultKind,
   type ReportedInstance,
   reportedKey,
 } from '../records/reports/proxy-reports.ts';
-import { readerOfKey } from '../records/reports/reader-record.ts';
-import { parseFields } from '../records/stored-json.ts';
+import { readerOfName, readerRecords } from '../records/reports/reader-record.ts';
 
 const namedHostsMax = 10;
 /** A share of fewer requests may be far from the true one, so the text names their number. */
@@ -54,8 +52,10 @@ export interface Trouble extends ReportedInstance {
 
 /** `kv`: the record of a DNS responder or proxy. Undefined if it has no complaints. */
 export function hostComplaints({ key, value }: KeyValue, prefix?: string): HostComplaints | undefined {
-  const complaints = value.includes('"complaints"') ? complaintsIn(parseFields(value).complaints) : [];
-  return complaints.length === 0 ? undefined : { node: readerOfKey(key, prefix).node, complaints };
+  const complaints = (value.includes('"complaints"') && readerRecords.parse(value)?.complaints) || [];
+  return complaints.length === 0
+    ? undefined
+    : { node: readerOfName(readerRecords.under(prefix).nameOf(key)).node, complaints };
 }
 
 /** `proxying`: see `proxyingHosts`. Ordered by service and slot. */

@@ -1,7 +1,7 @@
 // The reports of all hosts, for a process that needs them again and again. The more hosts there are,
 // the longer it keeps what it has read: ten thousand are read once in 100 s.
 
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { storeWithin } from '../../common/records/record-keys.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type ClusterUsage, readClusterUsage } from './cluster-usage.ts';
@@ -29,7 +29,7 @@ export class UsageCache {
   read(): Promise<ClusterUsage> {
     if (this.#usage !== undefined) return this.#usage;
     const { clock, prefix, service } = this.#options;
-    const usage = readClusterUsage((page) => service.range(page, outgoingCall({ timeoutMs })), clock.wallMs(), prefix);
+    const usage = readClusterUsage(storeWithin(service, timeoutMs), clock.wallMs(), prefix);
     const keep = (records: number): void => {
       if (this.#usage !== usage) return;
       this.#expiry = clock.after(Math.max(keptMsMin, records * keptMsPerRecord), () => this.clear());

@@ -10,15 +10,14 @@ import { inBackground } from '../../common/wire/api/background-call.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, isUnchanged, put } from '../../common/wire/api/txn.ts';
-import { callersPrefix } from '../records/key-kinds.ts';
 import { type Reporter, reporterKey } from '../records/reports/usage-keys.ts';
 import {
   coveredUntilMs,
   demandKey,
   inUseMs,
-  parseUsageRecord,
   type UsageRecord,
   type Use,
+  usageRecords,
   usageRenewalMs,
 } from '../records/reports/usage-record.ts';
 import { type Counted, HostUsage } from './host-usage.ts';
@@ -78,7 +77,7 @@ export class UsageReporter {
     const { clock, datacenter, prefix, reporter } = options;
     const nowMs = clock.monotonicMs();
     this.#options = options;
-    this.#key = callersPrefix(prefix) + reporterKey(reporter);
+    this.#key = usageRecords.under(prefix).key(reporterKey(reporter));
     this.#budgets = { newUses: new TokenBucket(newUses, nowMs), otherNews: new TokenBucket(otherNews, nowMs) };
     this.#task = new Task(options, { name: 'report which services are used', retry, run: () => this.#write() });
     this.#sinceMs = clock.wallMs();
@@ -175,7 +174,7 @@ export class UsageReporter {
   }
 
   #takeOver(kv: m.KeyValue | undefined): void {
-    const stored = kv && parseUsageRecord(kv.value);
+    const stored = kv && usageRecords.parse(kv.value);
     this.#modRevision = kv?.modRevision ?? 0;
     if (stored === undefined) return;
     this.usage.addPast(stored, this.#options.clock.wallMs());

@@ -1,7 +1,7 @@
 // A bounded table of what clients ask for. A request only sets a flag; a sweep turns flags into times,
 // so no request reads the clock. Pure.
 
-import { usageAgeMaxMs } from '../records/key-kinds.ts';
+import { usageAgeMaxMs } from '../records/lifetimes.ts';
 import { type Demand, demandKey, type Use } from '../records/reports/usage-record.ts';
 
 /** Longer than a blocking query waits, and than a DNS thread keeps an answer without asking. */

@@ -1,10 +1,9 @@
 // Tells the keeper who calls the services that have no instance. It follows the reports of hosts only while
 // there is such a service, keeps only their names, and reads them whole only while one names such a service.
 
-import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
+import type { FollowedKeys } from '../../common/client/watch/follow-keys.ts';
 import type { TermContext } from '../keeper/keeper-calls.ts';
-import { callersPrefix } from '../records/key-kinds.ts';
-import { coveredUntilMs, parseUsageRecord } from '../records/reports/usage-record.ts';
+import { coveredUntilMs, usageRecords } from '../records/reports/usage-record.ts';
 import { UsageCache } from './usage-cache.ts';
 import { askedNames, callersOfVacant, type VacancyFacts } from './vacant-services.ts';
 
@@ -67,19 +66,14 @@ export class VacancyCallers {
   }
 
   #follow(): FollowedKeys<Asking> {
-    return followKeys({
-      ...this.#context,
-      silenceMs,
-      prefix: callersPrefix(this.#context.prefix),
-      parse({ value }) {
-        const record = parseUsageRecord(value);
-        return record && { names: askedNames(record), untilMs: coveredUntilMs(record) };
-      },
-      onChange: (reporters) => {
-        if (reporters?.every((name) => !this.#naming.has(name) && !this.#namesOpen(name))) return;
-        this.#newsMs = this.#context.clock.wallMs();
-        this.#onNews();
-      },
-    });
+    const onChange = (reporters: readonly string[] | undefined): void => {
+      if (reporters?.every((name) => !this.#naming.has(name) && !this.#namesOpen(name))) return;
+      this.#newsMs = this.#context.clock.wallMs();
+      this.#onNews();
+    };
+    return usageRecords.under(this.#context.prefix).follow({ ...this.#context, silenceMs, onChange }, ({ record }) => ({
+      names: askedNames(record),
+      untilMs: coveredUntilMs(record),
+    }));
   }
 }

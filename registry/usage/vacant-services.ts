@@ -2,7 +2,7 @@
 // ask here. Pure; DESIGN.md has the rules.
 
 import { firstNames } from '../../common/printable-text.ts';
-import { usageAgeMaxMs } from '../records/key-kinds.ts';
+import { usageAgeMaxMs } from '../records/lifetimes.ts';
 import { inUseMs, type UsageRecord, type Use, wrongTag } from '../records/reports/usage-record.ts';
 import type { Vacancy } from '../records/reports/vacancy.ts';
 import type { ClusterUsage } from './cluster-usage.ts';

@@ -3,19 +3,21 @@
 
 import { hash } from 'node:crypto';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { jsonIn } from '../../common/runtime/json-in.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, put, remove } from '../../common/wire/api/txn.ts';
 import type { TermContext } from '../keeper/keeper-calls.ts';
-import { keeperKey, wellKnownKey } from '../records/key-kinds.ts';
-import { type Complaint, enoughReporters, reportedKey } from '../records/reports/proxy-reports.ts';
-import { listOf } from '../records/stored-json.ts';
+import { keeperRecord } from '../records/keeper/keeper-keys.ts';
+import {
+  type Complaint,
+  enoughReporters,
+  reportedKey,
+  wellKnownMax,
+  wellKnownRecord,
+} from '../records/reports/proxy-reports.ts';
 import type { HostComplaints } from './troubles.ts';
 
-/** Further failures are reported by every host that sees them. */
-const listedMax = 500;
 const gatherMs = 100;
 const restMs = 1_000;
 const timeoutMs = 3_000;
@@ -31,15 +33,15 @@ export async function readWellKnown(
   prefix?: string,
 ): Promise<(complaint: Complaint) => boolean> {
   const success = [
-    get({ key: Buffer.from(wellKnownKey(prefix)), serializable: true }),
-    get({ key: Buffer.from(keeperKey(prefix)), serializable: true, keysOnly: true }),
+    get({ key: Buffer.from(wellKnownRecord.under(prefix).key()), serializable: true }),
+    get({ key: Buffer.from(keeperRecord.under(prefix).key()), serializable: true, keysOnly: true }),
   ];
   try {
     const { responses } = await service.txn(TxnRequest.create({ success }), outgoingCall({ timeoutMs }));
     const [list, keeper] = responses.map(({ responseRange }) => responseRange?.kvs[0]);
     // Nobody keeps the list of an earlier keeper up to date.
     const isCurrent = list !== undefined && keeper !== undefined && list.modRevision > keeper.createRevision;
-    const marks = new Set(isCurrent ? listOf(jsonIn(list.value), listedMax) : []);
+    const marks = new Set(isCurrent ? wellKnownRecord.parse(list.value) : []);
     return (complaint) => marks.has(markOf(complaint));
   } catch {
     return () => false;
@@ -75,12 +77,14 @@ export class WellKnownList {
       for (const mark of complaints.map(markOf)) reporters.set(mark, (reporters.get(mark) ?? new Set()).add(node));
     }
     const marks = [...reporters].flatMap(([mark, nodes]) => (nodes.size >= enoughReporters ? mark : []));
-    const text = JSON.stringify(marks.sort().slice(0, listedMax));
+    const text = JSON.stringify(marks.sort().slice(0, wellKnownMax));
     // Each count looks at all complaints, so with more of them it is made less often.
     this.#task.rest(Math.min(restMs, this.#reports.size));
     if (text === this.#written) return;
     this.#written = undefined;
-    await term.write([marks.length === 0 ? remove(wellKnownKey(prefix)) : put(wellKnownKey(prefix), text)]);
+    await term.write([
+      marks.length === 0 ? remove(wellKnownRecord.under(prefix).key()) : put(wellKnownRecord.under(prefix).key(), text),
+    ]);
     this.#written = text;
   }
 }

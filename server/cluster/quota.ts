@@ -17,7 +17,7 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { AlarmRequestAlarmAction, AlarmType } from '../../common/wire/api/generated/messages.ts';
-import { entryVersionsPrefix, plainVersionsPrefix } from '../../registry/records/key-kinds.ts';
+import { entryVersionRecords, plainVersionRecords } from '../../registry/records/kv/history-records.ts';
 import type { AlarmCommand } from '../commands/generated/commands.ts';
 import type { Alarms } from './alarms.ts';
 import type { Claim, Reserve } from './reserve.ts';
@@ -149,6 +149,7 @@ export class Quota {
 
 /** The writer of earlier values repeats its change without them, which an alarm would refuse too. */
 function hasCopies(claim: Claim | undefined): boolean {
-  const isCopy = (key: string): boolean => key.startsWith(entryVersionsPrefix) || key.startsWith(plainVersionsPrefix);
+  const isCopy = (key: string): boolean =>
+    key.startsWith(entryVersionRecords.prefix) || key.startsWith(plainVersionRecords.prefix);
   return claim !== undefined && 'puts' in claim && claim.puts.some(({ key }) => isCopy(key.toString('latin1')));
 }

@@ -2,21 +2,18 @@
 // authentication, a page needs a session or a token of a user.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import { BodyReader } from '../../common/port/gateway/request-body.ts';
 import { type Guards, Routes } from '../../common/port/routes/routes.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { productVersion } from '../../common/version.ts';
-import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { addDashboardRoutes } from '../../dashboard/dashboard-routes.ts';
 import { DashboardViews } from '../../dashboard/dashboard-views.ts';
 import { plainBytesMax } from '../../dashboard/keys/key-messages.ts';
 import { addCoreEntrance } from '../../dashboard/page-entrance.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
-import { datacentersPrefix } from '../../registry/records/key-kinds.ts';
 import type { KeyLayout } from '../../registry/records/layouts/key-layout.ts';
-import { type DatacenterRecord, parseDatacenter } from '../../registry/records/routing/datacenter-record.ts';
+import { type DatacenterRecord, datacenterRecords } from '../../registry/records/routing/datacenter-record.ts';
 import type { AccessTo } from '../../registry/sites/site-access.ts';
 import type { AuditOptions } from '../audit/audited-service.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
@@ -101,8 +98,6 @@ export function nodeDashboard(
 }
 
 async function readDatacenters(service: Service): Promise<ReadonlyMap<string, DatacenterRecord>> {
-  const request = RangeRequest.create({ ...prefixRange(datacentersPrefix()), serializable: true });
-  const { kvs } = await service.range(request, outgoingCall());
-  const parsed = kvs.map(({ key, value }) => parseDatacenter(value, key.toString().slice(datacentersPrefix().length)));
-  return new Map(parsed.flatMap((each) => ('value' in each ? [[each.value.name, each.value] as const] : [])));
+  const all = await datacenterRecords.values({ service, call: outgoingCall }, { serializable: true });
+  return new Map(all.map((record) => [record.name, record]));
 }

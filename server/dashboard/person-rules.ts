@@ -2,14 +2,17 @@
 
 import type { Need, Rules } from '../../access/acl/rights.ts';
 import { peopleAccess, viewedPrefixes } from '../../access/etcd-roles/people-roles.ts';
-import type { SignInRecord } from '../../access/login/sign-ins.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type Permission, PermissionType } from '../../common/wire/api/generated/messages.ts';
-import { dataPrefix, joinPrefix, looksPrefix, ownPrefixes } from '../../registry/records/key-kinds.ts';
+import type { SignInRecord } from '../../registry/records/access/sign-in-records.ts';
+import { joinPrefix } from '../../registry/records/declaration.ts';
+import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
+import { ownPrefixes } from '../../registry/records/record-kinds.ts';
+import { subscriptionRecords } from '../../registry/records/reports/proxy-reports.ts';
 import { coveredBy, type UserRanges } from '../auth/user-ranges.ts';
 import { type KeyRange, keyBytes, keyRange } from '../mvcc/key-range.ts';
 
-const usersKeys = [rangeBelow(dataPrefix), ...rangesOutside(ownPrefixes)];
+const usersKeys = [rangeBelow(kvRecords.prefix), ...rangesOutside(ownPrefixes)];
 
 export function rulesOf(ranges: UserRanges): Rules {
   const isViewer = ranges.isRoot || viewedPrefixes.every((prefix) => ranges.read.covers(rangeBelow(prefix)));
@@ -27,7 +30,7 @@ export function rulesOf(ranges: UserRanges): Rules {
 
 /** Asking for traffic is a write, but changes nothing. */
 export function changesAnything({ isRoot, write }: UserRanges): boolean {
-  return isRoot || rangesOutside([looksPrefix()]).some((range) => write.overlaps(range));
+  return isRoot || rangesOutside([subscriptionRecords.prefix]).some((range) => write.overlaps(range));
 }
 
 /** Without roles, a link has all keys but those of joining, which would outlast its session. */

@@ -5,15 +5,13 @@ import { admitCore, type CoreCase, type KnownMember, namesakeOf } from '../../ac
 import type { Received } from '../../access/identity/host-case.ts';
 import type { KnownRecords } from '../../access/identity/known-records.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
-import { coreRecordKey, tokenRecordKey } from '../../access/trust/join-records.ts';
 import { type CoreAnswer, type CoreRequest, JoinDelayed } from '../../access/trust/join-routes.ts';
 import { tokenIdOf } from '../../access/trust/join-token.ts';
 import { endpointsOf } from '../../access/trust/machine-files.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { coresPrefix } from '../../registry/records/key-kinds.ts';
+import { coreRecords, joinTokenRecords } from '../../registry/records/access/join-records.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { CoreIdentity } from './core-identity.ts';
 
@@ -49,7 +47,7 @@ export class CoreAdmission {
     const { identity, node, store } = this.#parts;
     if (peerUrls !== undefined || secret !== undefined || node.raft.leader !== 0n) return undefined;
     // 0.3.0 has saved no roster.
-    const record = (await store.read([coreRecordKey(name)], 'local')).cores.get(name);
+    const record = (await store.read([coreRecords.key(name)], 'local')).cores.get(name);
     const isMember = node.membership.members.some(({ id }) => id.toString(16) === record?.memberId);
     const keys = Object.values(identity.state.roster ?? (isMember ? [record!.key] : []));
     return keys.includes(key) ? this.#answer() : undefined;
@@ -69,8 +67,8 @@ export class CoreAdmission {
     let replaces: string | undefined;
     for (let steps = 0; steps < stepsMax; steps++) {
       const records = await store.read([
-        prefixRange(coresPrefix),
-        ...(secret === undefined ? [] : [tokenRecordKey(tokenIdOf(secret))]),
+        coreRecords.range,
+        ...(secret === undefined ? [] : [joinTokenRecords.key(tokenIdOf(secret))]),
       ]);
       const isOnRoster = node.membership.members.some(({ id }) => identity.state.roster?.[id.toString(16)] === key);
       if (isOnRoster && peerUrls === undefined && !records.cores.has(name)) return this.#answer();
@@ -83,7 +81,7 @@ export class CoreAdmission {
       } else {
         const learner = m.MemberAddRequest.create({ peerUrls: [...peerUrls!], isLearner: true });
         const memberId = (await store.service.memberAdd(learner, store.call())).member!.id.toString(16);
-        await store.commit(records, { writes: { [coreRecordKey(name)]: { ...step.add, memberId } } });
+        await store.commit(records, { writes: { [coreRecords.key(name)]: { ...step.add, memberId } } });
         log.info('a core node has joined as a learner', { peerUrls: peerUrls!.join(), replaces });
       }
     }

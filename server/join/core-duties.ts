@@ -12,7 +12,7 @@ import { Task, type TaskOptions } from '../../common/runtime/tasks/task.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { decorated, withCaller } from '../../common/wire/api/decorated-service.ts';
 import { staleCallersEveryMs, withdrawStaleCallers } from '../../network/intentions/stale-callers.ts';
-import { authorityKey, coresPrefix, expulsionKey } from '../../registry/records/key-kinds.ts';
+import { authorityRecord, coreRecords, expulsionRecord } from '../../registry/records/access/join-records.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { joinPeer } from '../service/fleet-calls.ts';
 import type { CoreParts } from './core-admission.ts';
@@ -67,7 +67,12 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
   const upkeep = new Upkeep(parts);
   let hostKeys: Mirror | undefined;
   const onRecords = (keys: readonly string[] | undefined): void => {
-    if (keys?.some((key) => key === expulsionKey || key === authorityKey || key.startsWith(coresPrefix))) links.hurry();
+    if (
+      keys?.some(
+        (key) => key === expulsionRecord.key() || key === authorityRecord.key() || key.startsWith(coreRecords.prefix),
+      )
+    )
+      links.hurry();
     options.onRecords();
   };
   const follow = async (): Promise<number | undefined> => {

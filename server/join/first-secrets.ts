@@ -6,13 +6,13 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CoreState } from '../../access/identity/core-machine.ts';
 import { whyUnfit, whyUnusable } from '../../access/trust/adopted-authority.ts';
-import type { Generation } from '../../access/trust/authority.ts';
 import { digestOf, firstAuthority, lineageIn, unlimited } from '../../access/trust/authority.ts';
 import { readTokenText, tokenIn } from '../../access/trust/join-options.ts';
 import type { JoinToken } from '../../access/trust/join-token.ts';
 import { pemOf } from '../../access/trust/machine-files.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { certificatesOf, keyOf, readAtStart } from '../../common/tls/pem-file.ts';
+import type { Generation } from '../../registry/records/access/join-records.ts';
 
 /** The PEM certificates in a file; none for an empty path. Throws a StartError. */
 export function readCertificates(flag: string, path: string): string[] {

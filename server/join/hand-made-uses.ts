@@ -3,15 +3,13 @@
 
 import { X509Certificate } from 'node:crypto';
 import { coreUser } from '../../access/etcd-roles/wanted-access.ts';
-import { type HandMade, handMadeMax, parseHandMade, stillInUse } from '../../access/identity/hand-made.ts';
+import { handMadeMax, stillInUse } from '../../access/identity/hand-made.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
 import { digestOf } from '../../access/trust/authority.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import { commonNameOf } from '../../common/tls/certificate-rules.ts';
 import { validityOf } from '../../common/tls/validity.ts';
-import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
-import { isUnchanged, put } from '../../common/wire/api/txn.ts';
-import { handMadeKey } from '../../registry/records/key-kinds.ts';
+import { type HandMade, handMadeRecord } from '../../registry/records/access/join-records.ts';
 import { type CoreIdentity, coreNodeMark } from './core-identity.ts';
 
 const dayMs = 86_400_000;
@@ -73,14 +71,9 @@ export class HandMadeUses {
       return signer === undefined ? [] : [{ ...facts, signer: digestOf(signer), endMs: validityOf(certificate).endMs }];
     });
     if (uses.length > 0) {
-      const [kv] = (await store.service.range(RangeRequest.create({ key: Buffer.from(handMadeKey) }), store.call()))
-        .kvs;
-      const certificates = stillInUse([...parseHandMade(kv?.value), ...uses], authority, seenMs);
-      const request = TxnRequest.create({
-        compare: [isUnchanged(handMadeKey, kv?.modRevision ?? 0)],
-        success: [put(handMadeKey, JSON.stringify({ certificates }))],
-      });
-      if (!(await store.service.txn(request, store.call())).succeeded) throw new Error('another core node was faster');
+      await handMadeRecord.update(store, '', (stored) => ({
+        certificates: stillInUse([...(stored?.record.certificates ?? []), ...uses], authority, seenMs),
+      }));
     }
     for (const use of due) use.notedMs = nowMs;
   }

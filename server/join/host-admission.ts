@@ -10,7 +10,6 @@ import { admitReader } from '../../access/identity/link.ts';
 import { clearHost } from '../../access/join/end-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
 import { keyDigest, renewalAfterMs, trustedPem } from '../../access/trust/authority.ts';
-import { type HostRecord, hostRecordKey, removalKey, tokenRecordKey } from '../../access/trust/join-records.ts';
 import {
   type HostAnswer,
   type HostRequest,
@@ -25,9 +24,16 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { claimsPrefix, failedNodesPrefix } from '../../registry/records/key-kinds.ts';
+import {
+  claimRecords,
+  type HostRecord,
+  hostRecords,
+  joinTokenRecords,
+  removalRecords,
+} from '../../registry/records/access/join-records.ts';
 import { nodeKey } from '../../registry/records/layouts/key-layout.ts';
-import { agentHolder, leaseRecordsOf, parseLeaseRecord } from '../../registry/records/leases/lease-record.ts';
+import { agentHolder, leaseRecords } from '../../registry/records/leases/lease-record.ts';
+import { failedNodeRecords } from '../../registry/records/nodes/node.ts';
 import { readerRecordsOf } from '../../registry/records/reports/reader-record.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { CoreIdentity } from './core-identity.ts';
@@ -131,19 +137,19 @@ async function readAbout(
   const readersOf = (name: string): string => readerRecordsOf(`host on ${name}`);
   const records = await store.read([
     claimOfKey(key),
-    ...tokens.map(tokenRecordKey),
+    ...tokens.map(joinTokenRecords.key),
     ...names.flatMap((name) => [
-      hostRecordKey(name),
-      removalKey(name),
+      hostRecords.key(name),
+      removalRecords.key(name),
       claimKey(name),
       nodeKey(name),
-      failedNodesPrefix() + name,
+      failedNodeRecords.key(name),
     ]),
     // A host without an agent has only the record of a reader.
     ...names.map((name) => prefixRange(readersOf(name))),
   ]);
   const claimants = [claimKey(node), claimOfKey(key)].map((each) =>
-    records.claims.get(each.slice(claimsPrefix.length)),
+    records.claims.get(each.slice(claimRecords.prefix.length)),
   );
   const isViewBehind =
     names.some((name) => known.hosts.get(name)?.key === key && records.hosts.get(name)?.key !== key) ||
@@ -153,9 +159,8 @@ async function readAbout(
   return { records, live: names.filter((name) => records.has(nodeKey(name)) || records.hasBelow(readersOf(name))) };
 }
 
-async function agentsOf({ call, service }: JoinStore, node: string): Promise<HostCase['agents']> {
-  const request = m.RangeRequest.create({ ...prefixRange(leaseRecordsOf(node)), limit: leasesMax });
-  const records = (await service.range(request, call())).kvs.flatMap(({ value }) => parseLeaseRecord(value) ?? []);
+async function agentsOf(store: JoinStore, node: string): Promise<HostCase['agents']> {
+  const records = await leaseRecords.values(store, { below: `${node}~`, limit: leasesMax });
   return records.filter(({ holder }) => holder === agentHolder);
 }
 

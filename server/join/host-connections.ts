@@ -5,14 +5,13 @@ import type { X509Certificate } from 'node:crypto';
 import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
 import { keyDigest } from '../../access/trust/authority.ts';
-import { type HostRecord, hostRecordKey, parseJoinRecord } from '../../access/trust/join-records.ts';
-import { type FollowedKeys, followKeys } from '../../common/client/watch/follow-keys.ts';
+import type { FollowedKeys } from '../../common/client/watch/follow-keys.ts';
 import type { Mirror } from '../../common/client/watch/mirror.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { commonNameOf } from '../../common/tls/certificate-rules.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { hostsPrefix } from '../../registry/records/key-kinds.ts';
+import { type HostRecord, hostRecords } from '../../registry/records/access/join-records.ts';
 import { HandMadeUses } from './hand-made-uses.ts';
 
 /** The organization in the certificates that count only while their key is recorded. */
@@ -57,20 +56,14 @@ export class HostConnections {
       ...service,
       range: (request, call) => service.range({ ...request, serializable: true }, call),
     };
-    const keys: FollowedKeys<readonly string[]> = followKeys({
-      clock,
-      random,
-      service: local,
-      metadata: new Map(),
-      prefix: hostsPrefix,
-      parse: ({ value }) => connectingKeys(parseJoinRecord<HostRecord>(value)),
-      onChange: (nodes) => {
-        for (const node of nodes ?? this.#open.keys()) {
-          for (const [socket, key] of this.#open.get(node) ?? [])
-            if (!keys.values.get(node)?.includes(key)) socket.destroy();
-        }
-      },
-    });
+    const onChange = (nodes: readonly string[] | undefined): void => {
+      for (const node of nodes ?? this.#open.keys()) {
+        for (const [socket, key] of this.#open.get(node) ?? [])
+          if (!keys.values.get(node)?.includes(key)) socket.destroy();
+      }
+    };
+    const following = { clock, random, service: local, metadata: new Map(), onChange };
+    const keys: FollowedKeys<readonly string[]> = hostRecords.follow(following, ({ record }) => connectingKeys(record));
     return keys;
   }
 
@@ -86,7 +79,7 @@ export class HostConnections {
   /** This member may not have heard of a host that has just joined at another. */
   async #isRecorded(node: string, key: string): Promise<boolean> {
     for (const from of ['local', 'cluster'] as const) {
-      if (connectingKeys((await this.store!.read([hostRecordKey(node)], from)).hosts.get(node)).includes(key))
+      if (connectingKeys((await this.store!.read([hostRecords.key(node)], from)).hosts.get(node)).includes(key))
         return true;
     }
     return false;

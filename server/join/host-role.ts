@@ -10,16 +10,11 @@ import { afterGrant, allowsGuarded, dueAccess, excessIn, servicesIn } from '../.
 import { type NamedRight, rangesOf, rightsIn, roomFor, spareRights } from '../../access/identity/unused-rights.ts';
 import { changeRecords } from '../../access/join/end-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
-import {
-  allowsService,
-  type HostRecord,
-  hostRecordKey,
-  removalKey,
-  serviceNamesLimit,
-} from '../../access/trust/join-records.ts';
+import { allowsService, serviceNamesLimit } from '../../access/trust/join-records.ts';
 import { JoinRefused, type RightsAnswer, type RightsRequest } from '../../access/trust/join-routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Permission } from '../../common/wire/api/generated/messages.ts';
+import { type HostRecord, hostRecords, removalRecords } from '../../registry/records/access/join-records.ts';
 import { isSyncNode } from '../../registry/records/names/node-name.ts';
 import { syncServicesMax } from '../../registry/records/sync/sync-records.ts';
 
@@ -64,7 +59,7 @@ export async function grantServices(
   const name = agentUser(node);
   // Together, so that they share one round of the leader.
   const [records, existing] = await Promise.all([
-    store.read([hostRecordKey(node), removalKey(node)]),
+    store.read([hostRecords.key(node), removalRecords.key(node)]),
     store.accessOf({ roles: new Map([[name, []]]), users: [{ name, role: name }] }),
   ]);
   const host = records.hosts.get(node);
@@ -93,7 +88,7 @@ async function grant(
   existing?: ExistingAccess,
 ): Promise<void> {
   if (!(await store.grantBeyond(existing ?? (await store.accessOf(access)), access))) return;
-  await changeRecords(store, [hostRecordKey(node), removalKey(node)], (records) =>
+  await changeRecords(store, [hostRecords.key(node), removalRecords.key(node)], (records) =>
     afterGrant(records, node, host, clock.wallMs()),
   );
 }

@@ -8,7 +8,8 @@ import { silentLogger } from '../../common/log.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { joinPrefix, nodesPrefix } from '../../registry/records/key-kinds.ts';
+import { joinPrefix } from '../../registry/records/declaration.ts';
+import { nodeRecords } from '../../registry/records/nodes/node.ts';
 
 export class JoinView {
   records = new KnownRecords();
@@ -48,7 +49,7 @@ export class JoinView {
       clock,
       random,
       service,
-      prefix: nodesPrefix(),
+      prefix: nodeRecords.prefix,
       parse: () => true,
       onChange: (names) => {
         this.nodeChanges++;

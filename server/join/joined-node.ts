@@ -21,7 +21,7 @@ import { Task } from '../../common/runtime/tasks/task.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
 import type { leftPortReach } from '../../network/intentions/left-port-probe.ts';
 import { registerHealthMetrics } from '../../registry/health-counter.ts';
-import { passwordsKey } from '../../registry/records/key-kinds.ts';
+import { passwordsRecord } from '../../registry/records/access/join-records.ts';
 import { registerVacancyMetric } from '../../registry/usage/vacancy-metric.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
 import type { CoreNode } from '../node/core-node.ts';
@@ -105,7 +105,8 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
     () => place === undefined && node.membership.learners.includes(node.identity.memberId) && onReady(),
   );
   // From the store, which has it also while there is no majority.
-  const acceptsPasswords = (): boolean => !given.clientCertAuth && node.store.keys.get(passwordsKey)?.live === true;
+  const acceptsPasswords = (): boolean =>
+    !given.clientCertAuth && node.store.keys.get(passwordsRecord.key())?.live === true;
   const guests = new GuestAccess(node, options.lanes, acceptsPasswords);
   const bodies = new BodyReader(clock, smallBodyBytesMax);
   return {

@@ -4,7 +4,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { MemberNews } from '../../common/client/endpoints/member-news.ts';
 import { networkClient } from '../../common/client/network-client.ts';
-import { followKeys } from '../../common/client/watch/follow-keys.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { type LogFields, type Logger, type LogLevel, silentLogger } from '../../common/log.ts';
 import { realClock as clock } from '../../common/runtime/real-clock.ts';
@@ -16,8 +15,9 @@ import { createKeeper } from '../../registry/create-keeper.ts';
 import { HealthCounter } from '../../registry/health-counter.ts';
 import { failsCheck } from '../../registry/keeper/repeat-check.ts';
 import { probePort } from '../../registry/keeper/tcp-reach.ts';
+import { defaultPrefix as prefix } from '../../registry/records/declaration.ts';
 import { withFormatGuard } from '../../registry/records/format-guard.ts';
-import { keeperKey, defaultPrefix as prefix } from '../../registry/records/key-kinds.ts';
+import { keeperRecord } from '../../registry/records/keeper/keeper-keys.ts';
 import { asCoreNode } from './core-probe.ts';
 import type { KeeperLine, KeeperSettings } from './keeper-thread.ts';
 
@@ -45,13 +45,7 @@ const keeper = createKeeper(
   },
 );
 const announcements = new MemberAnnouncements({ ...parts, news: new MemberNews(), isKeeper: () => keeper.isKeeper });
-const election = followKeys({
-  ...parts,
-  prefix: keeperKey(),
-  isOneKey: true,
-  parse: () => true,
-  onChange: () => keeper.see(election.values.size > 0),
-});
+const election = keeperRecord.follow({ ...parts, onChange: () => keeper.see(election.values.size > 0) });
 const counter = new HealthCounter({
   ...parts,
   isKeeper: () => keeper.isKeeper,

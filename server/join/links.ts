@@ -7,14 +7,14 @@ import { changeRecords } from '../../access/join/end-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
 import { askCluster } from '../../access/trust/join-client.ts';
 import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
-import { linkKey } from '../../access/trust/join-records.ts';
 import { type HostAnswer, JoinRefused } from '../../access/trust/join-routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { objectIn } from '../../common/runtime/json-in.ts';
 import { randomMark } from '../../common/runtime/random.ts';
-import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
-import { datacentersPrefix, departureKey, expulsionKey } from '../../registry/records/key-kinds.ts';
-import { formatDatacenter, parseDatacenter } from '../../registry/records/routing/datacenter-record.ts';
+import { departureRecord, expulsionRecord, linkRecords } from '../../registry/records/access/join-records.ts';
+import { datacenterRecords } from '../../registry/records/routing/datacenter-record.ts';
 import type { JoinView } from './join-view.ts';
 
 /** The other cluster waits a minute for its links before it retires a CA. */
@@ -34,8 +34,8 @@ export function linkRounds(parts: LinkParts): () => Promise<void> {
   let routine = { expulsion: -1, untilMs: 0 };
   return async () => {
     if (view.records.links.size === 0) return;
-    if (view.records.has(departureKey) && clock.monotonicMs() >= notBeforeMs) {
-      const success = [remove(departureKey), put(expulsionKey, '{}')];
+    if (view.records.has(departureRecord.key()) && clock.monotonicMs() >= notBeforeMs) {
+      const success = [remove(departureRecord.key()), put(expulsionRecord.key(), '{}')];
       const { header } = await store.service.txn(TxnRequest.create({ success }), store.call());
       routine = { expulsion: header?.revision ?? -1, untilMs: clock.monotonicMs() + linksEveryMs };
       notBeforeMs = clock.monotonicMs() + departuresEveryMs;
@@ -48,7 +48,7 @@ export function linkRounds(parts: LinkParts): () => Promise<void> {
 async function noteKnownTo({ random, store, view }: LinkParts): Promise<void> {
   const knownTo = await readKnownTo(store);
   for (const name of [...view.records.links.keys()]) {
-    await changeRecords(store, [linkKey(name)], ({ links }) => {
+    await changeRecords(store, [linkRecords.key(name)], ({ links }) => {
       const link = links.get(name);
       return link && linkUpdate(name, link, knownTo, randomMark(random));
     });
@@ -72,16 +72,16 @@ async function renewLinks(parts: LinkParts, routine: number | undefined): Promis
 /** While `routine` is the last expulsion, the former key stays valid, so that no lookup fails. */
 async function renewLink(parts: LinkParts, name: string, routine: number | undefined): Promise<void> {
   const { clock, store } = parts;
-  const key = datacentersPrefix() + name;
-  const { kvs } = await store.service.range(RangeRequest.create({ key: Buffer.from(key) }), store.call());
-  const records = await store.read([linkKey(name), expulsionKey, key]);
+  const key = datacenterRecords.key(name);
+  const stored = await datacenterRecords.getRaw(store, name);
+  const records = await store.read([linkRecords.key(name), expulsionRecord.key(), key]);
   const link = records.links.get(name);
-  if (link === undefined || records.revisionOf(key) !== (kvs[0]?.modRevision ?? 0)) return;
-  const parsed = parseDatacenter(kvs[0]?.value ?? '', name);
-  const before = 'value' in parsed ? parsed.value : undefined;
+  if (link === undefined || records.revisionOf(key) !== (stored?.modRevision ?? 0)) return;
+  const before = datacenterRecords.parse(stored?.value, name);
   // The datacenter was removed, or added again without a link.
-  if (before?.link === undefined) return void (await store.commit(records, { writes: { [linkKey(name)]: undefined } }));
-  const expulsion = records.revisionOf(expulsionKey);
+  if (before?.link === undefined)
+    return void (await store.commit(records, { writes: { [linkRecords.key(name)]: undefined } }));
+  const expulsion = records.revisionOf(expulsionRecord.key());
   const answer = await askCluster<HostAnswer>(
     linkQuestion(link, expulsion, { urls: before.urls, trust: before.link, keepsFormer: expulsion === routine }),
     parts,
@@ -89,7 +89,7 @@ async function renewLink(parts: LinkParts, name: string, routine: number | undef
   const after = linkedRecord(before, { link, expulsion, answer, nowMs: clock.wallMs() });
   if (after === before) return;
   await store.commit(records, {
-    writes: { [key]: JSON.parse(formatDatacenter(after)) },
+    writes: { [key]: { ...objectIn(stored?.value), ...objectIn(datacenterRecords.format(after)) } },
     line: ['renewed the link to a datacenter', { name }],
   });
 }

@@ -4,8 +4,6 @@
 import { readdir, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { reconciled } from '../../access/identity/core-machine.ts';
-import type { Authority } from '../../access/trust/authority.ts';
-import { parseJoinRecord } from '../../access/trust/join-records.ts';
 import { syncDirectory } from '../../common/runtime/disk/durable-files.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
@@ -13,7 +11,7 @@ import { type RoleEnvironment, StartError } from '../../common/runtime/role.ts';
 import { openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
 import { checkHash } from '../../common/snapshot/integrity-hash.ts';
 import { keyChangesOf } from '../../common/snapshot/key-changes.ts';
-import { authorityKey } from '../../registry/records/key-kinds.ts';
+import { type Authority, authorityRecord } from '../../registry/records/access/join-records.ts';
 import type { ServerConfig } from '../options/server-config.ts';
 import type { ServerValues } from '../options/server-options.ts';
 import { restoreSnapshot } from '../snapshot-file/restore-snapshot.ts';
@@ -82,9 +80,9 @@ async function authorityIn(path: string): Promise<Authority | undefined> {
     });
     let value: Buffer | undefined;
     for await (const { isDeletion, key, kv } of keyChangesOf(file)) {
-      if (key === authorityKey) value = isDeletion ? undefined : Buffer.from(kv.value);
+      if (key === authorityRecord.key()) value = isDeletion ? undefined : Buffer.from(kv.value);
     }
-    return parseJoinRecord<Authority>(value);
+    return authorityRecord.parse(value);
   } finally {
     await file.close();
   }

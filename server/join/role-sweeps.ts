@@ -3,8 +3,8 @@
 
 import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
 import { isRegainable, type NamedRight, rightsIn, sweepOf } from '../../access/identity/unused-rights.ts';
-import { hostRecordKey } from '../../access/trust/join-records.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
+import { hostRecords } from '../../registry/records/access/join-records.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { type HostRole, type RoleParts, restoreUsed, revokeRights, rightsPerStep, without } from './host-role.ts';
 
@@ -68,7 +68,7 @@ export class RoleSweeps {
     // Without authentication no write is denied, so a host would not notice that it has to ask again.
     if (!this.#parts.node.hasUsers) return;
     const [records, role = []] = await Promise.all([
-      store.read([hostRecordKey(node)]),
+      store.read([hostRecords.key(node)]),
       store.permissionsOf(agentUser(node)),
     ]);
     const host = records.hosts.get(node);

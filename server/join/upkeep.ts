@@ -10,13 +10,7 @@ import { clearHost } from '../../access/join/end-access.ts';
 import { digestOf, newGeneration, trustedPem, withSuccessor } from '../../access/trust/authority.ts';
 import { askCluster } from '../../access/trust/join-client.ts';
 import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
-import {
-  coreRecordKey,
-  type HostRecord,
-  hostRecordKey,
-  joinedEndpoints,
-  tokenRecordKey,
-} from '../../access/trust/join-records.ts';
+import { joinedEndpoints } from '../../access/trust/join-records.ts';
 import { type CoreAnswer, type CoreRequest, JoinRefused, joinPaths } from '../../access/trust/join-routes.ts';
 import { type JoinToken, secretDigest, tokenIdOf } from '../../access/trust/join-token.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
@@ -24,8 +18,15 @@ import { backoffMs } from '../../common/runtime/backoff.ts';
 import { newSecret, randomMark } from '../../common/runtime/random.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { authorityKey, readersPrefix, rotationKey } from '../../registry/records/key-kinds.ts';
-import { readerOfKey } from '../../registry/records/reports/reader-record.ts';
+import {
+  authorityRecord,
+  coreRecords,
+  type HostRecord,
+  hostRecords,
+  joinTokenRecords,
+  rotationRecord,
+} from '../../registry/records/access/join-records.ts';
+import { readerOfName, readerRecords } from '../../registry/records/reports/reader-record.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { ServerValues } from '../options/server-options.ts';
 import type { CoreIdentity } from './core-identity.ts';
@@ -99,7 +100,7 @@ export class Upkeep {
   async authorityConflict(): Promise<string | undefined> {
     const { given, identity, node, store } = this.#parts;
     if (identity.state.authority.serial > 0) return undefined;
-    const stored = (await store.read([authorityKey], 'local')).authority;
+    const stored = (await store.read([authorityRecord.key()], 'local')).authority;
     if (stored === undefined || reconciled(stored, identity.state, this.#mayReplace) !== undefined) return undefined;
     await identity.files.discard();
     return otherAuthorityText(given.initDir, node.membership.members.length);
@@ -153,16 +154,16 @@ export class Upkeep {
     if (atMs - this.#readers.atMs < readersEveryMs) return;
     const isInDoubt = ([node, host]: [string, HostRecord]): boolean =>
       host.forgetAfterMs !== undefined && !view.registeredAs(node).includes(node);
-    const request = m.RangeRequest.create({ ...prefixRange(`${readersPrefix()}host-on-`), keysOnly: true });
+    const request = m.RangeRequest.create({ ...prefixRange(`${readerRecords.prefix}host-on-`), keysOnly: true });
     const kvs = [...view.records.hosts].some(isInDoubt) ? (await store.service.range(request, store.call())).kvs : [];
-    this.#readers = { nodes: new Set(kvs.map(({ key }) => readerOfKey(key).node)), atMs };
+    this.#readers = { nodes: new Set(kvs.map(({ key }) => readerOfName(readerRecords.nameOf(key)).node)), atMs };
   }
 
   async #take(step: UpkeepStep): Promise<unknown> {
     const { identity, log, store, view } = this.#parts;
     if ('writes' in step) return store.commit(view.records, step);
     if ('report' in step)
-      return store.commit(view.records, { writes: { [coreRecordKey(identity.state.name)]: step.report } });
+      return store.commit(view.records, { writes: { [coreRecords.key(identity.state.name)]: step.report } });
     if ('learn' in step) return identity.keep(learned(identity.state, step.learn));
     if ('setUp' in step) return this.#setUp(step.setUp);
     if ('rotate' in step) return this.#rotate();
@@ -181,17 +182,17 @@ export class Upkeep {
 
   async #settle(node: string): Promise<void> {
     const { store } = this.#parts;
-    const records = await store.read([hostRecordKey(node)]);
+    const records = await store.read([hostRecords.key(node)]);
     const host = records.hosts.get(node);
     if (host === undefined) return;
     await settleRole(this.#parts, node, host);
-    await store.commit(records, { writes: { [hostRecordKey(node)]: { ...host, formerRights: undefined } } });
+    await store.commit(records, { writes: { [hostRecords.key(node)]: { ...host, formerRights: undefined } } });
   }
 
   async #rotate(): Promise<void> {
     const { clock, identity, random, store, view } = this.#parts;
-    const records = await store.read([authorityKey, rotationKey]);
-    if (!records.has(rotationKey) || records.authority?.serial !== identity.state.authority.serial) return;
+    const records = await store.read([authorityRecord.key(), rotationRecord.key()]);
+    if (!records.has(rotationRecord.key()) || records.authority?.serial !== identity.state.authority.serial) return;
     const next = newGeneration(randomMark(random), identity.signer);
     const authority = withSuccessor(identity.state.authority, identity.signer, next);
     // The key is on disk before anybody depends on it.
@@ -199,7 +200,7 @@ export class Upkeep {
     await identity.keep(learned(identity.state, { keys: { [digestOf(next)]: next.key } }));
     identity.files.demandSaved();
     const { writes } = publication({ records: view.records, nowMs: clock.wallMs() }, authority);
-    await store.commit(records, { writes: { ...writes, [rotationKey]: undefined }, line: ['added a new CA'] });
+    await store.commit(records, { writes: { ...writes, [rotationRecord.key()]: undefined }, line: ['added a new CA'] });
   }
 
   /** The authority is written last: it says that the rest is done. */
@@ -213,12 +214,12 @@ export class Upkeep {
     const nothing = new KnownRecords();
     for (const { kind, secret, sync } of firstTokens) {
       const token = { kind, sync, digest: secretDigest(secret), services: ['*'], kv: false, createdMs: clock.wallMs() };
-      await store.commit(nothing, { writes: { [tokenRecordKey(tokenIdOf(secret))]: token } });
+      await store.commit(nothing, { writes: { [joinTokenRecords.key(tokenIdOf(secret))]: token } });
     }
     if (identity.state.isFounder) await store.service.authEnable(m.AuthEnableRequest.create(), store.call());
     else if (!node.hasUsers)
       log.warn('authentication is off; when all machines have joined, run "rollcall auth enable"');
-    await store.commit(view.records, { ...founding, absent: [authorityKey] });
+    await store.commit(view.records, { ...founding, absent: [authorityRecord.key()] });
   }
 }
 

@@ -5,11 +5,13 @@
 
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import * as v from 'valibot';
 import type { Logger } from '../../common/log.ts';
+import * as field from '../../common/records/fields.ts';
 import { ensureDirectory, replaceFile } from '../../common/runtime/disk/durable-files.ts';
+import { isMapping } from '../../common/runtime/json-in.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
-import { isTextList } from '../../registry/records/routing-value.ts';
 import { isPeerUrl } from '../peer/peer-target.ts';
 
 export interface KnownCluster {
@@ -74,7 +76,8 @@ async function read(path: string, log: Logger): Promise<KnownCluster | undefined
 
 /** Throws an Error that says what is wrong. */
 export function parseCluster(text: string): KnownCluster {
-  const fields = (JSON.parse(text) ?? {}) as Readonly<Record<string, unknown>>;
+  const json: unknown = JSON.parse(text);
+  const fields = isMapping(json) ? json : {};
   const peerUrls = stringsOf(fields, 'PeerURLs').filter(isPeerUrl);
   if (peerUrls.length === 0) throw new Error('PeerURLs has no URL');
   const id = fields.ClusterID;
@@ -87,7 +90,5 @@ export function parseCluster(text: string): KnownCluster {
 }
 
 function stringsOf(fields: Readonly<Record<string, unknown>>, name: string): readonly string[] {
-  const value = fields[name];
-  if (isTextList(value, urlsMax)) return value;
-  throw new Error(`${name} is not a list of URLs`);
+  return v.parse(field.textList(urlsMax, `${name} is not a list of URLs`), fields[name]);
 }

@@ -6,7 +6,8 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import type { RangeRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { MethodName } from '../../common/wire/api/generated/service.ts';
-import { defaultPrefix, joinPrefix, keeperKey } from '../../registry/records/key-kinds.ts';
+import { defaultPrefix, joinPrefix } from '../../registry/records/declaration.ts';
+import { keeperRecord } from '../../registry/records/keeper/keeper-keys.ts';
 import { AuthCommandKind, type Command } from '../commands/generated/commands.ts';
 import { fleetLeasesMin } from './background-tick.ts';
 import { isReadOnly, isSerializable } from './request-checks.ts';
@@ -17,7 +18,7 @@ export const fleetGapMs = 20;
 export const joinPeer = 'join';
 
 const areas = [defaultPrefix, joinPrefix].map((prefix) => Buffer.from(prefix));
-const keeper = Buffer.from(keeperKey());
+const keeper = Buffer.from(keeperRecord.key());
 const hostUser = 'rollcall-agent-';
 const accessKinds: readonly AuthCommandKind[] = [
   AuthCommandKind.ROLE_ADD,

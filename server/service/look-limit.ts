@@ -5,16 +5,16 @@
 import { FairShare } from '../../common/runtime/limits/fair-share.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import type { PutRequest } from '../../common/wire/api/generated/messages.ts';
-import { looksPrefix } from '../../registry/records/key-kinds.ts';
+import { subscriptionRecords } from '../../registry/records/reports/proxy-reports.ts';
 import { keyString } from '../mvcc/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { ClientName } from './client-limits.ts';
 
 const lookLimits = { count: 1_000, bytes: 1_024 } as const;
 
-const prefix = Buffer.from(looksPrefix());
+const prefix = Buffer.from(subscriptionRecords.prefix);
 /** "0" follows the slash. */
-const range = { start: looksPrefix(), end: `${looksPrefix().slice(0, -1)}0`, single: false };
+const range = { start: subscriptionRecords.prefix, end: `${subscriptionRecords.prefix.slice(0, -1)}0`, single: false };
 
 export class LookLimit {
   readonly #store: Pick<MvccStore, 'keys'>;

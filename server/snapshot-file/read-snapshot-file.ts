@@ -10,7 +10,7 @@ import { authKeys, buckets, decodeRevision, metaKeys, type RevisionBytes } from 
 import { storageRefusal } from '../../common/snapshot/storage-version.ts';
 import { AlarmMember, AlarmType, KeyValue, Role, User } from '../../common/wire/api/generated/messages.ts';
 import { type Codec, encode } from '../../common/wire/protobuf/codec.ts';
-import { authorityKey } from '../../registry/records/key-kinds.ts';
+import { authorityRecord } from '../../registry/records/access/join-records.ts';
 import { LeaseRow } from '../commands/generated/commands.ts';
 import { compactRevisionKey, currentRevisionKey, scrubbedRevisionKey } from '../mvcc/mvcc-store.ts';
 import { encodePutRow, encodeTombstoneRow } from '../mvcc/revision-row.ts';
@@ -26,7 +26,7 @@ import {
 } from '../storage/keys.ts';
 
 /** Only a cluster that uses joining has intentions. A backup without any may be older than all of them. */
-const joiningMark = Buffer.from(authorityKey);
+const joiningMark = Buffer.from(authorityRecord.key());
 const intentionsWarning =
   'the intentions of the backup apply; when the hosts are back, "rollcall doctor" names those that became weaker';
 /** Approximate limits for one write to the store. */

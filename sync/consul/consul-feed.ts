@@ -9,7 +9,7 @@ import { processOf } from '../../registry/records/drains/drained-instances.ts';
 import { givenNameOf, type Instance, serviceNames } from '../../registry/records/instances/instance.ts';
 import {
   bridgeSource,
-  drainReportsPrefix,
+  drainReportRecords,
   exportedNodeName,
   isExported,
   isExportOf,
@@ -219,7 +219,7 @@ export class ConsulFeed implements Feed {
       const report = reporters.get(name)?.(mark);
       if (report !== undefined) reports.set(`${mark.service}/${mark.slot}`, JSON.stringify(report));
     }
-    if (reports.size > 0 || this.#hasReports) listener.listed(drainReportsPrefix(node), reports);
+    if (reports.size > 0 || this.#hasReports) listener.listed(drainReportRecords.key(node), reports);
     this.#hasReports = reports.size > 0;
     this.#reporting.rest(reportsPauseMs);
   }

@@ -15,7 +15,7 @@ import { type DrainMark, processOf } from '../../registry/records/drains/drained
 import { givenNameOf, type Instance, serviceNames } from '../../registry/records/instances/instance.ts';
 import { labelOfService } from '../../registry/records/names/dns-label.ts';
 import { type Node, nodeNameOf } from '../../registry/records/nodes/node.ts';
-import { copiedServicesPrefix, handOverPrefix, parseCopiedNode } from '../../registry/records/sync/consul-bridge.ts';
+import { copiedServiceRecords, handOverPrefix } from '../../registry/records/sync/consul-bridge.ts';
 
 const callTimeoutMs = 5_000;
 
@@ -70,9 +70,9 @@ export class OurSide {
     });
     this.#copied = followKeys({
       ...options,
-      prefix: copiedServicesPrefix(node),
+      prefix: copiedServiceRecords.key(node),
       parse: ({ value }, name) =>
-        Array.from(parseCopiedNode(value).taken.keys(), (id) => processOf({ node: name, id })),
+        Array.from(copiedServiceRecords.parse(value).taken.keys(), (id) => processOf({ node: name, id })),
       onChange: () => {
         this.taken = new Set([...this.#copied.values.values()].flat());
         onAll();

@@ -8,7 +8,7 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isUnchanged, put } from '../../common/wire/api/txn.ts';
-import { type BridgeIdentity, identityKey, idsMax, parseIdentity } from '../../registry/records/sync/consul-bridge.ts';
+import { type BridgeIdentity, identityRecords, idsMax } from '../../registry/records/sync/consul-bridge.ts';
 import type { FeedContext } from '../source.ts';
 
 export interface OwnIdentityOptions extends RoleEnvironment, Pick<FeedContext, 'node' | 'service'> {
@@ -29,9 +29,9 @@ export class OwnIdentity {
     this.#task = new Task(options, { name: 'save the identity of the bridge', run: () => this.#save() });
     this.#key = followKeys({
       ...options,
-      prefix: identityKey(options.node),
+      prefix: identityRecords.key(options.node),
       isOneKey: true,
-      parse: ({ modRevision, value }) => ({ identity: parseIdentity(value), modRevision }),
+      parse: ({ modRevision, value }) => ({ identity: identityRecords.parse(value), modRevision }),
       onChange: () => {
         this.review();
         options.onChange();
@@ -71,7 +71,7 @@ export class OwnIdentity {
     const { identity, modRevision = 0 } = this.#key.values.get('') ?? {};
     const ids = this.#key.revision === 0 || this.ids !== undefined ? undefined : this.#wanted(identity);
     if (ids === undefined) return;
-    const key = identityKey(node);
+    const key = identityRecords.key(node);
     const request = TxnRequest.create({
       compare: [isUnchanged(key, modRevision)],
       success: [put(key, JSON.stringify({ ids }))],

@@ -2,7 +2,7 @@
 
 import type { ConsulAnswer } from '../../common/consul/consul-api.ts';
 import { copiedQueries } from '../../registry/queries/consul-queries.ts';
-import { copiedQueriesPrefix } from '../../registry/records/routing/routing-keys.ts';
+import { copiedQueriesPrefix } from '../../registry/records/routing/prepared-query.ts';
 import type { FeedListener } from '../source.ts';
 import { WatchedList, type WatchedListOptions } from './watched-list.ts';
 

@@ -7,9 +7,11 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import test from 'ava';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
+import { journalRecords } from '../../registry/records/journal/journal-batch.ts';
 import { journalEntry, packEntry } from '../../registry/records/journal/journal-entry.ts';
-import { dataPrefix, journalPrefix, keyKinds } from '../../registry/records/key-kinds.ts';
+import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
 import { digestOf } from '../../registry/records/names/token-digest.ts';
+import { recordKinds } from '../../registry/records/record-kinds.ts';
 import { runToEnd } from '../cli/verb-run.ts';
 import { eventually } from '../harness/eventually.ts';
 import { execute, temporaryDirectory } from '../harness/rollcall.ts';
@@ -40,7 +42,7 @@ function requestsFor(route: string, keys: readonly string[]): string[] {
   const hex = (text: string) => Buffer.from(text).toString('hex');
   if (/^\/ui\/data\/key(\/|$)/.test(route)) return keys.map((key) => `${route}?key=${idOf(key)}&at=999999&earlier=all`);
   if (route.startsWith('/ui/data/keys')) {
-    const folders = ['', '/rollcall/', '/rollcall/routing/', '/rollcall-join/', '/rollcall-kv/', dataPrefix];
+    const folders = ['', '/rollcall/', '/rollcall/routing/', '/rollcall-join/', '/rollcall-kv/', kvRecords.prefix];
     return folders.map((prefix) => `${route}?prefix=${idOf(prefix)}&words=z&values=true`);
   }
   const paths = /[:*]/.test(route)
@@ -83,25 +85,25 @@ test('no door shows a secret, or a name that its client may not see', async (t) 
     firstMs: Date.now(),
   });
   await core.hasJournal();
-  await core.run('put', `${journalPrefix()}${Date.now()}`, JSON.stringify({ entries: [packEntry(far)] }));
+  await core.run('put', `${journalRecords.prefix}${Date.now()}`, JSON.stringify({ entries: [packEntry(far)] }));
   await core.run('service', 'rules', 'set', 'zzservice', '--balance=least');
   await put('event/fire/zzevent', 'zzevent-content');
   await put('query', { Name: 'zzquery', Token: root, Service: { Service: 'nothing' } }, 'POST');
   const lease = (await core.run('lease', 'grant', '3600')).split(' ')[1]!;
-  for (const key of [`${dataPrefix}open/a`, `${dataPrefix}zzkey`, '/zzplain']) {
+  for (const key of [`${kvRecords.prefix}open/a`, `${kvRecords.prefix}zzkey`, '/zzplain']) {
     const value = `${key.split('/').at(-1)}-content`;
     await core.run('put', `--lease=${lease}`, key, `earlier ${value}`);
     const revision = (await boss(`/ui/data/key/revision?key=${idOf(key)}`)).text;
     t.like(await boss(`/ui/data/key/save?key=${idOf(key)}&revision=${revision}`, 'POST', value), { text: '"done"' });
   }
-  await boss(`/ui/data/key/save?key=${idOf(`${dataPrefix}zzkey-gone`)}&revision=0`, 'POST', 'zzkey-content');
-  const gone = `key=${idOf(`${dataPrefix}zzkey-gone`)}`;
+  await boss(`/ui/data/key/save?key=${idOf(`${kvRecords.prefix}zzkey-gone`)}&revision=0`, 'POST', 'zzkey-content');
+  const gone = `key=${idOf(`${kvRecords.prefix}zzkey-gone`)}`;
   t.like(
     await boss(`/ui/data/key/delete?${gone}&revision=${(await boss(`/ui/data/key/revision?${gone}`)).text}`, 'POST'),
     { text: '"done"' },
   );
   // Only the door is tested with these: the records of the product follow below.
-  for (const { prefix, secrets } of keyKinds.filter(
+  for (const { prefix, secrets } of recordKinds.filter(
     (kind) => kind.secrets.length > 0 && kind.prefix.startsWith('/rollcall/'),
   )) {
     await core.run(
@@ -170,7 +172,11 @@ test('no door shows a secret, or a name that its client may not see', async (t) 
   const leaks: string[] = [];
   for (const [port, who, visit, hidden] of clients) {
     const seen = new Set<string>();
-    const review = await visit(`/ui/data/keys/named?prefix=${idOf(dataPrefix)}`, 'POST', idOf(`${dataPrefix}zzkey`));
+    const review = await visit(
+      `/ui/data/keys/named?prefix=${idOf(kvRecords.prefix)}`,
+      'POST',
+      idOf(`${kvRecords.prefix}zzkey`),
+    );
     if (hidden.includes('zzkey')) t.notRegex(decoded(review.text), /zzkey-content|"revision":[1-9]/, who);
     for (const path of routesOf(port).flatMap((route) => requestsFor(route, keys))) {
       const text = decoded((await visit(path)).text);

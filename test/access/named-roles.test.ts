@@ -4,14 +4,15 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { dataPrefix, keyKinds } from '../../registry/records/key-kinds.ts';
+import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
+import { recordKinds } from '../../registry/records/record-kinds.ts';
 import { eventually } from '../harness/eventually.ts';
 import { foundCluster } from '../harness/joined-cluster.ts';
 import { spawnRollcall, temporaryDirectory } from '../harness/rollcall.ts';
 import { holderRows, modeRow } from './acl/records.ts';
 import { idOf, peopleOf, putInstance, startHost } from './people.ts';
 
-const keys = { app: `${dataPrefix}app/`, other: `${dataPrefix}other/`, plain: '/config/' };
+const keys = { app: `${kvRecords.prefix}app/`, other: `${kvRecords.prefix}other/`, plain: '/config/' };
 
 test.serial('a role allows the same for a password, a link and a command', async (t) => {
   t.timeout(300_000);
@@ -83,7 +84,7 @@ test.serial('a role allows the same for a password, a link and a command', async
   t.regex((await runAs('person3', 'earlier-values', 'purge', 'other/person5')).stderr, /permission denied/);
 
   const written = [];
-  for (const { prefix, rest } of keyKinds)
+  for (const { prefix, rest } of recordKinds)
     if ((await runAs('person1', 'put', prefix + rest, '{}')).exitCode === 0) written.push(prefix.split('/')[3]);
   // A request for traffic reports needs a lease, which this `put` lacks.
   t.deepEqual(written, ['drained', 'drained-nodes', 'rules'], 'an operator writes nothing that has an address');
@@ -120,7 +121,7 @@ test.serial('one command lists all access of a person or a host, and one ends it
   for (const description of ['anna', 'hanna'])
     await core.run('acl', 'create-token', '--policy=global-management', `--description=${description}`);
   for (const key of ['b/x', 'a/x'])
-    await pages[1]!(`/ui/data/key/save?key=${idOf(dataPrefix + key)}&revision=0`, 'POST');
+    await pages[1]!(`/ui/data/key/save?key=${idOf(kvRecords.key(key))}&revision=0`, 'POST');
   for (const line of [/"user":"anna","link":true.*data\/b\/x.*"OK"/, /"user":"anna","link":true.*data\/a\/x.*DENIED/]) {
     await eventually(`${line} in the audit log`, () => line.test(readFileSync(log, 'utf8')));
   }

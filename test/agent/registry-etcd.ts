@@ -13,8 +13,8 @@ import {
   RangeRequest,
   type RangeResponse,
 } from '../../common/wire/api/generated/messages.ts';
-import { kindOf } from '../../registry/records/key-kinds.ts';
 import { parseInstance } from '../../registry/records/layouts/key-layout.ts';
+import { kindOf } from '../../registry/records/record-kinds.ts';
 import { Etcd } from '../harness/etcd.ts';
 import type { Scope } from '../harness/rollcall.ts';
 
@@ -45,7 +45,7 @@ export class RegistryEtcd extends Etcd {
   /** The keys that end with a lease, and those of no declared kind. */
   async registered(): Promise<Readonly<Record<string, string>>> {
     const keys = Object.entries(await this.keys('/rollcall/'));
-    return Object.fromEntries(keys.filter(([key]) => (kindOf(key)?.end.by ?? 'lease') === 'lease'));
+    return Object.fromEntries(keys.filter(([key]) => (kindOf(key)?.lifetime.by ?? 'lease') === 'lease'));
   }
 
   async revision(): Promise<number> {

@@ -8,7 +8,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
-import { progressKey } from '../../registry/records/key-kinds.ts';
+import { progressRecord } from '../../registry/records/keeper/keeper-keys.ts';
 import { eventually } from '../harness/eventually.ts';
 import { withTools } from '../harness/tools.ts';
 import { type Agent, ended, host, put, settled, temporaryDirectory } from './agent-host.ts';
@@ -187,7 +187,7 @@ test('services that the disk has lost return after their lease has expired, if t
   ] as const)
     await put(`${first.http}/v1/agent/service/register`, { Name: name, Port: at });
   await holds(['gone/gone passing', 'web/web passing']);
-  const hasProgress = async () => Object.keys(await etcd.keys(progressKey())).length > 0;
+  const hasProgress = async () => Object.keys(await etcd.keys(progressRecord.key())).length > 0;
   await eventually('a keeper of the registry', hasProgress);
   await ended(first, 'SIGKILL');
   await holds([]);

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { batchKey, formatBatch } from '../../registry/journal/journal-batch.ts';
+import { batchKey, journalRecords } from '../../registry/records/journal/journal-batch.ts';
 import { type JournalEntry, journalEntry } from '../../registry/records/journal/journal-entry.ts';
 import { Etcd, etcdctl } from '../harness/etcd.ts';
 import { eventually } from '../harness/eventually.ts';
@@ -16,7 +16,7 @@ const passing = { status: 'passing', isServing: true } as const;
 const critical = { status: 'critical', isServing: false } as const;
 
 async function write(etcd: Etcd, entry: JournalEntry): Promise<void> {
-  const batch = formatBatch({ through: 1, entries: [entry] });
+  const batch = journalRecords.format({ through: 1, entries: [entry] });
   await etcdctl(etcd.endpoint, 'put', batchKey(entry.atMs), batch);
 }
 
@@ -131,7 +131,7 @@ withEtcd('a host that died is named by service list, explain, node list and doct
     journalEntry({ event: 'expired', kind: 'node', name: 'host-b', node: 'host-b', cause, atMs }),
     journalEntry({ event: 'deregistered', kind: 'node', name: 'host-c', node: 'host-c', atMs }),
   ];
-  await etcdctl(etcd.endpoint, 'put', batchKey(atMs), formatBatch({ through: 1, entries }));
+  await etcdctl(etcd.endpoint, 'put', batchKey(atMs), journalRecords.format({ through: 1, entries }));
 
   const list = (await run('service', 'list')).stdout;
   t.regex(list, /\ncart +1 +2 +cart-2: gone since \S+Z: its lease expired\ndb +0 +1 +db-1: gone since .*\n$/);

@@ -1,6 +1,6 @@
 // The words of commands on a real terminal, and in a pipe.
 
-import { batchKey, formatBatch } from '../../registry/journal/journal-batch.ts';
+import { batchKey, journalRecords } from '../../registry/records/journal/journal-batch.ts';
 import { journalEntry } from '../../registry/records/journal/journal-entry.ts';
 import { putRows } from '../access/acl/records.ts';
 import { freePorts } from '../harness/free-ports.ts';
@@ -34,7 +34,7 @@ withTools('script')('a terminal gets the words of the manual, and a pipe, JSON a
   const place = { address: '127.0.0.1', port: client, node: 'host-b' };
   const checks = [{ id: 'tcp', type: 'tcp', status: 'critical', output }];
   await putRows(endpoint, [
-    [batchKey(atMs), formatBatch({ through: 1, entries })],
+    [batchKey(atMs), journalRecords.format({ through: 1, entries })],
     ['/rollcall/services/gone/answered', JSON.stringify(place)],
     ['/rollcall/services/gone/b', JSON.stringify({ ...place, status: 'critical', checks })],
   ]);

@@ -282,7 +282,10 @@ test('a row has the errors that proxies see at its available instances, while a 
   const complaint = { service: 'web', slot: 'web-2', requests: 50, failed: 26, kind: 'status', sinceMs: 7 };
   const complaints = [complaint, { ...complaint, slot: 'web-1', datacenter: 'dc2' }];
   await clock.runFor(5_000);
-  store.put(`${readerRecordsOf('proxy on host-b')}1`, JSON.stringify({ complaints }));
+  store.put(
+    `${readerRecordsOf('proxy on host-b')}1`,
+    JSON.stringify({ name: 'proxy on host-b', revision: 1, complaints }),
+  );
   await clock.runFor(1_000);
   t.deepEqual(errors(), [{ index: 1, since: 7, text: '1 of 1 host sees errors: 52 % 5xx' }]);
   registry.put('services/web/web-2', '{"address":"127.0.0.1","port":80,"status":"critical"}');

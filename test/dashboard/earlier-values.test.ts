@@ -3,7 +3,6 @@
 import test from 'ava';
 import { rootAccess } from '../../access/etcd-roles/wanted-access.ts';
 import { JoinStore } from '../../access/join/join-store.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import { silentLogger } from '../../common/log.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { AuthEnableRequest } from '../../common/wire/api/generated/messages.ts';
@@ -13,7 +12,11 @@ import { plainBytesMax } from '../../dashboard/keys/key-messages.ts';
 import { readKey } from '../../dashboard/keys/key-reader.ts';
 import { keptLimits } from '../../registry/kv/kept-records.ts';
 import { historiesBelow, purgeKeys } from '../../registry/kv/kept-store.ts';
-import { entryVersionsPrefix, keptPrefixesKey, plainVersionsPrefix } from '../../registry/records/key-kinds.ts';
+import {
+  entryVersionRecords,
+  keptPrefixesRecord,
+  plainVersionRecords,
+} from '../../registry/records/kv/history-records.ts';
 import { dataKey } from '../../registry/records/kv/kv-layout.ts';
 import { Sweep } from '../../registry/sweep/sweep.ts';
 import { startSweep } from '../../server/node/start-sweep.ts';
@@ -43,7 +46,7 @@ async function start(options: TestNodeOptions = {}) {
   const earlier = async (key: string) => (await read(key)).earlier.map(({ value }) => value);
   const whole = (key: string, readAt: number) =>
     node.answer(() => valueAt(access, Buffer.from(key), readAt, { nowMs: clock.wallMs() }));
-  const kept = async (area = plainVersionsPrefix) => [
+  const kept = async (area = plainVersionRecords.prefix) => [
     ...(await node.answer(() => historiesBelow(access, area))).values(),
   ];
   const purge = (key: string) => node.answer(() => purgeKeys(access, [Buffer.from(key)], clock.wallMs()));
@@ -53,7 +56,7 @@ async function start(options: TestNodeOptions = {}) {
 test('a copy has the revision of its change, and is listed between the revisions of the store', async (t) => {
   const { node, set, earlier } = await start();
   for (const value of ['a', 'b']) await set('k', value);
-  t.like((await node.range('', prefixRange(plainVersionsPrefix))).kvs, {
+  t.like((await node.range('', plainVersionRecords.range)).kvs, {
     length: 1,
     0: { modRevision: node.revision },
   });
@@ -88,7 +91,7 @@ for (const sweeper of ['the leader', 'a host']) {
       await node.answer(() => node.service.authEnable(AuthEnableRequest.create(), testCall));
     }
     await pass(dayMs);
-    t.is((await kept(entryVersionsPrefix))[0]?.values.length, 1);
+    t.is((await kept(entryVersionRecords.prefix))[0]?.values.length, 1);
   });
 }
 
@@ -143,7 +146,7 @@ test('a purge hides copies and revisions until they are compacted, but no later 
   const { node, clock, access, set, read, earlier, whole, kept, purge } = await start();
   for (const key of ['k', 'k2']) for (const value of ['secret', 'public']) await set(key, value);
   const { readAt, revision } = (await read('k')).earlier[0]!;
-  const [copy] = (await node.range('', prefixRange(plainVersionsPrefix))).kvs;
+  const [copy] = (await node.range('', plainVersionRecords.range)).kvs;
   t.is(await purge('k'), 1);
   for (const at of [readAt, revision]) await t.throwsAsync(whole('k', at), { message: /not have this value/ });
   await t.throwsAsync(whole(String(copy!.key), copy!.modRevision), { message: /not have this value/ });
@@ -165,7 +168,7 @@ test('a purge hides copies and revisions until they are compacted, but no later 
 test('a value that is written just before the deletion of its tree is kept too', async (t) => {
   const agents = new KvAgents(t);
   const { clock, etcd } = agents;
-  etcd.put(keptPrefixesKey, '{"prefixes":["a/"]}');
+  etcd.put(keptPrefixesRecord.key(), '{"prefixes":["a/"]}');
   etcd.put(dataKey('a/early'), 'x');
   const { txn } = etcd.service;
   etcd.service.txn = (request, call) => {
@@ -174,7 +177,8 @@ test('a value that is written just before the deletion of its tree is kept too',
   };
   await clock.outcome(agents.start('host-a').store.run([operation({ verb: 'delete-tree', key: '' })]));
   t.is(
-    (await clock.outcome(historiesBelow({ service: etcd.service, call: () => testCall }, entryVersionsPrefix))).size,
+    (await clock.outcome(historiesBelow({ service: etcd.service, call: () => testCall }, entryVersionRecords.prefix)))
+      .size,
     2,
   );
 });
@@ -182,11 +186,11 @@ test('a value that is written just before the deletion of its tree is kept too',
 test('a write that has lost a race keeps the value that it replaces, not the one that it has read', async (t) => {
   const agents = new KvAgents(t);
   const { etcd } = agents;
-  etcd.put(keptPrefixesKey, '{"prefixes":["a/"]}');
+  etcd.put(keptPrefixesRecord.key(), '{"prefixes":["a/"]}');
   let count = 0;
   agents.race(() => etcd.put(dataKey('a/k'), `near ${++count}`));
   await agents.run(agents.start('host-a'), { verb: 'set', key: 'a/k', value: Buffer.from('far') });
-  const copies = Object.entries(etcd.values).filter(([key]) => key.startsWith(entryVersionsPrefix));
+  const copies = Object.entries(etcd.values).filter(([key]) => key.startsWith(entryVersionRecords.prefix));
   t.deepEqual(
     copies.map(([, value]) => value),
     ['near 2'],
@@ -204,7 +208,7 @@ test('a restored copy is not taken for another value with the same revision and 
   const [lost, { node, clock, set, earlier }] = [await start(), await start()];
   for (const value of ['a', 'b']) await lost.set('k', value);
   await set('k', 'c');
-  const [copy] = (await lost.node.range('', prefixRange(plainVersionsPrefix))).kvs;
+  const [copy] = (await lost.node.range('', plainVersionRecords.range)).kvs;
   await node.put(String(copy!.key), String(copy!.value));
   t.deepEqual(await earlier('k'), ['a']);
   clock.advance(1_000);
@@ -224,7 +228,7 @@ test('a writer whose clock is a year ahead deletes no value', async (t) => {
 test('a copy from another cluster is listed by its time, whatever revision it had there', async (t) => {
   const { node, clock, set, earlier } = await start();
   await set('k', 'b');
-  await node.put(`${plainVersionsPrefix}6b/${clock.wallMs() - 1}-${node.revision + 1}-1-1-replaced-0`, 'a');
+  await node.put(`${plainVersionRecords.prefix}6b/${clock.wallMs() - 1}-${node.revision + 1}-1-1-replaced-0`, 'a');
   await set('k', 'c');
   t.deepEqual(await earlier('k'), ['b', 'a']);
 });

@@ -4,10 +4,9 @@ import { inSteps } from '../../common/runtime/tasks/steps.ts';
 import { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { UsageView } from '../../dashboard/usage/usage-view.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
-import { callersPrefix } from '../../registry/records/key-kinds.ts';
 import { rollcallLayout } from '../../registry/records/layouts/key-layout.ts';
 import { reporterOf } from '../../registry/records/reports/usage-keys.ts';
-import { parseUsageRecord } from '../../registry/records/reports/usage-record.ts';
+import { usageRecords } from '../../registry/records/reports/usage-record.ts';
 import type { ClusterUsage } from '../../registry/usage/cluster-usage.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 import { type Site, siteKeys } from '../ui/used-site.ts';
@@ -23,9 +22,9 @@ export function readSite(site: Site): { readonly usage: ClusterUsage; readonly c
   const layout = rollcallLayout();
   const catalog = new Catalog([layout]);
   catalog.load(layout, stored('/rollcall/services/'), 1);
-  const records = stored(callersPrefix()).map(({ key, value }) => ({
-    ...parseUsageRecord(value)!,
-    ...reporterOf(key, callersPrefix()),
+  const records = stored(usageRecords.prefix).map(({ key, value }) => ({
+    ...usageRecords.parse(value)!,
+    ...reporterOf(usageRecords.nameOf(key)),
     isCurrent: true,
   }));
   return { catalog, usage: { records, unreported: [], nowMs } };

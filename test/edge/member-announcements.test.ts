@@ -4,7 +4,7 @@ import { silentLogger } from '../../common/log.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { Member, MemberListResponse } from '../../common/wire/api/generated/messages.ts';
 import { MemberAnnouncements } from '../../edge/member-announcements.ts';
-import { keeperKey } from '../../registry/records/key-kinds.ts';
+import { keeperRecord } from '../../registry/records/keeper/keeper-keys.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 
@@ -16,7 +16,7 @@ test('the keeper announces each change of the member list, and the news ends wit
   const parts = { service, clock, random: seededRandom(1), log: silentLogger, prefix: '/rollcall/' };
   const news = new MemberNews();
   etcd.grant(5n, 3);
-  etcd.put(keeperKey(), '{}', 5n);
+  etcd.put(keeperRecord.key(), '{}', 5n);
   const keeper = new MemberAnnouncements({ ...parts, news: new MemberNews(), isKeeper: () => true });
   const host = new MemberAnnouncements({ ...parts, news, isKeeper: () => false });
   await clock.runFor(1_100);

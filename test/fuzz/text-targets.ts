@@ -18,12 +18,12 @@ import { parseDuration, parseSize } from '../../common/runtime/units.ts';
 import { readRevocationList } from '../../common/x509/revocation-list.ts';
 import { parseRoutesFile } from '../../proxy/routes/parse-routes.ts';
 import { parseEntry } from '../../registry/follow/copy-format.ts';
-import { parseBatch } from '../../registry/journal/journal-batch.ts';
-import { parseNote } from '../../registry/records/journal/change-note.ts';
-import { parseHeldRecord } from '../../registry/records/leases/held-record.ts';
-import { parseLeaseRecord } from '../../registry/records/leases/lease-record.ts';
+import { noteRecords } from '../../registry/records/journal/change-note.ts';
+import { journalRecords } from '../../registry/records/journal/journal-batch.ts';
+import { holdRecords } from '../../registry/records/leases/held-record.ts';
+import { leaseRecords } from '../../registry/records/leases/lease-record.ts';
 import { dnsLabel } from '../../registry/records/names/dns-label.ts';
-import { parseReaderRecord } from '../../registry/records/reports/reader-record.ts';
+import { readerRecords } from '../../registry/records/reports/reader-record.ts';
 import { decodeMembers } from '../../server/bootstrap/remote-cluster.ts';
 import { parseUrlsMap } from '../../server/bootstrap/urls-map.ts';
 import { type FuzzTarget, jsonTarget, target, textTarget } from './target.ts';
@@ -38,7 +38,14 @@ const records = [
 
 function readRecord(record: unknown): void {
   const value = Buffer.from(JSON.stringify(record));
-  for (const parse of [parseBatch, parseNote, parseHeldRecord, parseLeaseRecord, parseReaderRecord]) parse(value);
+  for (const parse of [
+    journalRecords.parse,
+    noteRecords.parse,
+    holdRecords.parse,
+    leaseRecords.parse,
+    readerRecords.parse,
+  ])
+    parse(value);
 }
 
 function readValue(text: string): void {

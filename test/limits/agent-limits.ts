@@ -1,7 +1,6 @@
 // The limits of the agent, for host-limits.test.ts.
 
 import type { Context } from 'koa';
-import { aclKey } from '../../access/acl/acl-records.ts';
 import { readPaths } from '../../access/acl/command-reads.ts';
 import { HostAcls } from '../../access/acl/host-acls.ts';
 import { fetchKeys } from '../../access/login/fetch-keys.ts';
@@ -10,7 +9,6 @@ import { Logins } from '../../agent/acl/logins.ts';
 import { addCommandRoutes, type CommandRoutesOptions } from '../../agent/api/command-routes.ts';
 import { ConsulUpstream } from '../../agent/forward/consul-upstream.ts';
 import { ConsulKv } from '../../agent/kv/consul-kv.ts';
-import { type SessionSettings, storedSession } from '../../agent/kv/session.ts';
 import { addMonitorRoute } from '../../agent/monitoring/monitor-route.ts';
 import { admitsQuery, queriesInUse } from '../../agent/queries/query-limit.ts';
 import { ChangeQueue } from '../../agent/requests/change-queue.ts';
@@ -26,7 +24,8 @@ import { seededRandom } from '../../common/runtime/random.ts';
 import { publicTls } from '../../common/tls/client-tls.ts';
 import { QueryTable } from '../../registry/catalog/query-table.ts';
 import { registryDefaults } from '../../registry/catalog/registry-options.ts';
-import { nodeSessionsPrefix } from '../../registry/records/kv/kv-layout.ts';
+import { aclKey } from '../../registry/records/access/acl-records.ts';
+import { nodeSessionsPrefix, type SessionSettings, sessionRecords } from '../../registry/records/kv/kv-layout.ts';
 import { ProblemList } from '../../registry/records/nodes/problem-list.ts';
 import { formatQuery, readPreparedQuery } from '../../registry/records/routing/prepared-query.ts';
 import { ecKey, pemOf, sign } from '../access/login/issuer.ts';
@@ -103,7 +102,7 @@ export const agentLimits: readonly SharedLimit[] = [
         client: ['address 127.0.0.1'],
       });
       const leak = (_: unknown, id: number) =>
-        [nodeSessionsPrefix('a') + id, String(storedSession(settings('first')))] as const;
+        [nodeSessionsPrefix('a') + id, String(sessionRecords.format(settings('first')))] as const;
       const leaked = Array.from({ length: 10_000 }, leak);
       while (leaked.length > 0) etcd.putAll(leaked.splice(0, 128));
       const nodes = { of: never, failedAt: never, confirm: never, follow: () => () => {} } as never;

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { KubernetesError } from '../../common/kubernetes/api-client.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
-import { syncLeaderKey } from '../../registry/records/sync/sync-records.ts';
+import { syncLeaderRecords } from '../../registry/records/sync/sync-records.ts';
 import fc from '../harness/fast-check.ts';
 import { isQuick } from '../harness/tools.ts';
 import { ModelKubernetes } from './model-kubernetes.ts';
@@ -282,7 +282,7 @@ test('a copy that loses its term lists nothing again, unless another has led mea
   world.kube.fails = (path) => {
     if (/endpointslices.*limit=(?!1$)/.test(path)) lists++;
   };
-  const leader = syncLeaderKey('prod.sync');
+  const leader = syncLeaderRecords.key('prod.sync');
   world.etcd.delete(leader);
   world.add('web', ['10.0.0.2']);
   await world.run(10);

@@ -6,7 +6,7 @@ import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
-import { parseSyncStatus, syncStatusKey } from '../../registry/records/sync/sync-records.ts';
+import { syncStatusRecords } from '../../registry/records/sync/sync-records.ts';
 import type { KubernetesSettings } from '../../sync/kubernetes/kubernetes-feed.ts';
 import { KubernetesSource } from '../../sync/kubernetes/main.ts';
 import { SyncCopy } from '../../sync/sync-copy.ts';
@@ -119,7 +119,7 @@ export class SyncWorld {
   }
 
   get status() {
-    return parseSyncStatus(this.etcd.rows.get(syncStatusKey('prod.sync'))?.value);
+    return syncStatusRecords.parse(this.etcd.rows.get(syncStatusRecords.key('prod.sync'))?.value);
   }
 
   /** The fewest passing instances that a service has had since it got its first. */

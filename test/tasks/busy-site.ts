@@ -2,7 +2,6 @@
 // something to do, and `fault` decides what becomes of each write.
 
 import { buffer } from 'node:stream/consumers';
-import { aclKey } from '../../access/acl/acl-records.ts';
 import { AclTable, aclRowOf } from '../../access/acl/acl-table.ts';
 import { SavedAcls } from '../../access/acl/saved-acls.ts';
 import { UseReports } from '../../access/acl/use-reports.ts';
@@ -32,9 +31,12 @@ import { MemberAnnouncements } from '../../edge/member-announcements.ts';
 import { registryDefaults } from '../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../registry/host-registry.ts';
 import { Registrar } from '../../registry/publish/registrar.ts';
-import { aclModeKey, type KeyKind, kindOf, looksPrefix } from '../../registry/records/key-kinds.ts';
+import { aclKey, aclModeRecord } from '../../registry/records/access/acl-records.ts';
+import type { RecordKind } from '../../registry/records/declaration.ts';
 import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
 import { agentHolder } from '../../registry/records/leases/lease-record.ts';
+import { kindOf } from '../../registry/records/record-kinds.ts';
+import { subscriptionRecords } from '../../registry/records/reports/proxy-reports.ts';
 import { KubernetesSource } from '../../sync/kubernetes/main.ts';
 import { SyncCopy } from '../../sync/sync-copy.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
@@ -67,7 +69,7 @@ export class BusySite {
   readonly syncTasks = new TaskList();
   readonly delivered: string[] = [];
   /** An error refuses the write, and a promise delays it. */
-  fault: (kinds: readonly (KeyKind | undefined)[]) => Error | Promise<void> | undefined = () => undefined;
+  fault: (kinds: readonly (RecordKind | undefined)[]) => Error | Promise<void> | undefined = () => undefined;
   /** Gives each duty something to do. */
   work = async (): Promise<void> => {};
   stop = async (): Promise<void> => {};
@@ -152,10 +154,10 @@ export class BusySite {
       uses.denied({ need: 'read web', token: 'accessor', via: 'DNS', wasEnforced: true });
       acls.save({
         table: new AclTable([
-          aclRowOf(KeyValue.create({ key: Buffer.from(aclModeKey), value: Buffer.from('enforce') })),
+          aclRowOf(KeyValue.create({ key: Buffer.from(aclModeRecord.key()), value: Buffer.from('enforce') })),
         ]),
       });
-      etcd.put(`${looksPrefix()}1`, JSON.stringify({ service: 'web', periodMs: 2_000 }));
+      etcd.put(`${subscriptionRecords.prefix}1`, JSON.stringify({ service: 'web', periodMs: 2_000 }));
       const instance = { service: 'web', slot: 'w', id: 'w', node } as never;
       requests = clock.every(1_000, () => traffic.count(instance, { isFirst: true, fault: undefined, latencyMs: 1 }));
       this.kube.put('services', kubeService('shop', synced));

@@ -5,9 +5,11 @@ import test from 'ava';
 import { KubernetesError } from '../../common/kubernetes/api-client.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
-import { keyKinds, kindOf, looksPrefix, membersKey, trafficPrefix } from '../../registry/records/key-kinds.ts';
+import { memberListRecord } from '../../registry/records/keeper/keeper-keys.ts';
 import { nodeKey } from '../../registry/records/layouts/key-layout.ts';
 import { parseTaskProblem } from '../../registry/records/nodes/problem-list.ts';
+import { kindOf, recordKinds } from '../../registry/records/record-kinds.ts';
+import { subscriptionRecords, trafficRecords } from '../../registry/records/reports/proxy-reports.ts';
 import { BusySite } from './busy-site.ts';
 
 const minute = 60_000;
@@ -29,7 +31,7 @@ const notWritten = [
   '/rollcall/usage/well-known',
   '/rollcall/usage/calendar',
 ];
-const kinds = keyKinds.filter(
+const kinds = recordKinds.filter(
   ({ prefix, writers }) =>
     writers.some((it) => ['agent', 'sync', 'keeper'].includes(it)) && !notWritten.includes(prefix),
 );
@@ -61,7 +63,7 @@ test('without faults, each kind of key is written as it is declared, and no task
     const text = value.toString();
     t.is(text === '' ? 'empty' : /^[[{]/.test(text) ? 'JSON' : 'text', kind?.encoding, key);
     if (!notWritten.includes(kind!.prefix) && kind!.prefix !== '/rollcall/registry/syncs/')
-      t.is(lease !== 0n, kind?.end.by === 'lease', key);
+      t.is(lease !== 0n, kind?.lifetime.by === 'lease', key);
   }
 });
 
@@ -164,7 +166,7 @@ test('with a full disk, the tasks that save fail, and save everything once there
 test('a host that may not read the optional keys reads them after a grant', async (t) => {
   const site = new BusySite();
   const { range } = site.etcd.service;
-  const isOptional = (key: Buffer) => [membersKey(), looksPrefix()].includes(key.toString());
+  const isOptional = (key: Buffer) => [memberListRecord.key(), subscriptionRecords.prefix].includes(key.toString());
   let denials = 0;
   site.etcd.service.range = (request, call) =>
     denials < 4 && isOptional(request.key) && ++denials
@@ -175,7 +177,7 @@ test('a host that may not read the optional keys reads them after a grant', asyn
   await site.clock.runFor(20_000);
   t.is(denials, 2, 'it does not ask again at once');
   await site.clock.runFor(2 * minute);
-  t.true(site.keys.includes(membersKey()) && site.keys.includes(`${trafficPrefix()}a~…`));
+  t.true(site.keys.includes(memberListRecord.key()) && site.keys.includes(`${trafficRecords.prefix}a~…`));
   await site.stop();
 });
 

@@ -2,8 +2,11 @@
 
 import test from 'ava';
 import { agentUser } from '../../access/etcd-roles/wanted-access.ts';
-import { agentMemoryKey } from '../../registry/records/keeper/keeper-keys.ts';
-import { callersPrefix, denialsPrefix, kindOf, readersPrefix } from '../../registry/records/key-kinds.ts';
+import { denialRecords } from '../../registry/records/access/acl-records.ts';
+import { agentMemoryRecords } from '../../registry/records/nodes/agent-memory.ts';
+import { kindOf } from '../../registry/records/record-kinds.ts';
+import { readerRecords } from '../../registry/records/reports/reader-record.ts';
+import { usageRecords } from '../../registry/records/reports/usage-record.ts';
 import { eventually } from '../harness/eventually.ts';
 import { foundCluster, hostNode } from '../harness/joined-cluster.ts';
 
@@ -13,14 +16,14 @@ test.serial('doctor and the metrics name a task that is denied, until the right 
   const host = await (await hostNode(t, 'a')).start(await core.token());
   await host.register('web');
   const keys = async () => (await core.run('get', '--prefix', '--keys-only', '/rollcall')).split('\n').filter(Boolean);
-  await eventually('its reports', async () => (await keys()).includes(`${callersPrefix()}a~host`));
+  await eventually('its reports', async () => (await keys()).includes(`${usageRecords.prefix}a~host`));
   t.deepEqual(
     (await keys()).filter((key) => kindOf(key) === undefined),
     [],
   );
 
   const own = [agentUser('a'), '--prefix', '/rollcall/answering/host-on-a~'];
-  const lease = (await keys()).find((key) => key.startsWith(readersPrefix()))!;
+  const lease = (await keys()).find((key) => key.startsWith(readerRecords.prefix))!;
   await core.run('del', lease);
   await core.run('role', 'revoke-permission', ...own);
   await core.run('node', 'drain', 'a', '--timeout=1s').catch(() => {});
@@ -36,12 +39,17 @@ test.serial('doctor and the metrics name a task that is denied, until the right 
   await core.run('auth', 'setup', '--agent=a');
   await eventually('it works again', async () => (await keys()).includes(lease) && !/tasks:/.test(await doctor()));
 
-  for (const key of [`${denialsPrefix}a~host`, `${denialsPrefix}ab~host`, agentMemoryKey('a'), agentMemoryKey('ab')]) {
+  for (const key of [
+    `${denialRecords.prefix}a~host`,
+    `${denialRecords.prefix}ab~host`,
+    agentMemoryRecords.key('a'),
+    agentMemoryRecords.key('ab'),
+  ]) {
     await core.run('put', key, '{}');
   }
   await core.run('node', 'forget', 'a');
-  const ofNodes = (await keys()).filter((key) => kindOf(key)?.end.withHost && /\/ab?(~|$)/.test(key));
-  t.deepEqual(ofNodes, [`${denialsPrefix}ab~host`, agentMemoryKey('ab')]);
+  const ofNodes = (await keys()).filter((key) => kindOf(key)?.lifetime.withHost && /\/ab?(~|$)/.test(key));
+  t.deepEqual(ofNodes, [`${denialRecords.prefix}ab~host`, agentMemoryRecords.key('ab')]);
 });
 
 test.serial('doctor names a host that may not read the registry and the ACLs, until it may', async (t) => {

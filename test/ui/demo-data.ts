@@ -6,11 +6,11 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { PutRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { batchKey, formatBatch } from '../../registry/journal/journal-batch.ts';
 import type { CheckStatus } from '../../registry/records/instances/instance.ts';
+import { batchKey, journalRecords } from '../../registry/records/journal/journal-batch.ts';
 import { type JournalEntry, journalEntry } from '../../registry/records/journal/journal-entry.ts';
 import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../registry/records/leases/lease-record.ts';
+import { leaseRecordKey, leaseRecords } from '../../registry/records/leases/lease-record.ts';
 
 const minuteMs = 60_000;
 const dayMs = 1_440 * minuteMs;
@@ -94,7 +94,7 @@ export async function writeDemoData(client: Pick<Service, 'leaseGrant' | 'txn'>,
     const { id } = await client.leaseGrant(request, outgoingCall({ timeoutMs }));
     leases[host] = id;
     const node = `host-${host}`;
-    const record = formatLeaseRecord({ node, holder: 'agent', ttlSeconds: 15, since: nowMs - dayMs });
+    const record = leaseRecords.format({ node, holder: 'agent', ttlSeconds: 15, since: nowMs - dayMs });
     await write([
       put(leaseRecordKey(node, id), record, id),
       put(nodeKey(node), JSON.stringify({ address: `10.0.0.${host}` }), id),
@@ -143,7 +143,7 @@ export async function writeDemoData(client: Pick<Service, 'leaseGrant' | 'txn'>,
   // A batch has at most some hundred entries.
   for (let start = 0; start < entries.length; start += 100) {
     const part = entries.slice(start, start + 100);
-    await write([put(batchKey(part.at(-1)!.atMs + 1), formatBatch({ through, entries: part }))]);
+    await write([put(batchKey(part.at(-1)!.atMs + 1), journalRecords.format({ through, entries: part }))]);
   }
 }
 

@@ -6,7 +6,7 @@
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { put } from '../../common/wire/api/txn.ts';
-import { dataPrefix } from '../../registry/records/key-kinds.ts';
+import { kvRecords } from '../../registry/records/kv/kv-layout.ts';
 import { entriesFolder } from '../../ui/model/key-ids.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { developerOptions } from '../harness/developer-options.ts';
@@ -50,7 +50,9 @@ try {
   const cluster = await TestCluster.start(scope, 1);
   const client = cluster.client();
   for (let at = 0; at < Number(values.keys) / 100; at++) {
-    const success = Array.from({ length: 100 }, (_, team) => put(`${dataPrefix}team-${team}/service-${at}/url`, 'x'));
+    const success = Array.from({ length: 100 }, (_, team) =>
+      put(`${kvRecords.prefix}team-${team}/service-${at}/url`, 'x'),
+    );
     await client.txn(TxnRequest.create({ success }), outgoingCall());
   }
   const core = cluster.endpoints[0]!.replace(/^(?!http)/, 'http://');

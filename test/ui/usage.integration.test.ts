@@ -3,7 +3,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import type { ServiceTraffic } from '../../dashboard/usage/usage-messages.ts';
-import { looksPrefix } from '../../registry/records/key-kinds.ts';
+import { subscriptionRecords } from '../../registry/records/reports/proxy-reports.ts';
 import { axeViolations, closeBrowser, openPage } from '../harness/browser.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
@@ -26,7 +26,11 @@ async function startShop(t: ExecutionContext) {
     return (await response.json()) as T;
   };
   const looks = async (token = ''): Promise<number> => {
-    const { count = 0 } = await ask<{ readonly count?: string }>('/v3/kv/range', token, below(looksPrefix()));
+    const { count = 0 } = await ask<{ readonly count?: string }>(
+      '/v3/kv/range',
+      token,
+      below(subscriptionRecords.prefix),
+    );
     return Number(count);
   };
   return { ask, client, looks, url };

@@ -5,12 +5,16 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { PutRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { callersPrefix, trafficPrefix } from '../../registry/records/key-kinds.ts';
 import { instanceKey, nodeKey } from '../../registry/records/layouts/key-layout.ts';
-import { type Complaint, latencyBucket, type TrafficReport } from '../../registry/records/reports/proxy-reports.ts';
+import {
+  type Complaint,
+  latencyBucket,
+  type TrafficReport,
+  trafficRecords,
+} from '../../registry/records/reports/proxy-reports.ts';
 import { readerRecordsOf } from '../../registry/records/reports/reader-record.ts';
 import { reporterKey } from '../../registry/records/reports/usage-keys.ts';
-import type { Demand, UsageRecord, Use } from '../../registry/records/reports/usage-record.ts';
+import { type Demand, type UsageRecord, type Use, usageRecords } from '../../registry/records/reports/usage-record.ts';
 
 const hourMs = 3_600_000;
 const putsPerTxn = 100;
@@ -159,7 +163,7 @@ export function siteKeys(site: Site, nowMs: number): (readonly [string, string])
     };
     pairs.push(
       [nodeKey(node), { address: '127.0.0.1' }],
-      [callersPrefix() + reporterKey({ node, role: 'host' }), record],
+      [usageRecords.prefix + reporterKey({ node, role: 'host' }), record],
       [`${readerRecordsOf(`host on ${node}`)}1`, complaining.has(node) ? { complaints: [complaint] } : {}],
     );
   }
@@ -187,7 +191,7 @@ export function trafficKeys(site: Site): (readonly [string, string])[] {
       }),
   };
   return proxiesOf(site, service).map((node) => [
-    trafficPrefix() + reporterKey({ node, role: 'host' }),
+    trafficRecords.prefix + reporterKey({ node, role: 'host' }),
     JSON.stringify(report),
   ]);
 }

@@ -13,9 +13,10 @@ import { seededRandom } from '../../common/runtime/random.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { openRegistryCopy } from '../../registry/follow/registry-copy.ts';
 import { historiesIn } from '../../registry/kv/kept-records.ts';
-import { defaultPrefix, signInsPrefix } from '../../registry/records/key-kinds.ts';
-import { parseHeldRecord } from '../../registry/records/leases/held-record.ts';
-import { parseUsageRecord } from '../../registry/records/reports/usage-record.ts';
+import { signInRecords } from '../../registry/records/access/sign-in-records.ts';
+import { defaultPrefix } from '../../registry/records/declaration.ts';
+import { holdRecords } from '../../registry/records/leases/held-record.ts';
+import { usageRecords } from '../../registry/records/reports/usage-record.ts';
 import { eventually } from '../harness/eventually.ts';
 import { missingIsolation } from '../harness/isolated-machine.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
@@ -67,7 +68,7 @@ async function holdsStore(
   const found = (await storeData(at, expected.revisions)) as { hash: number };
   const stored = expected.store as { now: { key: string }[] };
   // A restore ends all sign-ins. The hash covers them, so it is known only if there were none.
-  const now = stored.now.filter(({ key }) => !isRestored || !atob(key).startsWith(signInsPrefix));
+  const now = stored.now.filter(({ key }) => !isRestored || !atob(key).startsWith(signInRecords.prefix));
   t.deepEqual<object, object>(found, now.length === stored.now.length ? stored : { ...stored, now, hash: found.hash });
   const anonymous = await at.request('server', 'POST /v3/kv/range', { key: base64('/data/last') });
   t.is(anonymous.status === 200, !hasUsers);
@@ -133,7 +134,7 @@ for (const name of named('format-').filter((each) => !each.startsWith('format-1'
     t.deepEqual(services, ['api', 'fixed', 'paused', 'silent', 'ttl']);
     await at.start('server');
     const [hold] = await at.rows('/rollcall/registry/held/', expected.revisions.last);
-    t.like(parseHeldRecord(Buffer.from(hold!.value!, 'base64')), { holder: 'agent' });
+    t.like(holdRecords.parse(Buffer.from(hold!.value!, 'base64')), { holder: 'agent' });
   });
 }
 
@@ -149,7 +150,7 @@ test('0.3.0: a usage report is read', async (t) => {
   const { at, expected } = await unpacked(t, 'format-2-0.3.0.tar.gz');
   await at.start('server');
   const rows = await at.rows('/rollcall/usage/', expected.revisions.last);
-  const uses = rows.flatMap(({ value = '' }) => parseUsageRecord(Buffer.from(value, 'base64'))?.uses ?? []);
+  const uses = rows.flatMap(({ value = '' }) => usageRecords.parse(Buffer.from(value, 'base64'))?.uses ?? []);
   t.true(uses.some(({ name, how }) => name === 'api' && how === 'api'));
 });
 

@@ -4,7 +4,6 @@
 import type { KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import type { Instance } from '../instances/instance.ts';
 import { isStoppedInConsul } from '../instances/verdict.ts';
-import { drainedNodesPrefix } from '../key-kinds.ts';
 import { hasPrefix } from '../layouts/key-layout.ts';
 import { labelOfService } from '../names/dns-label.ts';
 import {
@@ -12,10 +11,11 @@ import {
   type DrainMark,
   drained,
   drainedPrefix,
+  drainRecords,
   keyOfDrained,
+  nodeDrainRecords,
   parseMark,
   processOf,
-  spreadOfMark,
 } from './drained-instances.ts';
 
 /** An instance by its key in latin1, a node by its name, or a process as `processOf` names it. */
@@ -44,7 +44,7 @@ export class DrainMarks {
   constructor(prefix: string) {
     this.#prefix = prefix;
     this.#ofInstances = Buffer.from(drainedPrefix(undefined, prefix));
-    this.#ofNodes = Buffer.from(drainedNodesPrefix(prefix));
+    this.#ofNodes = Buffer.from(nodeDrainRecords.under(prefix).prefix);
   }
 
   owns(key: Buffer): boolean {
@@ -72,7 +72,7 @@ export class DrainMarks {
     if (after !== undefined) count(this.#byProcess, after.process, after, 1);
     if (after === undefined) this.#instances.delete(key);
     else this.#instances.set(key, after);
-    this.spreadMs = spreadOfMark((after ?? before)?.value);
+    this.spreadMs = drainRecords.parse((after ?? before)?.value).spreadMs ?? 0;
     this.version++;
     return parsed.process === undefined
       ? [{ key }]

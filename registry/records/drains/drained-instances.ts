@@ -5,18 +5,53 @@
 // Worked example: the mark `drained/db/consul.sync~host-a:db~…` has the process `host-a/db`. It covers
 // the copy that a bridge has imported, and also `services/db/host-a~db~…` when that host has moved.
 
+import * as v from 'valibot';
+import * as field from '../../../common/records/fields.ts';
 import type { KeyValue } from '../../../common/wire/api/generated/messages.ts';
+import { declareRecord, defaultPrefix } from '../declaration.ts';
 import type { Instance } from '../instances/instance.ts';
-import { allDrainedPrefix, defaultPrefix } from '../key-kinds.ts';
 import { idOfSlot, nodeOfSlot } from '../layouts/instance-slot.ts';
 import { instanceKeyBelow, parseKey } from '../layouts/key-layout.ts';
+import { untilDeleted, withLease } from '../lifetimes.ts';
 import { labelOfService } from '../names/dns-label.ts';
 import { isSyncNode } from '../names/node-name.ts';
-import { parseFields } from '../stored-json.ts';
+
+const drainSchema = v.object({
+  /** When the drain began, in wall-clock ms. */
+  since: field.optionalNumber,
+  /** The time over which readers spread their confirmations. Releases before 0.3 do not write it. */
+  spreadMs: field.optionalCount,
+  /** See `processOf`. */
+  process: field.optionalString,
+});
+
+/** The drain marker of an instance. */
+export const drainRecords = declareRecord({
+  key: 'registry/drained/SERVICE/NODE~ID~MARK',
+  description:
+    'the mark of a drained instance, with its `process`; with more than 100 readers, `spreadMs` is the time over which they spread their confirmations',
+  writers: ['agent', 'sync', 'operator'],
+  lifetime: {
+    ...withLease,
+    text: 'when you undo the drain or the instance is deregistered, and after 30 days at most',
+  },
+  schema: drainSchema,
+  unreadable: 'empty',
+});
+
+/** The drain marker of a node. */
+export const nodeDrainRecords = declareRecord({
+  key: 'registry/drained-nodes/NODE',
+  description: 'the mark of a drained node, which stays until the drain is taken back',
+  writers: ['operator'],
+  lifetime: untilDeleted,
+  schema: drainSchema,
+  unreadable: 'empty',
+});
 
 /** `/rollcall/registry/drained/`, or with a service the prefix of its marks. */
 export function drainedPrefix(service?: string, prefix: string = defaultPrefix): string {
-  const all = allDrainedPrefix(prefix);
+  const all = drainRecords.under(prefix).prefix;
   return service === undefined ? all : `${all}${service}/`;
 }
 
@@ -75,9 +110,9 @@ export function parseMark(
   const place = parseKey(keyOfDrained(key.toString(), prefix) ?? '', prefix);
   if (place.kind !== 'instance') return undefined;
   const { service, id: slot } = place;
-  const [ofSlot, { process }] = [processOfSlot(slot), parseFields(value)];
+  const [ofSlot, { process }] = [processOfSlot(slot), drainRecords.parse(value)];
   // A host may write its own marks, and must not drain another host with them.
-  const isBelieved = typeof process === 'string' && process.split('/')[0] === ofSlot?.split('/')[0];
+  const isBelieved = process !== undefined && process.split('/')[0] === ofSlot?.split('/')[0];
   return {
     service,
     slot,
@@ -115,11 +150,7 @@ export function marksToUndo(
  * spread their confirmations.
  */
 export function formatDrainedMark(sinceMs: number, spreadMs = 0, instance?: Identity): string {
-  return JSON.stringify({
-    since: sinceMs,
-    ...(spreadMs > 0 && { spreadMs }),
-    process: instance && processOf(instance),
-  });
+  return drainRecords.format({ since: sinceMs, spreadMs, process: instance && processOf(instance) });
 }
 
 const hint = '"hasMark":true';
@@ -133,12 +164,7 @@ export function hasMarkHint(value: Buffer): boolean {
   return value.toString('latin1', 1, 1 + hint.length) === hint;
 }
 
-/** 0 for the marks of releases before 0.3. */
-export function spreadOfMark(value: Buffer | undefined): number {
-  return Number(/"spreadMs":(\d{1,9})/.exec(value?.toString() ?? '')?.[1] ?? 0);
-}
-
 export function drained(instance: Instance, value: Buffer): Instance {
-  const since = Number(/"since":(\d{1,15})/.exec(value.toString())?.[1] ?? Number.NaN);
-  return { ...instance, status: 'draining', ...(Number.isNaN(since) ? {} : { since }) };
+  const { since } = drainRecords.parse(value);
+  return { ...instance, status: 'draining', ...(since !== undefined && { since }) };
 }

@@ -15,7 +15,7 @@ export interface ConsulDetails {
   /** The name of its service as it was registered, if that has a slash. Read it with `givenNameOf`. */
   readonly givenName?: string;
   /** Its address as it was registered, if that is another spelling. Read it with `givenAddressOf`. */
-  readonly givenAddress?: string;
+  readonly givenAddress?: string | undefined;
   /** RFC 2782 weight in status warning; absent if 1. */
   readonly warningWeight?: number;
   /** Further addresses. */

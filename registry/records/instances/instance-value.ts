@@ -6,6 +6,8 @@ import { isIP } from 'node:net';
 import { unmappedAddress } from '../../../common/host/address-octets.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { isMapping } from '../../../common/runtime/json-in.ts';
+import { declareRecord } from '../declaration.ts';
+import { withLease } from '../lifetimes.ts';
 import { labelProblem, quoted, serviceOctetsMax } from '../names/dns-label.ts';
 import { isSyncNode, nodeNameProblem } from '../names/node-name.ts';
 import { parseConsulDetails } from './consul-details.ts';
@@ -362,3 +364,19 @@ function kind(value: unknown): string {
 function quotedValue(value: unknown): string {
   return typeof value === 'string' ? quoted(value) : quoted(String(JSON.stringify(value)));
 }
+
+/** An instance of a service. Its parser is written by hand, because every host reads all instances. */
+export const instanceRecords = declareRecord({
+  key: 'services/SERVICE/NODE~ID~MARK',
+  description: 'an instance of a service; other programs may use any slot instead of `NODE~ID~MARK`',
+  writers: ['agent', 'sync'],
+  lifetime: withLease,
+  restore: 'registration',
+  read(value, name) {
+    const [service = '', id = ''] = name.split('/');
+    const parsed = parseInstanceValue(value, { service, id });
+    return 'problem' in parsed ? parsed : { value: parsed.instance };
+  },
+  format: formatInstance,
+  unreadable: 'absent',
+});

@@ -2,7 +2,7 @@
 
 import type { Instance } from '../instances/instance.ts';
 import { labelOfService, quoted } from '../names/dns-label.ts';
-import { parseIntention, type StoredIntention, underIntention } from './intention.ts';
+import { intentionRecords, type StoredIntention, underIntention } from './intention.ts';
 
 export class IntentionTable {
   /** Increases with every change. */
@@ -31,7 +31,7 @@ export class IntentionTable {
     this.#revisions.set(name, revision);
     this.version++;
     if (name !== labelOfService(name)) return `the key of this intention must end with ${quoted(labelOfService(name))}`;
-    const parsed = parseIntention(value);
+    const parsed = intentionRecords.read(value);
     if ('problem' in parsed) return `${parsed.problem}; hosts keep the last intention that they could read`;
     this.#set(name, { ...parsed.value, revision });
     return undefined;

@@ -3,19 +3,60 @@
 //
 //     /rollcall/routing/intentions/db   {"mode":"log","callers":["billing"],"networks":["10.9.0.0/24"]}
 
+import * as v from 'valibot';
 import { parseNetwork } from '../../../common/host/network.ts';
+import * as field from '../../../common/records/fields.ts';
+import type { RecordOf } from '../../../common/records/record-keys.ts';
+import { jsonAs, type Parsed } from '../../../common/runtime/json-in.ts';
+import { declareRecord } from '../declaration.ts';
 import type { Instance, InstanceCheck } from '../instances/instance.ts';
 import { unguardedCheckId } from '../instances/verdict-advice.ts';
+import { untilDeleted } from '../lifetimes.ts';
 import { labelOfService, quoted } from '../names/dns-label.ts';
-import { isTextList, type Parsed, parseFields } from '../routing-value.ts';
+import { settingsBytesMax } from '../routing/routing-keys.ts';
 
 export const intentionModes = ['log', 'enforce'] as const;
 
-export interface Intention {
-  readonly mode: (typeof intentionModes)[number];
-  /** DNS labels, like the names of services. */
-  readonly callers: readonly string[];
-  readonly networks: readonly string[];
+const entriesMax = 256;
+const modeProblem = `mode must be ${intentionModes.join(' or ')}`;
+const entries = v.optional(
+  field.textList(entriesMax, `callers and networks must be lists of at most ${entriesMax} texts`),
+  [],
+);
+const storedFields = v.object(
+  { mode: v.picklist(intentionModes, modeProblem), callers: entries, networks: entries },
+  modeProblem,
+);
+
+/**
+ * The intention of a service. Its callers are DNS labels, like the names of services. An unreadable intention must not
+ * open the service: hosts keep the last readable one, and commands refuse to change it.
+ */
+export const intentionRecords = declareRecord({
+  key: 'routing/intentions/SERVICE',
+  description:
+    'the [intention](intentions.md) of a service: the `mode`, the allowed `callers` and `networks`, and the time of creation (`createdMs`)',
+  writers: ['operator'],
+  lifetime: untilDeleted,
+  restore: 'named',
+  schema: field.checked(storedFields, ({ callers, mode, networks }) => {
+    const wrong = callers.find((name) => name !== labelOfService(name));
+    if (wrong !== undefined) return { problem: `the caller ${quoted(wrong)} is not a DNS label in lower case` };
+    const allowed: string[] = [];
+    for (const network of networks.map(parseAllowedNetwork)) {
+      if ('problem' in network) return network;
+      allowed.push(network.value);
+    }
+    return { value: { mode, callers, networks: allowed } };
+  }),
+  bytesMax: settingsBytesMax,
+  unreadable: 'error',
+});
+export type Intention = RecordOf<typeof intentionRecords>;
+
+/** Since when the guards look for its callers; undefined unless a command has made the intention. */
+export function creationOf(value: Buffer | undefined): number | undefined {
+  return jsonAs(v.object({ createdMs: v.number() }), value)?.createdMs;
 }
 
 export interface StoredIntention extends Intention {
@@ -23,7 +64,6 @@ export interface StoredIntention extends Intention {
   readonly revision: number;
 }
 
-const entriesMax = 256;
 /** The largest private networks are 10.0.0.0/8 and fc00::/7. */
 const bitsMin = { 4: 8, 6: 7 } as const;
 
@@ -33,25 +73,6 @@ export const unguardedCheck: InstanceCheck = {
   status: 'critical',
   output: 'the intention of this service is enforced, but no guard protects this instance',
 };
-
-export function parseIntention(value: Buffer | string): Parsed<Intention> {
-  const parsed = parseFields(value);
-  if ('problem' in parsed) return parsed;
-  const { callers = [], networks = [] } = parsed.value;
-  const mode = intentionModes.find((each) => each === parsed.value.mode);
-  if (mode === undefined) return { problem: `mode must be ${intentionModes.join(' or ')}` };
-  if (!isTextList(callers, entriesMax) || !isTextList(networks, entriesMax)) {
-    return { problem: `callers and networks must be lists of at most ${entriesMax} texts` };
-  }
-  const wrong = callers.find((name) => name !== labelOfService(name));
-  if (wrong !== undefined) return { problem: `the caller ${quoted(wrong)} is not a DNS label in lower case` };
-  const allowed: string[] = [];
-  for (const network of networks.map(parseAllowedNetwork)) {
-    if ('problem' in network) return network;
-    allowed.push(network.value);
-  }
-  return { value: { mode, callers, networks: allowed } };
-}
 
 /** Returns the one spelling of a network or an address that an intention may list. */
 export function parseAllowedNetwork(text: string): Parsed<string> {

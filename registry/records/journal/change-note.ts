@@ -4,33 +4,46 @@
 //
 //     /rollcall/registry/notes/host-a   {"by":"agent on host-a","why":"removed from web.yaml"}
 
+import * as v from 'valibot';
+import * as field from '../../../common/records/fields.ts';
+import type { RecordOf, RecordStore } from '../../../common/records/record-keys.ts';
 import { isApiError } from '../../../common/wire/api/errors.ts';
 import type { RequestOp } from '../../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { put } from '../../../common/wire/api/txn.ts';
-import { notesPrefix } from '../key-kinds.ts';
+import { declareRecord } from '../declaration.ts';
+import { ownedBy } from '../lifetimes.ts';
 
-export interface ChangeNote {
-  /** `agent on host-a`, `alice on host-b`. */
-  readonly by: string;
-  readonly why: string;
-  /** A host that has lost its name. The journal gets an entry even if no key of it was left. */
-  readonly node?: string | undefined;
-}
+const textCharsMax = 300;
+
+/** The note of the latest change of one writer. */
+export const noteRecords = declareRecord({
+  key: 'registry/notes/NODE',
+  description: 'who made the change in the same revision, and why; commands use `cli-HOSTNAME` as their node',
+  writers: ['agent', 'sync', 'operator'],
+  lifetime: { ...ownedBy('the `/rollcall/nodes/NODE` key of its node', { owners: ['nodes/NODE'] }), withHost: true },
+  schema: v.object({
+    /** `agent on host-a`, `alice on host-b`. */
+    by: field.textUpTo(textCharsMax),
+    why: field.textUpTo(textCharsMax),
+    /** A host that has lost its name. The journal gets an entry even if no key of it was left. */
+    node: field.optionalString,
+  }),
+  unreadable: 'absent',
+});
+export type ChangeNote = RecordOf<typeof noteRecords>;
 
 /** The writer and actor of notes about hosts that have lost their names. No host can have this name. */
 export const clusterActor = 'the cluster';
 
-const textCharsMax = 300;
-
 /** `writer` is the name of a host, so that an agent may write only its own. */
 export function noteKey(writer: string, prefix?: string): string {
-  return `${notesPrefix(prefix)}${writer.replaceAll('/', '-')}`;
+  return `${noteRecords.under(prefix).prefix}${writer.replaceAll('/', '-')}`;
 }
 
 /** The operation to add to the transaction of the change. */
-export function noteOperation(writer: string, { by, why, node }: ChangeNote, prefix?: string): RequestOp {
-  const value = JSON.stringify({ by: by.slice(0, textCharsMax), why: why.slice(0, textCharsMax), node });
-  return put(noteKey(writer, prefix), value);
+export function noteOperation(writer: string, note: ChangeNote, prefix?: string): RequestOp {
+  return put(noteKey(writer, prefix), noteRecords.format(note));
 }
 
 /**
@@ -49,16 +62,14 @@ export async function withOptionalNote<Result>(
   return change([]);
 }
 
-/** Undefined if the value is not a note. */
-export function parseNote(value: Buffer): ChangeNote | undefined {
-  try {
-    const { by, why, node } = JSON.parse(value.toString()) as Partial<Record<string, unknown>>;
-    return {
-      by: typeof by === 'string' ? by : '',
-      why: typeof why === 'string' ? why : '',
-      ...(typeof node === 'string' && { node }),
-    };
-  } catch {
-    return undefined;
-  }
+type Store = RecordStore<'range' | 'txn'>;
+
+/** The same store, whose transactions also write the note if they may. */
+export function storeWithNote(store: Store, note: RequestOp): Store {
+  const { service } = store;
+  const txn: Service['txn'] = (request) =>
+    withOptionalNote(note, (notes) =>
+      service.txn({ ...request, success: [...request.success, ...notes] }, store.call()),
+    );
+  return { service: { range: (request, call) => service.range(request, call), txn }, call: () => store.call() };
 }

@@ -6,10 +6,10 @@
 // `services/web/host-a~web-1~…` -> web-1 is `deregistered`.
 
 import { type Event, EventEventType, type KeyValue } from '../../../common/wire/api/generated/messages.ts';
+import { defaultPrefix } from '../declaration.ts';
 import { registryPrefix } from '../keeper/keeper-keys.ts';
-import { defaultPrefix, leasesPrefix } from '../key-kinds.ts';
 import { type ParsedKey, parseKey } from '../layouts/key-layout.ts';
-import { type LeaseRecord, parseLeaseRecord } from '../leases/lease-record.ts';
+import { type LeaseRecord, leaseRecords } from '../leases/lease-record.ts';
 
 export interface RegistryChange {
   readonly cause: 'registered' | 'changed' | 'deregistered' | 'expired';
@@ -28,7 +28,7 @@ export interface RegistryChange {
 /** The changes in whole revisions of events, in the same order. */
 export function changesOf(events: readonly Event[], prefix: string = defaultPrefix): RegistryChange[] {
   const records = new Map(
-    [...expiries(events, prefix)].map(([at, record]) => [at, record && parseLeaseRecord(record.value)]),
+    [...expiries(events, prefix)].map(([at, record]) => [at, record && leaseRecords.parse(record.value)]),
   );
   const changes: RegistryChange[] = [];
   let last = { revision: 0, index: 0 };
@@ -64,7 +64,7 @@ export function expiries(events: readonly Event[], prefix: string): ReadonlyMap<
   for (const event of events) {
     const { type, kv, prevKv } = event;
     if (type !== EventEventType.DELETE || kv === undefined || prevKv?.lease === 0n) continue;
-    if (kv.key.toString().startsWith(leasesPrefix(prefix))) records.set(kv.modRevision, event);
+    if (kv.key.toString().startsWith(leaseRecords.under(prefix).prefix)) records.set(kv.modRevision, event);
   }
   for (const event of events) {
     const { type, kv, prevKv } = event;

@@ -5,10 +5,13 @@
 //     rollcall-kv {"flags":"42","lockIndex":1,"session":"1f3c…","behavior":"release","delayMs":15000}
 //     the value
 
-import { parseFields } from '../stored-json.ts';
+import * as v from 'valibot';
+import * as field from '../../../common/records/fields.ts';
+import { jsonAs } from '../../../common/runtime/json-in.ts';
 
 /** What happens to the keys of a session when it ends. */
-export type SessionBehavior = 'release' | 'delete';
+export const sessionBehavior = v.fallback(v.picklist(['release', 'delete']), 'release');
+export type SessionBehavior = field.Value<typeof sessionBehavior>;
 
 /** The session that holds a lock, with what must be known once it has ended. */
 export interface LockHolder {
@@ -57,14 +60,20 @@ function startsWithMark(value: Buffer): boolean {
   return value.subarray(0, mark.length).equals(mark);
 }
 
+const headLine = v.object({
+  flags: v.pipe(v.string(), v.regex(/^\d{1,20}$/)),
+  lockIndex: v.pipe(v.number(), v.safeInteger()),
+  session: field.optionalString,
+  behavior: sessionBehavior,
+  delayMs: field.optionalNumber,
+});
+
 function readLine(text: string): Omit<KvContent, 'value'> | undefined {
-  const { flags, lockIndex, session, behavior, delayMs } = parseFields(text);
-  if (typeof flags !== 'string' || !/^\d{1,20}$/.test(flags) || !Number.isSafeInteger(lockIndex)) return undefined;
-  const holder =
-    typeof session === 'string' && typeof delayMs === 'number'
-      ? { session, behavior: behavior === 'delete' ? ('delete' as const) : ('release' as const), delayMs }
-      : undefined;
-  return { flags: BigInt(flags), lockIndex: lockIndex as number, holder };
+  const line = jsonAs(headLine, text);
+  if (line === undefined) return undefined;
+  const { behavior, delayMs, flags, lockIndex, session } = line;
+  const holder = session === undefined || delayMs === undefined ? undefined : { session, behavior, delayMs };
+  return { flags: BigInt(flags), lockIndex, holder };
 }
 
 export function isSameContent(a: KvContent, b: KvContent): boolean {

@@ -3,12 +3,12 @@
 // layouts of other systems are read if their prefixes are set (foreign-layouts.ts). A layout
 // converts one key and its value into a reading; it has no state.
 
-import { type KeyRange, prefixRange } from '../../../common/client/prefix-range.ts';
+import type { KeyRange } from '../../../common/client/prefix-range.ts';
+import { defaultPrefix } from '../declaration.ts';
 import { type Instance, nameCharsMax } from '../instances/instance.ts';
-import { type ParsedInstance, parseInstanceValue } from '../instances/instance-value.ts';
-import { defaultPrefix, nodesPrefix, servicesPrefix } from '../key-kinds.ts';
+import { instanceRecords, type ParsedInstance, parseInstanceValue } from '../instances/instance-value.ts';
 import { quoted } from '../names/dns-label.ts';
-import { type Node, parseNodeValue } from '../nodes/node.ts';
+import { type Node, nodeRecords, parseNodeValue } from '../nodes/node.ts';
 
 /**
  * The meaning of a key and its value. `other`: the key does not belong to the registry, which is
@@ -44,12 +44,12 @@ export type ParsedKey =
  * everything in the order in which it happened. `journal/` is outside.
  */
 export function registryRange(prefix: string = defaultPrefix): KeyRange {
-  return { key: Buffer.from(nodesPrefix(prefix)), rangeEnd: prefixRange(servicesPrefix(prefix)).rangeEnd };
+  return { key: Buffer.from(nodeRecords.under(prefix).prefix), rangeEnd: instanceRecords.under(prefix).range.rangeEnd };
 }
 
 /** `/rollcall/services/web/`, the prefix of the instances of one service. */
 export function servicePrefix(service: string, prefix: string = defaultPrefix): string {
-  return `${servicesPrefix(prefix)}${service}/`;
+  return `${instanceRecords.under(prefix).prefix}${service}/`;
 }
 
 /**
@@ -68,14 +68,14 @@ export function instanceKeyBelow(area: string, key: string, prefix: string): str
 
 /** `/rollcall/nodes/host-a`. */
 export function nodeKey(name: string, prefix: string = defaultPrefix): string {
-  return `${nodesPrefix(prefix)}${name}`;
+  return `${nodeRecords.under(prefix).prefix}${name}`;
 }
 
 /** `/rollcall/services/web/web-1` -> instance web-1 of web. */
 export function parseKey(key: string, prefix: string = defaultPrefix): ParsedKey {
-  const services = servicesPrefix(prefix);
+  const services = instanceRecords.under(prefix).prefix;
   if (key.startsWith(services)) return parseInstanceKey(key, services.length);
-  const nodes = nodesPrefix(prefix);
+  const nodes = nodeRecords.under(prefix).prefix;
   if (!key.startsWith(nodes)) return { kind: 'other' };
   const name = key.slice(nodes.length);
   const problem = segmentProblem('node', name);

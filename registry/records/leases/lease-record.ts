@@ -4,48 +4,57 @@
 // lease deletes the record first. So every reader can distinguish silence from a goodbye, on any
 // etcd. Agents of version 0.1 write no record, so their instances count as deregistered.
 
-import { outgoingCall } from '../../../common/client/outgoing-call.ts';
-import { DeleteRangeRequest, PutRequest } from '../../../common/wire/api/generated/messages.ts';
+import * as v from 'valibot';
+import * as field from '../../../common/records/fields.ts';
+import { type RecordOf, storeWithin } from '../../../common/records/record-keys.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
-import { defaultPrefix, leasesPrefix } from '../key-kinds.ts';
-import { parseFields } from '../stored-json.ts';
+import { declareRecord, defaultPrefix } from '../declaration.ts';
+import { withLease } from '../lifetimes.ts';
 import { syncHolder } from '../sync/sync-records.ts';
 
 /** The `holder` of an agent's lease. */
 export const agentHolder = 'agent';
 
-/** Where the holder of a lease runs, and in which release. Only agents say so, and none before version 0.3. */
-export interface HolderPlace {
-  /** The address of its node. */
-  readonly address?: string | undefined;
-  /** The whole name of the machine, of which the node may have only the first label. */
-  readonly hostName?: string | undefined;
-  /** Identifies the process to others on the same machine. */
-  readonly process?: string | undefined;
-  readonly release?: string | undefined;
-  /** The `DataHome.id` of the process, which tells a machine from its copy. No agent before version 0.7 says so. */
-  readonly home?: string | undefined;
-  /** See `HostState.mayBeCopy`. */
-  readonly mayBeCopy?: boolean | undefined;
-}
+/** The record of a lease that has instances. */
+export const leaseRecords = declareRecord({
+  key: 'registry/leases/NODE~LEASE',
+  description: 'who holds a lease; `"isComplete":true` once an agent has registered everything under it',
+  writers: ['agent', 'sync'],
+  lifetime: withLease,
+  schema: v.object({
+    node: v.string(),
+    /** `agent`, `run`, `register` or `sync`. */
+    holder: field.string,
+    ttlSeconds: v.pipe(v.number(), v.gtValue(0)),
+    /** When the lease was granted, in ms since the epoch. */
+    since: field.number,
+    /** Its instances are dropped as soon as it expires. */
+    dropExpired: field.optionalFlag,
+    /** A client has said that its host is gone for good, so the expiry is no failure. */
+    hasLeft: field.optionalFlag,
+    /** The address of its node. */
+    address: field.optionalString,
+    /** The whole name of the machine, of which the node may have only the first label. */
+    hostName: field.optionalString,
+    /** Identifies the process to others on the same machine. */
+    process: field.optionalString,
+    release: field.optionalString,
+    /** The `DataHome.id` of the process, which tells a machine from its copy. No agent before version 0.7 says so. */
+    home: field.optionalString,
+    /** See `HostState.mayBeCopy`. */
+    mayBeCopy: field.optionalFlag,
+    /**
+     * The agent has registered all its instances under this lease, so the holds from its older leases
+     * can end. No agent before version 0.3 says so.
+     */
+    isComplete: field.optionalFlag,
+  }),
+  unreadable: 'absent',
+});
+export type LeaseRecord = RecordOf<typeof leaseRecords>;
 
-export interface LeaseRecord extends HolderPlace {
-  readonly node: string;
-  /** `agent`, `run` or `register`. */
-  readonly holder: string;
-  readonly ttlSeconds: number;
-  /** When the lease was granted, in ms since the epoch. */
-  readonly since: number;
-  /** Its instances are dropped as soon as it expires. */
-  readonly dropExpired?: boolean | undefined;
-  /** A client has said that its host is gone for good, so the expiry is no failure. */
-  readonly hasLeft?: boolean | undefined;
-  /**
-   * The agent has registered all its instances under this lease, so the holds from its older leases
-   * can end. No agent before version 0.3 says so.
-   */
-  readonly isComplete?: boolean | undefined;
-}
+/** Where the holder of a lease runs, and in which release. Only agents say so, and none before version 0.3. */
+export type HolderPlace = Pick<LeaseRecord, 'address' | 'hostName' | 'process' | 'release' | 'home' | 'mayBeCopy'>;
 
 /** `/rollcall/registry/leases/host-a~694d8f0a`. The node comes first, for permissions. */
 export function leaseRecordKey(node: string, leaseId: bigint, prefix: string = defaultPrefix): string {
@@ -54,45 +63,7 @@ export function leaseRecordKey(node: string, leaseId: bigint, prefix: string = d
 
 /** The prefix of the records of a node's leases. */
 export function leaseRecordsOf(node: string, prefix: string = defaultPrefix): string {
-  return `${leasesPrefix(prefix)}${node}~`;
-}
-
-export function formatLeaseRecord(record: LeaseRecord): string {
-  const { node, holder, ttlSeconds, since, dropExpired, hasLeft, isComplete, ...place } = record;
-  return JSON.stringify({
-    node,
-    holder,
-    ttlSeconds,
-    since,
-    ...(dropExpired ? { dropExpired } : {}),
-    ...(hasLeft ? { hasLeft } : {}),
-    ...placeIn(place),
-    ...(isComplete ? { isComplete } : {}),
-  });
-}
-
-function placeIn(place: Partial<Record<keyof HolderPlace, unknown>>): HolderPlace {
-  const { address, home, hostName, mayBeCopy, process, release } = place;
-  const texts = Object.entries({ address, hostName, process, release, home }).filter(
-    ([, it]) => typeof it === 'string',
-  );
-  return { ...Object.fromEntries(texts), ...(mayBeCopy === true && { mayBeCopy }) };
-}
-
-/** Undefined if the value is not a record. */
-export function parseLeaseRecord(value: Buffer): LeaseRecord | undefined {
-  const { node, holder, ttlSeconds, since, dropExpired, hasLeft, isComplete, ...place } = parseFields(value);
-  if (typeof node !== 'string' || typeof ttlSeconds !== 'number' || !(ttlSeconds > 0)) return undefined;
-  return {
-    node,
-    ttlSeconds,
-    holder: typeof holder === 'string' ? holder : '',
-    since: typeof since === 'number' ? since : 0,
-    ...(dropExpired === true ? { dropExpired } : {}),
-    ...(hasLeft === true ? { hasLeft } : {}),
-    ...placeIn(place),
-    ...(isComplete === true ? { isComplete } : {}),
-  };
+  return `${leaseRecords.under(prefix).prefix}${node}~`;
 }
 
 const names: Readonly<Record<string, string>> = {
@@ -109,28 +80,19 @@ export function holderText({ holder, node }: Pick<LeaseRecord, 'holder' | 'node'
 const timeoutMs = 1_000;
 
 /**
- * Writes and deletes the record of a lease (lease-record.ts) for processes that hold one. Neither call rejects:
- * without the record, instances are merely dropped as soon as the lease expires.
+ * Writes the record of a lease. Never rejects: without the record, instances are merely dropped as soon as the lease
+ * expires, and the registration that follows reports a cluster that is unavailable.
  */
 export async function announceLease(service: Service, leaseId: bigint, record: LeaseRecord): Promise<void> {
-  const key = Buffer.from(leaseRecordKey(record.node, leaseId));
-  const value = Buffer.from(formatLeaseRecord(record));
-  try {
-    await service.put(PutRequest.create({ key, value, lease: leaseId }), outgoingCall({ timeoutMs }));
-  } catch {
-    // The registration that follows reports a cluster that is unavailable.
-  }
+  const name = leaseRecords.nameOf(leaseRecordKey(record.node, leaseId));
+  await leaseRecords.put(storeWithin(service, timeoutMs), name, record, leaseId).catch(() => {});
 }
 
 /**
- * Must come before the lease is revoked: without its record, its instances count as deregistered
- * and not as silent.
+ * Deletes the record before its lease is revoked, so that the instances count as deregistered and not as silent.
+ * Never rejects: the revocation that follows reports a cluster that is unavailable.
  */
 export async function sayGoodbye(service: Service, node: string, leaseId: bigint): Promise<void> {
-  const key = Buffer.from(leaseRecordKey(node, leaseId));
-  try {
-    await service.deleteRange(DeleteRangeRequest.create({ key }), outgoingCall({ timeoutMs }));
-  } catch {
-    // The revocation that follows reports a cluster that is unavailable.
-  }
+  const name = leaseRecords.nameOf(leaseRecordKey(node, leaseId));
+  await leaseRecords.delete(storeWithin(service, timeoutMs), name).catch(() => {});
 }

@@ -3,23 +3,28 @@
 // returned as a problem, not thrown.
 
 import { isIP } from 'node:net';
+import * as v from 'valibot';
 import { unmappedAddress } from '../../../common/host/address-octets.ts';
-import { messageOf } from '../../../common/runtime/error-text.ts';
+import * as field from '../../../common/records/fields.ts';
+import type { Codec } from '../../../common/records/record-keys.ts';
+import { checkedJson } from '../../../common/runtime/json-in.ts';
 import { isUuid } from '../../../common/runtime/uuid.ts';
+import { declareKey, declareRecord } from '../declaration.ts';
 import { type Instance, type InstanceCheck, instanceBytesMax } from '../instances/instance.ts';
 import { parseInstanceValue } from '../instances/instance-value.ts';
 import { type Locality, locality } from '../instances/locality.ts';
+import { withLease } from '../lifetimes.ts';
 import { defaultDatacenter, quoted } from '../names/dns-label.ts';
-import { type AclReport, aclReportField } from './acl-report.ts';
+import { type AclReport, aclReport } from './acl-report.ts';
 
 export interface Node extends Locality {
   readonly name: string;
   /** The UUID that its agent has for Consul's clients, unless that is the hash of its name. */
-  readonly id?: string;
+  readonly id?: string | undefined;
   /** IPv4 or IPv6 address without brackets, or a host name. */
   readonly address: string;
   /** See `ConsulDetails`. */
-  readonly givenAddress?: string;
+  readonly givenAddress?: string | undefined;
   readonly meta: Readonly<Record<string, string>>;
   /** Checks of the node itself. They are also in the record of each instance on it. */
   readonly checks?: readonly InstanceCheck[];
@@ -29,25 +34,37 @@ export interface Node extends Locality {
    * Registered through Consul's catalog API and not by an agent, so nothing shows whether it is
    * alive, and it stays until somebody deregisters it.
    */
-  readonly external?: ExternalNode;
+  readonly external?: ExternalNode | undefined;
   /** What its agent calls the datacenter; absent for the default. */
   readonly datacenter?: string;
   /** The URL of the Consul to which its agent passes keys, sessions and events. */
-  readonly consulForward?: string;
+  readonly consulForward?: string | undefined;
   /** What its agent enforces. */
-  readonly acls?: AclReport;
+  readonly acls?: AclReport | undefined;
   /** Its own address, if `address` is that for clients in other datacenters. Never stored. */
   readonly lanAddress?: string;
 }
 
-/** What Consul's clients said about the node. */
-export interface ExternalNode {
+/** What Consul's clients said about a node. Only they see it, so a field that cannot be read counts as absent. */
+const externalNode = v.object({
   /** A UUID, or empty. */
-  readonly id: string;
-  readonly taggedAddresses?: Readonly<Record<string, string>>;
+  id: field.string,
+  taggedAddresses: field.optional(field.dictionary(v.string())),
   /** A sync has copied it, and any other record of this name hides it. */
-  readonly isCopy?: true;
-}
+  isCopy: field.optionalFlag,
+});
+export type ExternalNode = field.Value<typeof externalNode>;
+
+/** The fields that an instance does not have. */
+const nodeFields = v.object({
+  givenAddress: field.optionalString,
+  problems: field.list(v.string()),
+  external: field.optional(externalNode),
+  datacenter: field.optionalString,
+  consulForward: field.optionalString,
+  acls: aclReport,
+  id: field.optional(v.pipe(v.string(), v.check(isUuid))),
+});
 
 /** Instances without a node, from other systems, count as on one with the name of their address. */
 export function nodeNameOf({ node, address }: Pick<Instance, 'node' | 'address'>): string {
@@ -72,8 +89,8 @@ export function formatNode(node: Node): string {
   return JSON.stringify({ name, address, meta, ...lists, external, ...place, consulForward, acls, id, givenAddress });
 }
 
-function datacenterField(value: unknown): Pick<Node, 'datacenter'> {
-  return typeof value === 'string' && value !== defaultDatacenter ? { datacenter: value } : {};
+function datacenterField(datacenter = defaultDatacenter): Pick<Node, 'datacenter'> {
+  return datacenter === defaultDatacenter ? {} : { datacenter };
 }
 
 const deniedText = 'its user may not register ';
@@ -97,8 +114,7 @@ export function rejectedDefinitions({ problems = [] }: Pick<Node, 'problems'>): 
   );
 }
 
-function problemsField(value: unknown): Pick<Node, 'problems'> {
-  const texts = (Array.isArray(value) ? value : []).filter((each: unknown) => typeof each === 'string');
+function problemsField(texts: readonly string[]): Pick<Node, 'problems'> {
   if (texts.length === 0) return {};
   return { problems: texts.slice(0, problemsMax).map((text) => text.slice(0, problemCharsMax)) };
 }
@@ -111,51 +127,56 @@ export function parseNodeValue(value: string | Buffer, name: string): ParsedNode
   if (isIP(text) !== 0) return { node: { name, address: unmappedAddress(text), meta: {} } };
   if (text === '' || !text.startsWith('{'))
     return { problem: `${quoted(text)} is neither a JSON object nor an IP address` };
-  let fields: unknown;
-  try {
-    fields = JSON.parse(text);
-  } catch (error) {
-    return { problem: `value is not valid JSON: ${messageOf(error)}` };
-  }
-  // The other fields follow the rules for instances; the port only satisfies the parser.
-  const { acls, address, meta, checks, external, id, problems, region, zone, wanAddress, datacenter, consulForward } =
-    fields as Readonly<Record<string, unknown>>;
+  const json = checkedJson(v.looseObject({}), text);
+  if ('problem' in json) return json;
+  // These fields follow the rules for instances; the port only satisfies the parser.
+  const { address, meta, checks, region, zone, wanAddress } = json.value;
   const like = JSON.stringify({ address, meta, checks, region, zone, wanAddress, port: 1 });
   const parsed = parseInstanceValue(like, { service: 'node', id: name });
   if ('problem' in parsed) return parsed;
   const { instance } = parsed;
-  const { givenAddress } = fields as Readonly<Record<string, unknown>>;
-  return {
-    node: {
-      name,
-      address: instance.address,
-      ...(typeof givenAddress === 'string' ? { givenAddress } : {}),
-      meta: instance.meta,
-      ...(instance.checks.length === 0 ? {} : { checks: instance.checks }),
-      ...problemsField(problems),
-      ...externalField(external),
-      ...locality(instance),
-      ...datacenterField(datacenter),
-      ...(typeof consulForward === 'string' ? { consulForward } : {}),
-      ...aclReportField(acls),
-      ...(typeof id === 'string' && isUuid(id) ? { id } : {}),
-    },
-  };
-}
-
-/** Only Consul's clients see the details, so those that cannot be read count as absent. */
-function externalField(value: unknown): Pick<Node, 'external'> {
-  if (typeof value !== 'object' || value === null) return {};
-  const { id, isCopy, taggedAddresses } = value as Readonly<Record<string, unknown>>;
-  const hasAddresses = typeof taggedAddresses === 'object' && taggedAddresses !== null;
-  const addresses = Object.entries(hasAddresses ? taggedAddresses : {}).filter(([, each]) => typeof each === 'string');
-  return {
-    external: {
-      id: typeof id === 'string' ? id : '',
-      ...(hasAddresses ? { taggedAddresses: Object.fromEntries(addresses) } : {}),
-      ...(isCopy === true ? { isCopy } : {}),
-    },
-  };
+  const { datacenter, problems, ...own } = v.parse(nodeFields, json.value);
+  const lists = { ...(instance.checks.length === 0 ? {} : { checks: instance.checks }), ...problemsField(problems) };
+  const where = { ...locality(instance), ...datacenterField(datacenter) };
+  return { node: { name, address: instance.address, meta: instance.meta, ...lists, ...where, ...own } };
 }
 
 export type NodeDetails = Pick<Node, 'consulForward' | 'datacenter' | 'id' | 'meta' | 'region' | 'wanAddress' | 'zone'>;
+
+const nodeCodec: Codec<Node, 'absent'> = {
+  read(value, name) {
+    const parsed = parseNodeValue(value, name);
+    return 'problem' in parsed ? parsed : { value: parsed.node };
+  },
+  format: formatNode,
+  unreadable: 'absent',
+};
+
+/** A host that runs, or an external node. */
+export const nodeRecords = declareRecord({
+  key: 'nodes/NODE',
+  description:
+    'the record of a host: its `address`, `meta`, checks and `problems`, and the ACL mode that the host enforces (`acls`)',
+  writers: ['agent'],
+  lifetime: withLease,
+  restore: 'registration',
+  ...nodeCodec,
+});
+
+/** A host whose agent went silent (../leases/failed-records.ts). */
+export const failedNodeRecords = declareRecord({
+  key: 'registry/failed-nodes/NODE',
+  description: 'the last value of a failed host, under the same lease as its instances',
+  writers: ['keeper'],
+  lifetime: withLease,
+  ...nodeCodec,
+});
+
+/** A host that an operator has removed. */
+export const forgottenNodeRecords = declareKey({
+  key: 'registry/forgotten-nodes/NODE',
+  description: 'for a day after `node forget`, so that commands leave out what the history has about this node',
+  writers: ['operator'],
+  lifetime: withLease,
+  encoding: 'empty',
+});

@@ -1,12 +1,18 @@
 // What proxies say about the instances that they use: which ones fail, at all times, and how much
 // traffic each one gets, while somebody looks. Neither changes which instances clients get.
 
-import { countOf, type Fields, fieldsOf, listOf, parseFields, textOf } from '../stored-json.ts';
+import * as v from 'valibot';
+import * as field from '../../../common/records/fields.ts';
+import type { RecordOf } from '../../../common/records/record-keys.ts';
+import { declareRecord } from '../declaration.ts';
+import { aged, hourMs, orWithHost, overwritten, withLease } from '../lifetimes.ts';
 
 /** Instances in the report of one proxy. The worst and the busiest come first. */
 export const complaintsMax = 50;
 /** In a large fleet, a host does not report a failure that so many others have reported. */
 export const enoughReporters = 10;
+/** Further failures are reported by every host that sees them. */
+export const wellKnownMax = 500;
 export const trafficInstancesMax = 1_000;
 /** Services that may be looked at together. */
 export const lookedAtMax = 20;
@@ -20,57 +26,102 @@ const lookPeriodMsMax = 600_000;
 export const faultKinds = ['status', 'grpc', 'unreachable', 'timeout', 'broken', 'overdue', 'frozen'] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
-export interface ReportedInstance {
-  readonly service: string;
-  readonly slot: string;
-  readonly id: string;
-  readonly node: string;
+/** The last bucket begins after ten minutes. */
+export const latencyBuckets = 96;
+
+/** An instance that a proxy has used. */
+const reportedInstance = v.object({
+  service: field.name,
+  slot: field.name,
+  id: field.text,
+  node: field.text,
   /** Only for an instance in another datacenter. */
-  readonly datacenter?: string | undefined;
+  datacenter: field.optionalText,
   /** Requests and connections whose outcome is known. */
-  readonly requests: number;
+  requests: field.count,
   /** The part of `requests` that failed. */
-  readonly failed: number;
+  failed: field.count,
+});
+export type ReportedInstance = field.Value<typeof reportedInstance>;
+
+function withDefaults<Row extends ReportedInstance>(row: Row): Row {
+  return { ...row, id: row.id || row.slot, failed: Math.min(row.requests, row.failed) };
 }
 
-/** An instance that fails for one proxy. */
-export interface Complaint extends ReportedInstance {
-  /** The most frequent one. */
-  readonly kind: FaultKind;
-  readonly isAvoided: boolean;
-  /** The name of the port that fails, unless that is the default one. */
-  readonly portName?: string | undefined;
-  /** Wall-clock ms. */
-  readonly sinceMs: number;
-  /** Its host is in a large fleet, so other hosts may see the same without reporting it. */
-  readonly isSample?: true | undefined;
-}
+/** An instance that fails for one proxy. The record of the proxy has a list of them (reader-record.ts). */
+export const complaint = field.mapped(
+  v.object({
+    ...reportedInstance.entries,
+    /** The most frequent kind of failure. */
+    kind: v.picklist(faultKinds),
+    /** The name of the port that fails, unless that is the default one. */
+    portName: field.optionalText,
+    isAvoided: field.flag,
+    /** Wall-clock ms. */
+    sinceMs: field.count,
+    /** Its host is in a large fleet, so other hosts may see the same without reporting it. */
+    isSample: field.optionalFlag,
+  }),
+  withDefaults,
+);
+export type Complaint = field.Value<typeof complaint>;
 
-export interface InstanceTraffic extends ReportedInstance {
-  /** See `latencyBucket`: how many responses each bucket has. */
-  readonly latencies: Readonly<Record<number, number>>;
-}
+/** `latencies`: how many responses each bucket has (`latencyBucket`). */
+const instanceTraffic = v.object({
+  ...reportedInstance.entries,
+  latencies: v.fallback(field.dictionary(field.count, latencyBuckets), () => ({})),
+});
 
-export interface TrafficReport {
-  /** The time that the counts cover. */
-  readonly spanMs: number;
-  /** The labels of the services that it covers, even if they had no traffic. */
-  readonly services: readonly string[];
-  readonly instances: readonly InstanceTraffic[];
-}
+/** The traffic report of one proxy. */
+export const trafficRecords = declareRecord({
+  key: 'usage/traffic/NODE~ROLE',
+  description: 'the latest traffic of a proxy, while somebody looks at it',
+  writers: ['agent', 'keeper'],
+  lifetime: orWithHost(aged(hourMs, 'the key was written')),
+  schema: v.object({
+    /** The time that the counts cover. */
+    spanMs: field.positiveInteger,
+    /** The labels of the services that it covers, even if they had no traffic. */
+    services: field.list(field.text, lookedAtMax),
+    instances: field.list(field.mapped(instanceTraffic, withDefaults), trafficInstancesMax),
+  }),
+  // A period that readers ignore is no reason to fail.
+  format: (report) => JSON.stringify(report),
+  unreadable: 'absent',
+});
+export type TrafficReport = RecordOf<typeof trafficRecords>;
 
-/** Somebody wants to see the traffic of a service. */
-export interface Look {
-  /** Its label. */
-  readonly service: string;
-  /** How often each proxy reports. */
-  readonly periodMs: number;
-}
+/** A subscription to the traffic reports of a service. */
+export const subscriptionRecords = declareRecord({
+  key: 'usage/looks/LEASE',
+  description: 'the service whose traffic somebody looks at',
+  writers: ['agent', 'keeper', 'operator'],
+  lifetime: withLease,
+  schema: v.object({
+    /** The label of the service. */
+    service: field.name,
+    /** How often each proxy reports. */
+    periodMs: v.fallback(
+      v.pipe(field.count, v.toMinValue(lookPeriodMsMin), v.toMaxValue(lookPeriodMsMax)),
+      lookPeriodMsMin,
+    ),
+  }),
+  unreadable: 'absent',
+});
+export type Look = RecordOf<typeof subscriptionRecords>;
+
+/** The outliers that further hosts need not report, as short hashes (../../usage/well-known.ts). */
+export const wellKnownRecord = declareRecord({
+  key: 'usage/well-known',
+  description: 'in a large fleet, the instances whose [errors](usage.md) enough hosts have reported',
+  writers: ['keeper'],
+  lifetime: overwritten,
+  schema: field.list(v.string(), wellKnownMax),
+  unreadable: 'empty',
+});
 
 const latencyMsMin = 0.05;
 const bucketsPerDoubling = 4;
-/** The last bucket begins after ten minutes. */
-export const latencyBuckets = 96;
 
 /** Each bucket is 19 % wider than the one before, so its middle is within 9 % of what it holds. */
 export function latencyBucket(ms: number): number {
@@ -85,49 +136,4 @@ export function latencyMsOf(bucket: number): number {
 /** Equal for all reports about one instance. */
 export function reportedKey({ datacenter = '', service, slot }: Omit<ReportedInstance, 'requests' | 'failed'>): string {
   return `${datacenter}/${service}/${slot}`;
-}
-
-export function complaintsIn(list: unknown): readonly Complaint[] {
-  return listOf(list, complaintsMax).flatMap((row) => {
-    const fields = fieldsOf(row);
-    const [instance, kind] = [instanceIn(fields), faultKinds.find((each) => each === fields.kind)];
-    if (instance === undefined || kind === undefined) return [];
-    const portName = textOf(fields.portName) || undefined;
-    const facts = { isAvoided: fields.isAvoided === true, sinceMs: countOf(fields.sinceMs) };
-    return { ...instance, kind, portName, ...facts, ...(fields.isSample === true && { isSample: true }) };
-  });
-}
-
-/** Undefined if the value is no report. */
-export function parseTrafficReport(value: Buffer): TrafficReport | undefined {
-  const fields = parseFields(value);
-  const instances = listOf(fields.instances, trafficInstancesMax).flatMap((row) => {
-    const instance = instanceIn(fieldsOf(row));
-    const counts = Object.entries(fieldsOf(fieldsOf(row).latencies)).slice(0, latencyBuckets);
-    const latencies = Object.fromEntries(counts.map(([bucket, count]) => [bucket, countOf(count)]));
-    return instance === undefined ? [] : { ...instance, latencies };
-  });
-  const spanMs = countOf(fields.spanMs);
-  return spanMs === 0 ? undefined : { spanMs, services: listOf(fields.services, lookedAtMax).map(textOf), instances };
-}
-
-/** Undefined if the value is no look. */
-export function parseLook(value: Buffer): Look | undefined {
-  const fields = parseFields(value);
-  const periodMs = Math.min(lookPeriodMsMax, Math.max(lookPeriodMsMin, countOf(fields.periodMs)));
-  return textOf(fields.service) === '' ? undefined : { service: textOf(fields.service), periodMs };
-}
-
-function instanceIn(fields: Fields): ReportedInstance | undefined {
-  const [service, slot, requests] = [textOf(fields.service), textOf(fields.slot), countOf(fields.requests)];
-  if (service === '' || slot === '') return undefined;
-  return {
-    service,
-    slot,
-    id: textOf(fields.id) || slot,
-    node: textOf(fields.node),
-    datacenter: textOf(fields.datacenter) || undefined,
-    requests,
-    failed: Math.min(requests, countOf(fields.failed)),
-  };
 }

@@ -18,8 +18,8 @@ export function reporterKey({ node, role }: Reporter): string {
   return `${node}~${role}`;
 }
 
-/** The key says who has written a report, because permissions do not cover its value. */
-export function reporterOf(key: Buffer, below: string): Reporter {
-  const [node = '', role = ''] = key.toString().slice(below.length).split('~');
+/** The inverse of `reporterKey`. The key says who has written a report, because permissions do not cover its value. */
+export function reporterOf(name: string): Reporter {
+  const [node = '', role = ''] = name.split('~');
   return { node, role };
 }

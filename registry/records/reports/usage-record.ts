@@ -1,9 +1,12 @@
 // What one process of a host has been asked for, as it is stored. A use that goes on is marked as
 // such, so steady traffic needs no writes.
 
-import { countOf, type Fields, fieldsOf, listOf, parseFields, textOf } from '../stored-json.ts';
+import * as v from 'valibot';
+import * as field from '../../../common/records/fields.ts';
+import type { RecordOf } from '../../../common/records/record-keys.ts';
+import { declareRecord } from '../declaration.ts';
+import { aged, hourMs, usageAgeMaxMs, whileRunning } from '../lifetimes.ts';
 
-const hourMs = 3_600_000;
 /** A running process writes its record again within this time, even if nothing has changed. */
 export const usageRenewalMs = 6 * hourMs;
 /** A host reports within this time that a use has ended. */
@@ -15,55 +18,60 @@ const fallbacksMax = 32;
 /** Stands for all tags that a service does not have. There may be any number of them. */
 export const wrongTag = '?';
 
-const ways = ['dns', 'api', 'proxy'] as const;
-export type Way = (typeof ways)[number];
-
-const evidences = ['token', 'route', 'container'] as const;
-
-/** The one service that is known to have asked. */
-export interface Identity {
-  readonly service: string;
-  readonly evidence: (typeof evidences)[number];
-}
-
-/** What a client asks for. */
-export interface Demand {
+/** What a client has asked for, and when. */
+const use = v.object({
   /** The label of the service. For a reader of everything, the name of its program. */
-  readonly name: string;
+  name: field.name,
   /** For a missing name: as the client of the API wrote it, in lower case. */
-  readonly spelling?: string | undefined;
-  readonly how: Way;
-  readonly tag?: string | undefined;
+  spelling: field.optionalText,
+  how: v.picklist(['dns', 'api', 'proxy']),
+  tag: field.optionalText,
   /** Absent for that of the host. */
-  readonly datacenter?: string | undefined;
+  datacenter: field.optionalText,
   /** The other datacenters that the answer may come from. */
-  readonly fallbacks?: readonly string[] | undefined;
-  readonly caller?: Identity | undefined;
-}
-
-export interface Use extends Demand {
+  fallbacks: field.optional(v.pipe(field.list(field.text, fallbacksMax), v.nonEmpty())),
+  /** The one service that is known to have asked. */
+  caller: field.optional(v.object({ service: field.text, evidence: v.picklist(['token', 'route', 'container']) })),
   /** Wall-clock ms. An ongoing use has been repeated since. */
-  readonly lastMs: number;
+  lastMs: field.count,
   /** Its process was killed, so it may have been repeated up to this time. */
-  readonly untilMs?: number | undefined;
-  readonly isOngoing?: true | undefined;
-}
+  untilMs: field.optionalCount,
+  isOngoing: field.optionalFlag,
+});
+export type Use = field.Value<typeof use>;
+export type Demand = Omit<Use, 'lastMs' | 'untilMs' | 'isOngoing'>;
+export type Way = Use['how'];
+export type Identity = NonNullable<Use['caller']>;
 
-export interface UsageRecord {
+const usage = v.object({
   /** The datacenter of the host. */
-  readonly datacenter: string;
+  datacenter: field.text,
   /** Since when it reports without a gap. */
-  readonly sinceMs: number;
-  readonly writtenMs: number;
-  readonly isStopped?: true | undefined;
-  /** When a use of a registered service last found no room. */
-  readonly overflowMs?: number | undefined;
-  readonly uses: readonly Use[];
+  sinceMs: field.count,
+  writtenMs: field.positiveInteger,
+  isStopped: field.optionalFlag,
+  /** When a use of a registered service last exceeded the limit. */
+  overflowMs: field.optionalCount,
+  uses: field.list(use, usesMax),
   /** Names that had no instance when they were asked for. */
-  readonly missing: readonly Use[];
+  missing: field.list(use, missingMax),
   /** Programs that read the whole registry. */
-  readonly scanners: readonly Use[];
-}
+  scanners: field.list(use, scannersMax),
+});
+
+/** The usage report of one process. */
+export const usageRecords = declareRecord({
+  key: 'usage/callers/NODE~ROLE',
+  description: '[which services](usage.md) the clients of one process use',
+  writers: ['agent', 'keeper'],
+  lifetime: aged(usageAgeMaxMs, 'the key was last written, once its host no longer runs', {
+    ...whileRunning,
+    countMax: 10_000,
+  }),
+  schema: field.mapped(usage, (record) => ({ ...record, sinceMs: record.sinceMs || record.writtenMs })),
+  unreadable: 'absent',
+});
+export type UsageRecord = RecordOf<typeof usageRecords>;
 
 /** Equal for equal demands. */
 export function demandKey({
@@ -81,43 +89,4 @@ export function demandKey({
 /** The latest time at which the process can have run, if it no longer renews its record. */
 export function coveredUntilMs({ isStopped, writtenMs }: UsageRecord): number {
   return isStopped ? writtenMs : writtenMs + usageRenewalMs;
-}
-
-/** Undefined if the value is no record. */
-export function parseUsageRecord(value: Buffer): UsageRecord | undefined {
-  const fields = parseFields(value);
-  const writtenMs = countOf(fields.writtenMs);
-  if (writtenMs === 0) return undefined;
-  const usesIn = (list: unknown, lengthMax: number): Use[] =>
-    listOf(list, lengthMax).flatMap((use) => useOf(fieldsOf(use)) ?? []);
-  return {
-    datacenter: textOf(fields.datacenter),
-    sinceMs: countOf(fields.sinceMs) || writtenMs,
-    writtenMs,
-    isStopped: fields.isStopped === true || undefined,
-    overflowMs: countOf(fields.overflowMs) || undefined,
-    uses: usesIn(fields.uses, usesMax),
-    missing: usesIn(fields.missing, missingMax),
-    scanners: usesIn(fields.scanners, scannersMax),
-  };
-}
-
-function useOf(fields: Fields): Use | undefined {
-  const [name, how] = [textOf(fields.name), ways.find((way) => way === fields.how)];
-  if (name === '' || how === undefined) return undefined;
-  const caller = fieldsOf(fields.caller);
-  const evidence = evidences.find((each) => each === caller.evidence);
-  const fallbacks = listOf(fields.fallbacks, fallbacksMax).map(textOf);
-  return {
-    name,
-    spelling: textOf(fields.spelling) || undefined,
-    how,
-    tag: textOf(fields.tag) || undefined,
-    datacenter: textOf(fields.datacenter) || undefined,
-    fallbacks: fallbacks.length === 0 ? undefined : fallbacks,
-    caller: evidence && { service: textOf(caller.service), evidence },
-    lastMs: countOf(fields.lastMs),
-    untilMs: countOf(fields.untilMs) || undefined,
-    isOngoing: fields.isOngoing === true || undefined,
-  };
 }

@@ -1,46 +1,61 @@
 // What is stored about a service that has lost all its instances (../../usage/DESIGN.md). Both kinds of key
 // end with the DNS label of the service. Readers of the registry do not watch them.
 
-import { countOf, parseFields, textOf } from '../stored-json.ts';
+import * as v from 'valibot';
+import * as field from '../../../common/records/fields.ts';
+import { checkedJson, type Parsed } from '../../../common/runtime/json-in.ts';
+import { declareRecord } from '../declaration.ts';
+import { aged, usageAgeMaxMs } from '../lifetimes.ts';
 
 /** For vacancies and for retirements. */
 export const vacanciesMax = 10_000;
 
 /** Times are wall-clock ms of the keeper. */
-export interface Vacancy {
-  readonly name: string;
-  readonly sinceMs: number;
+const vacancySchema = v.object({
+  name: field.text,
+  sinceMs: field.count,
   /** Since when the alarm is on, because the service has callers. */
-  readonly alarmMs?: number | undefined;
+  alarmMs: field.optionalCount,
   /** The keeper has seen its retirement. */
-  readonly isRetired?: true | undefined;
-}
+  isRetired: field.optionalFlag,
+});
+export type Vacancy = field.Value<typeof vacancySchema>;
 
-export function formatVacancy({ alarmMs, isRetired, name, sinceMs }: Vacancy): string {
-  return JSON.stringify({ name, sinceMs, alarmMs, isRetired });
-}
+/** A service that has lost all its instances. */
+export const emptyServiceRecords = declareRecord({
+  key: 'usage/vacant/LABEL',
+  description:
+    'the service has [lost all its instances](usage.md#services-without-instances); with `alarmMs`, it has callers',
+  writers: ['keeper'],
+  lifetime: aged(
+    usageAgeMaxMs,
+    'the service lost its last instance, but not while the [alarm](usage.md#services-without-instances) for the service is on',
+  ),
+  read(value, label): Parsed<Vacancy> {
+    const parsed = checkedJson(vacancySchema, value);
+    return 'problem' in parsed ? parsed : { value: { ...parsed.value, name: parsed.value.name || label } };
+  },
+  format: ({ name, sinceMs, alarmMs, isRetired }) => JSON.stringify({ name, sinceMs, alarmMs, isRetired }),
+  unreadable: 'empty',
+});
 
-export function parseVacancy(value: Buffer, label: string): Vacancy {
-  const fields = parseFields(value);
-  return {
-    name: textOf(fields.name) || label,
-    sinceMs: countOf(fields.sinceMs),
-    alarmMs: countOf(fields.alarmMs) || undefined,
-    isRetired: fields.isRetired === true || undefined,
-  };
-}
+/** A service that is meant to have no instances, since the wall-clock time `atMs`. */
+export const retirementRecords = declareRecord({
+  key: 'usage/retired/LABEL',
+  description: 'the service is retired, until a new instance registers',
+  writers: ['keeper', 'operator'],
+  lifetime: aged(
+    usageAgeMaxMs,
+    'the service was retired, once the service has no instances and no key in `/rollcall/usage/vacant/`',
+    { owners: ['usage/vacant/LABEL', 'registry/labels/LABEL'] },
+  ),
+  schema: v.object({ atMs: field.count }),
+  unreadable: 'empty',
+});
 
 export interface Retirement {
   /** Wall-clock ms. */
   readonly atMs: number;
   /** An instance that is registered after this revision ends it. */
   readonly revision: number;
-}
-
-export function formatRetirement(atMs: number): string {
-  return JSON.stringify({ atMs });
-}
-
-export function parseRetirement({ modRevision, value }: { modRevision: number; value: Buffer }): Retirement {
-  return { atMs: countOf(parseFields(value).atMs), revision: modRevision };
 }

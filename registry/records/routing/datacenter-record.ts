@@ -1,10 +1,14 @@
 // Another datacenter, as a cluster has it stored: where its cluster is, and which cluster that must
 // be. Hosts get in with its link, or with files of their own (sites/remote-access.ts). Pure.
 
+import * as v from 'valibot';
 import { parseEndpoints } from '../../../common/client/endpoints/endpoint-address.ts';
+import * as field from '../../../common/records/fields.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
+import { checkedJson, type Parsed } from '../../../common/runtime/json-in.ts';
+import { declareKey, declareRecord } from '../declaration.ts';
+import { untilDeleted } from '../lifetimes.ts';
 import { labelProblem, quoted } from '../names/dns-label.ts';
-import { isTextList, type Parsed, parseFields } from '../routing-value.ts';
 
 export const datacenterLimits = { count: 64, urls: 16, nameOctets: 32 } as const;
 /** A link has every CA that the other cluster trusts, and each rotation that cannot finish adds one. */
@@ -24,28 +28,66 @@ export const topLabels: ReadonlySet<string> = new Set([
   '_udp',
 ]);
 
-export interface DatacenterRecord {
-  /** In lower case; the end of the key. */
-  readonly name: string;
-  /** Of members, or of proxies in front of them. Normalized. */
-  readonly urls: readonly string[];
-  /** In hex; empty if the cluster did not answer when it was added. */
-  readonly clusterId: string;
-  /** Its instances are reached at their own addresses, although they have WAN addresses. */
-  readonly lanAddresses: boolean;
-  readonly link?: LinkAccess | undefined;
-}
+const urlsProblem = `field urls must be a list of at most ${datacenterLimits.urls} URLs`;
+const idProblem = 'field clusterId must be up to 16 hex digits';
+const linkProblem = 'field link is damaged; add the datacenter again';
 
 /** What lets the hosts of this cluster read a linked datacenter. The leader keeps it valid. */
-export interface LinkAccess {
+const linkAccess = v.object({
   /** Their key follows from it. */
-  readonly secret: string;
+  secret: v.string(),
   /** PEM. */
-  readonly certificate: string;
-  readonly trusted: string;
+  certificate: v.string(),
+  trusted: v.string(),
   /** As in `HostAnswer`. */
-  readonly signer: string;
-}
+  signer: v.string(),
+});
+export type LinkAccess = field.Value<typeof linkAccess>;
+
+const datacenterSchema = v.object(
+  {
+    /** The URLs of members, or of proxies in front of them. */
+    urls: field.textList(datacenterLimits.urls, urlsProblem),
+    /** In hex; empty if the cluster did not answer when it was added. */
+    clusterId: v.optional(v.pipe(v.string(idProblem), v.regex(/^[0-9a-f]{0,16}$/, idProblem)), ''),
+    /** Its instances are reached at their own addresses, although they have WAN addresses. */
+    lanAddresses: v.optional(v.boolean('field lanAddresses must be true or false'), false),
+    link: v.optional(v.message(linkAccess, linkProblem)),
+  },
+  urlsProblem,
+);
+
+/** Its name is the end of the key, in lower case. Its URLs are normalized. */
+export type DatacenterRecord = field.Value<typeof datacenterSchema> & { readonly name: string };
+
+/** Another datacenter. */
+export const datacenterRecords = declareRecord({
+  key: 'routing/datacenters/NAME',
+  description: 'how to reach another [datacenter](datacenters.md)',
+  writers: ['operator'],
+  lifetime: untilDeleted,
+  restore: 'always',
+  secrets: ['link'],
+  read(value, name): Parsed<DatacenterRecord> {
+    const problem = datacenterProblem(name);
+    const parsed = problem === undefined ? checkedJson(datacenterSchema, value, recordBytesMax) : { problem };
+    if ('problem' in parsed) return parsed;
+    const urls = parseRemoteUrls(parsed.value.urls);
+    return 'problem' in urls ? urls : { value: { name, ...parsed.value, urls: urls.value } };
+  },
+  format: ({ urls, clusterId, lanAddresses, link }) => JSON.stringify({ urls, clusterId, lanAddresses, link }),
+  unreadable: 'absent',
+});
+
+/** The names of the other datacenters, separated by commas. */
+export const datacenterNamesRecord = declareKey({
+  key: 'registry/datacenters',
+  description: 'the names of the other datacenters, for users who may not read how to reach them',
+  writers: ['operator'],
+  lifetime: untilDeleted,
+  restore: 'always',
+  encoding: 'text',
+});
 
 /** Why another datacenter cannot have this name, or undefined. */
 export function datacenterProblem(name: string): string | undefined {
@@ -53,35 +95,6 @@ export function datacenterProblem(name: string): string | undefined {
   if (problem !== undefined) return problem;
   if (name !== name.toLowerCase()) return `datacenter ${quoted(name)} must be in lower case`;
   return topLabels.has(name) ? `datacenter ${quoted(name)}: DNS names of this form have another meaning` : undefined;
-}
-
-export function formatDatacenter({ urls, clusterId, lanAddresses, link }: DatacenterRecord): string {
-  return JSON.stringify({ urls, clusterId, lanAddresses, link });
-}
-
-export function parseDatacenter(value: Buffer | string, name: string): Parsed<DatacenterRecord> {
-  const problem = datacenterProblem(name);
-  if (problem !== undefined) return { problem };
-  const parsed = parseFields(value, recordBytesMax);
-  if ('problem' in parsed) return parsed;
-  const { urls, clusterId = '', lanAddresses = false, link } = parsed.value;
-  if (!isTextList(urls, datacenterLimits.urls)) {
-    return { problem: `field urls must be a list of at most ${datacenterLimits.urls} URLs` };
-  }
-  if (typeof clusterId !== 'string' || !/^[0-9a-f]{0,16}$/.test(clusterId)) {
-    return { problem: 'field clusterId must be up to 16 hex digits' };
-  }
-  if (typeof lanAddresses !== 'boolean') return { problem: 'field lanAddresses must be true or false' };
-  if (link !== undefined && !isLinkAccess(link)) return { problem: 'field link is damaged; add the datacenter again' };
-  const remote = parseRemoteUrls(urls);
-  return 'problem' in remote
-    ? remote
-    : { value: { name, urls: remote.value, clusterId, lanAddresses, ...(link && { link }) } };
-}
-
-function isLinkAccess(value: unknown): value is LinkAccess {
-  const { secret, certificate, trusted, signer } = (value ?? {}) as Record<string, unknown>;
-  return [secret, certificate, trusted, signer].every((field) => typeof field === 'string');
 }
 
 /** The registry must not make hosts connect to their own sockets. */

@@ -1,9 +1,13 @@
 // A prepared query: a stored question to the resolver. Requests, Consul's answers and stored values all have
 // Consul's field names, so one function reads them. Pure.
 
+import * as v from 'valibot';
 import { FieldProblem, JsonFields } from '../../../common/consul/json-fields.ts';
+import { checkedJson, isMapping, type Parsed } from '../../../common/runtime/json-in.ts';
 import { parseDuration } from '../../../common/runtime/units.ts';
-import { type Parsed, parseFields } from '../routing-value.ts';
+import { declareRecord } from '../declaration.ts';
+import { untilDeleted } from '../lifetimes.ts';
+import { settingsBytesMax } from './routing-keys.ts';
 
 /** Every host has all of them in memory. */
 export const queriesMax = 5_000;
@@ -78,8 +82,12 @@ export function isEmptyCollection(value: unknown): boolean {
 }
 
 /** A field of a newer version makes it unreadable, because that may narrow its answer. */
-export function parseQuery(value: string): Parsed<PreparedQuery> {
-  const parsed = parseFields(value);
+function parseQuery(value: Buffer | string): Parsed<PreparedQuery> {
+  const parsed = checkedJson(
+    v.custom<Record<string, unknown>>(isMapping, 'value is not a JSON object'),
+    value,
+    settingsBytesMax,
+  );
   return 'problem' in parsed ? parsed : orProblem(() => JsonFields.read(parsed.value, readPreparedQuery));
 }
 
@@ -129,4 +137,22 @@ function readDns(fields: JsonFields): PreparedQuery['DNS'] {
   const ms = TTL === '' ? 0 : (parseDuration(TTL) ?? -1);
   if (ms < 0 || ms > ttlMsMax) throw fields.problem('TTL', 'expected a duration such as 10s');
   return { TTL };
+}
+
+/** A prepared query. Its parser is that of Consul's requests, whose messages clients see. */
+export const queryRecords = declareRecord({
+  key: 'routing/queries/ID',
+  description: 'a [prepared query](queries.md)',
+  writers: ['queries', 'operator'],
+  lifetime: untilDeleted,
+  restore: 'always',
+  secrets: ['Token'],
+  read: parseQuery,
+  format: formatQuery,
+  unreadable: 'absent',
+});
+
+/** The prefix of the queries of a bridge, which are under its lease. */
+export function copiedQueriesPrefix(node: string): string {
+  return queryRecords.key(`${node}~`);
 }

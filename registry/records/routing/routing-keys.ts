@@ -2,7 +2,7 @@
 // of services, and prepared queries. They are within the range that readers watch, but not in one that a
 // keeper may write.
 
-import { defaultPrefix, queriesPrefix } from '../key-kinds.ts';
+import { defaultPrefix } from '../declaration.ts';
 import { dnsLabel, serviceOctetsMax } from '../names/dns-label.ts';
 
 /** In the place of a service: all services without a policy of their own. */
@@ -12,12 +12,10 @@ export function routingPrefix(prefix: string = defaultPrefix): string {
   return `${prefix}routing/`;
 }
 
-/** The prefix of the queries of a bridge, which are under its lease. */
-export function copiedQueriesPrefix(node: string): string {
-  return `${queriesPrefix()}${node}~`;
-}
-
 /** A policy is for all services that look the same in DNS. */
 export function policyName(service: string): string {
   return service === everyService ? service : dnsLabel(service, serviceOctetsMax);
 }
+
+/** The size limit of the rules, the policy and the intention of a service. */
+export const settingsBytesMax = 8 * 1024;

@@ -3,8 +3,11 @@
 //
 //   {"unmatchedTimeoutMs":1000,"split":[{"tag":"canary","percent":5}]}
 
-import { type Parsed, parseFields } from '../routing-value.ts';
-import { fieldsOf } from '../stored-json.ts';
+import * as v from 'valibot';
+import * as field from '../../../common/records/fields.ts';
+import { declareRecord } from '../declaration.ts';
+import { untilDeleted } from '../lifetimes.ts';
+import { settingsBytesMax } from './routing-keys.ts';
 import { type Split, splitProblem, splitText } from './split.ts';
 import { settingFields, type TrafficSettings, trafficSettings } from './traffic-settings.ts';
 
@@ -14,36 +17,43 @@ export interface ServiceRules extends TrafficSettings {
 
 export const noRules: ServiceRules = {};
 
-/** The result lacks the fields that this release does not know. */
-export function parseRules(value: Buffer | string): Parsed<ServiceRules> {
-  const parsed = parseFields(value);
-  if ('problem' in parsed) return parsed;
-  const fields = parsed.value;
-  const given = settingFields.filter((field) => fields[field] !== undefined);
-  const invalid = given.find((field) => !trafficSettings[field].isValid(fields[field]));
-  if (invalid !== undefined) return { problem: `field ${invalid} has no valid value` };
-  const settings: TrafficSettings = Object.fromEntries(given.map((field) => [field, fields[field]]));
-  if (fields.split === undefined) return { value: settings };
-  if (!isSplit(fields.split)) return { problem: 'field split must be a list of objects with a tag and a percent' };
-  const split = fields.split.map(({ tag, percent }) => ({ tag, percent }));
-  const problem = splitProblem(split);
-  return problem === undefined ? { value: { ...settings, split } } : { problem };
-}
+const settings = Object.fromEntries(
+  settingFields.map((name) => [
+    name,
+    v.optional(v.custom(trafficSettings[name].isValid, `field ${name} has no valid value`)),
+  ]),
+);
+const split = field.checked(
+  v.message(
+    v.array(v.object({ tag: v.string(), percent: v.number() })),
+    'field split must be a list of objects with a tag and a percent',
+  ),
+  (value) => {
+    const problem = splitProblem(value);
+    return problem === undefined ? { value } : { problem };
+  },
+);
+
+/** The traffic rules of a service. Commands refuse to change unreadable rules, and hosts keep the last readable ones. */
+export const rulesRecords = declareRecord({
+  key: 'routing/rules/SERVICE',
+  description: 'the [traffic rules](traffic-rules.md) of a service, including how the traffic is split between tags',
+  writers: ['operator'],
+  lifetime: untilDeleted,
+  restore: 'always',
+  // traffic-settings.ts has the type and the limits of each setting.
+  schema: v.object({ ...settings, split: v.optional(split) }) as field.Field<ServiceRules>,
+  bytesMax: settingsBytesMax,
+  unreadable: 'error',
+});
 
 /** The rules as users write them: `[['idle-timeout', '5m'], ['split', 'canary=5']]`. */
 export function ruleTexts(rules: ServiceRules): (readonly [name: string, value: string])[] {
-  const settings = settingFields.flatMap((field) => {
-    const [{ format, name }, value] = [trafficSettings[field], rules[field]];
+  const settings = settingFields.flatMap((setting) => {
+    const [{ format, name }, value] = [trafficSettings[setting], rules[setting]];
     return value === undefined ? [] : [[name, format(value)] as const];
   });
   return rules.split?.length ? [...settings, ['split', splitText(rules.split)]] : settings;
-}
-
-function isSplit(value: unknown): value is Split {
-  return (
-    Array.isArray(value) &&
-    value.map(fieldsOf).every(({ tag, percent }) => typeof tag === 'string' && typeof percent === 'number')
-  );
 }
 
 export interface RulesChange {

@@ -9,8 +9,10 @@
 // In Consul, the instances of our host `host-a` are on the node `host-a-rollcall`. Under its own name,
 // Consul's agent or its leader would remove them.
 
-import { countOf, fieldsOf, listOf, parseFields, textOf } from '../stored-json.ts';
-import { syncListPrefix, syncPrefix } from './sync-records.ts';
+import * as v from 'valibot';
+import * as field from '../../../common/records/fields.ts';
+import type { RecordOf } from '../../../common/records/record-keys.ts';
+import { syncPrefix, syncRecords } from './sync-records.ts';
 
 export const defaultBridgeName = 'consul';
 
@@ -20,26 +22,21 @@ export const isBridgeSource = (source: string | undefined): boolean => source?.s
 
 export const handOverPrefix = (syncNode: string): string => `${syncPrefix(syncNode)}hand-over/`;
 
-export const copiedServicesPrefix = (syncNode: string): string => `${syncPrefix(syncNode)}copied-services/`;
-
-export interface CopiedNode {
-  /** Those of the records that a copy has written. */
-  readonly marks: readonly string[];
-  /** The instances that are Rollcall's now, by id: the service, address and port that each last had in Consul. */
-  readonly taken: ReadonlyMap<string, string>;
-}
-
-export function formatCopiedNode({ marks, taken }: CopiedNode): string {
-  return JSON.stringify({ marks, taken: Object.fromEntries(taken) });
-}
-
-export function parseCopiedNode(value: Buffer | undefined): CopiedNode {
-  const { marks, taken } = parseFields(value);
-  return {
-    marks: listOf(marks, Number.POSITIVE_INFINITY).map(textOf),
-    taken: new Map(Object.entries(fieldsOf(taken)).map(([id, place]) => [id, textOf(place)])),
-  };
-}
+/** What `--copy-services` has taken from one node of Consul. The name of that node follows the key. */
+export const copiedServiceRecords = syncRecords.part('NODE/copied-services/', {
+  schema: v.object({
+    /** The hashes of the records that a copy has written. */
+    marks: field.list(field.text),
+    /** The instances that are Rollcall's now, by id: the service, address and port that each last had in Consul. */
+    taken: v.fallback(
+      field.mapped(field.dictionary(field.text), (byId) => new Map(Object.entries(byId))),
+      () => new Map(),
+    ),
+  }),
+  format: ({ marks, taken }) => JSON.stringify({ marks, taken: Object.fromEntries(taken) }),
+  unreadable: 'empty',
+});
+export type CopiedNode = RecordOf<typeof copiedServiceRecords>;
 
 /** As Consul compares names. Go changes the case of each letter by itself, and never makes two of one. */
 export function foldedByConsul(name: string): string {
@@ -57,48 +54,37 @@ export const unmarked = 'unmarked';
 const idMetaKey = 'rollcall-cluster';
 export const idsMax = 16;
 
-export interface BridgeIdentity {
-  /** The exports with these ids are its own. It writes the first. */
-  readonly ids: readonly string[];
-  /** An operator has said that the bridge is gone, so no drain waits for it. */
-  readonly isRetired?: true;
-}
+/** Which exports in Consul are this cluster's. */
+export const identityRecords = syncRecords.part('NODE/identity', {
+  schema: v.object({
+    /** The exports with these ids are the bridge's own. It writes the first. */
+    ids: field.provided(v.pipe(v.array(v.unknown()), v.nonEmpty()), field.list(field.text, idsMax)),
+    /** An operator has said that the bridge is gone, so no drain waits for it. */
+    isRetired: field.optionalFlag,
+  }),
+  unreadable: 'absent',
+});
+export type BridgeIdentity = RecordOf<typeof identityRecords>;
 
-export const identityKey = (syncNode: string): string => `${syncPrefix(syncNode)}identity`;
-
-export function parseIdentity(value: Buffer | undefined): BridgeIdentity | undefined {
-  const { ids, isRetired } = parseFields(value);
-  const known = listOf(ids, idsMax).map(textOf);
-  return known.length === 0 ? undefined : { ids: known, ...(isRetired === true && { isRetired }) };
-}
-
-/** An entry in Consul that its clients get. `agent` and `catalog` say how it was registered there. */
-export interface Listing {
-  readonly service: string;
-  readonly node: string;
-  readonly id: string;
-  readonly by: 'agent' | 'catalog' | 'bridge';
-}
-
-export interface DrainReport {
-  /** That of the mark. The bridge has done what it can about it. */
-  readonly revision: number;
-  /** Absent if Consul no longer returns the instance. */
-  readonly listing?: Listing | undefined;
-}
-
-/** The rest of such a key is that of the mark. */
-export const drainReportsPrefix = (syncNode: string): string => syncListPrefix(syncNode, 'drains');
-
-export function parseDrainReport(value: Buffer | undefined): DrainReport {
-  const { listing, revision } = parseFields(value);
-  const { by, id, node, service } = fieldsOf(listing);
-  const isListed = by === 'agent' || by === 'catalog' || by === 'bridge';
-  return {
-    revision: countOf(revision),
-    listing: isListed ? { service: textOf(service), node: textOf(node), id: textOf(id), by } : undefined,
-  };
-}
+/** What Consul has of a drained instance. The rest of the drain marker's key follows the key. */
+export const drainReportRecords = syncRecords.part('NODE/drains/', {
+  schema: v.object({
+    /** The revision of the marker. The bridge has done what it can about it. */
+    revision: field.count,
+    /** The entry that Consul's clients still get. `by` says how it was registered there. */
+    listing: field.optional(
+      v.object({
+        service: field.text,
+        node: field.text,
+        id: field.text,
+        by: v.picklist(['agent', 'catalog', 'bridge']),
+      }),
+    ),
+  }),
+  unreadable: 'empty',
+});
+export type DrainReport = RecordOf<typeof drainReportRecords>;
+export type Listing = NonNullable<DrainReport['listing']>;
 
 type Meta = Readonly<Record<string, string>> | null | undefined;
 
@@ -125,34 +111,18 @@ export function placeOf(node: string, id: string): string {
   return foldedByConsul(`${node}\0${id}`);
 }
 
-export const keysWrittenKey = (syncNode: string): string => `${syncPrefix(syncNode)}keys-written`;
-export const keysCopiedKey = (syncNode: string): string => `${syncPrefix(syncNode)}keys-copied`;
-
-export interface KeysRecord {
+const keysSchema = v.object({
   /** Wall-clock ms. */
-  readonly at: number;
+  at: v.number(),
   /** How many keys Rollcall had then. */
-  readonly keys: number;
+  keys: v.number(),
   /** Consul's indexes of all keys and of all prepared queries then. Only in `keys-copied`, and not from 0.3.0. */
-  readonly index?: number | undefined;
-  readonly queriesIndex?: number | undefined;
-}
+  index: field.optionalNumber,
+  queriesIndex: field.optionalNumber,
+});
+export type KeysRecord = field.Value<typeof keysSchema>;
 
-export function formatKeysRecord({ at, index, keys, queriesIndex }: KeysRecord): Buffer {
-  return Buffer.from(JSON.stringify({ at, keys, index, queriesIndex }));
-}
-
-/**
- * What `sync consul --copy-keys` remembers about Consul's keys. Neither record has a lease.
- *
- *     /rollcall/registry/syncs/consul.sync/keys-written   put with each batch of the copy
- *     /rollcall/registry/syncs/consul.sync/keys-copied    put when both sides were found equal
- *
- * Undefined if the value is not such a record.
- */
-export function parseKeysRecord(value: Buffer | undefined): KeysRecord | undefined {
-  const { at, index, keys, queriesIndex } = parseFields(value);
-  if (typeof at !== 'number' || typeof keys !== 'number') return undefined;
-  const hasIndexes = typeof index === 'number' && typeof queriesIndex === 'number';
-  return hasIndexes ? { at, keys, index, queriesIndex } : { at, keys };
-}
+/** The progress of `sync consul --copy-keys`, which each batch writes. It has no lease. */
+export const keysWrittenRecords = syncRecords.part('NODE/keys-written', { schema: keysSchema, unreadable: 'absent' });
+/** The result of `sync consul --copy-keys`, once both sides were found equal. It has no lease. */
+export const keysCopiedRecords = syncRecords.part('NODE/keys-copied', { schema: keysSchema, unreadable: 'absent' });

@@ -2,9 +2,12 @@
 // `prod.sync`, so its keys and its rights are separate from those of every host and every other sync.
 // The key `leader` is under a short lease of the copy that writes, and `status` under that of the instances.
 
-import { syncsPrefix } from '../key-kinds.ts';
+import * as v from 'valibot';
+import * as field from '../../../common/records/fields.ts';
+import type { RecordOf } from '../../../common/records/record-keys.ts';
+import { declareKey } from '../declaration.ts';
+import { ownedBy } from '../lifetimes.ts';
 import { labelProblem } from '../names/dns-label.ts';
-import { parseFields } from '../stored-json.ts';
 
 /** The `holder` of a sync's lease. */
 export const syncHolder = 'sync';
@@ -13,9 +16,7 @@ export const syncServicesMax = 3_000;
 const problemsMax = 10;
 const textCharsMax = 400;
 
-export const syncPrefix = (node: string): string => `${syncsPrefix}${node}/`;
-export const syncLeaderKey = (node: string): string => `${syncPrefix(node)}leader`;
-export const syncStatusKey = (node: string): string => `${syncPrefix(node)}status`;
+export const syncPrefix = (node: string): string => `${syncRecords.prefix}${node}/`;
 export const syncListPrefix = (node: string, list: string): string => `${syncPrefix(node)}${list}/`;
 /** The name of a list. */
 export const copiedNodes = 'nodes';
@@ -26,40 +27,40 @@ export function syncNameProblem(what: string, name: string): string | undefined 
   return labelProblem(what, name) ?? (name === name.toLowerCase() ? undefined : `${what} must be in lower case`);
 }
 
-export interface SyncStatus {
-  /** The revision at which the copy that has written this was elected. */
-  readonly term: number;
-  /** Identifies the system that the instances come from; absent if that cannot be told. */
-  readonly source?: string | undefined;
-  /** Why the source cannot be read. */
-  readonly trouble?: string | undefined;
-  /** The first of those things that are not synced as their owners have asked. */
-  readonly problems: readonly string[];
-  readonly problemCount: number;
-  /** It also writes our instances into that system. */
-  readonly exports?: true | undefined;
-  /** It is a bridge that says whether Consul still returns a drained instance. Those of 0.3.0 do not. */
-  readonly reportsDrains?: true | undefined;
-}
+/** The keys of a sync. Each name has a schema of its own. */
+export const syncRecords = declareKey({
+  key: 'registry/syncs/NODE/NAME',
+  description:
+    '`leader` is the elected copy of a sync, and `status` has its source and problems; a bridge also has its `identity`, the `nodes/` that it has copied, the `drains/` that it has seen, and the steps of a move',
+  writers: ['sync', 'operator'],
+  lifetime: ownedBy('the sync that the key describes'),
+  encoding: 'JSON',
+});
 
-export function formatSyncStatus({ trouble, problems, ...rest }: SyncStatus): string {
-  const cut = (text: string): string => text.slice(0, textCharsMax);
-  const first = problems.slice(0, problemsMax).map(cut);
-  return JSON.stringify({ ...rest, trouble: trouble && cut(trouble), problems: first });
-}
+/** The election key of a sync. */
+export const syncLeaderRecords = syncRecords.part('NODE/leader', {
+  /** The name and the random id of the elected replica. */
+  schema: v.object({ name: field.optionalString, copy: field.optionalString }),
+  unreadable: 'empty',
+});
 
-/** Undefined if the value is not a status. */
-export function parseSyncStatus(value: Buffer | undefined): SyncStatus | undefined {
-  const fields = parseFields(value);
-  const { term, source, trouble, problems, problemCount, exports, reportsDrains } = fields;
-  if (typeof term !== 'number') return undefined;
-  return {
-    term,
-    source: typeof source === 'string' ? source : undefined,
-    trouble: typeof trouble === 'string' ? trouble : undefined,
-    problems: Array.isArray(problems) ? problems.map(String) : [],
-    problemCount: Number(problemCount) || 0,
-    ...(exports === true && { exports }),
-    ...(reportsDrains === true && { reportsDrains }),
-  };
-}
+/** What the elected replica of a sync reports. */
+export const syncStatusRecords = syncRecords.part('NODE/status', {
+  schema: v.object({
+    /** The revision at which the replica that has written this was elected. */
+    term: v.number(),
+    /** Identifies the system that the instances come from; absent if that cannot be told. */
+    source: field.optionalString,
+    /** Why the source cannot be read. */
+    trouble: field.optional(field.provided(v.string(), field.textUpTo(textCharsMax))),
+    /** The first of those things that are not synced as their owners have asked. */
+    problems: field.list(field.textUpTo(textCharsMax), problemsMax),
+    problemCount: field.number,
+    /** It also writes our instances into that system. */
+    exports: field.optionalFlag,
+    /** It is a bridge that says whether Consul still returns a drained instance. Those of 0.3.0 do not. */
+    reportsDrains: field.optionalFlag,
+  }),
+  unreadable: 'absent',
+});
+export type SyncStatus = RecordOf<typeof syncStatusRecords>;

@@ -6,7 +6,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { anonymousToken } from '../../../access/acl/acl-records.ts';
-import { aclVersionKey } from '../../../registry/records/key-kinds.ts';
+import { aclVersionRecord } from '../../../registry/records/access/acl-records.ts';
 import { digestOf } from '../../../registry/records/names/token-digest.ts';
 import { dnsClient } from '../../harness/dns-client.ts';
 import { eventually } from '../../harness/eventually.ts';
@@ -504,7 +504,7 @@ test('a write is judged by a change that was made during a silence which its hos
   await comesTo(write, 200);
 
   for (const socket of fromCluster) socket.pause();
-  await put(modeRow('enforce'), [aclVersionKey, 'enforce']);
+  await put(modeRow('enforce'), [aclVersionRecord.key(), 'enforce']);
   const waiting = write();
   t.is(await status('all', '/v1/agent/services'), 200);
   for (const socket of fromCluster) socket.resume();

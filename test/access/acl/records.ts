@@ -1,9 +1,8 @@
 // Records of ACLs in short form, and their way into a cluster.
 
 import { randomUUID } from 'node:crypto';
-import { aclKey, noLinks, type Token } from '../../../access/acl/acl-records.ts';
-import type { Rule } from '../../../access/acl/rights.ts';
-import { aclModeKey } from '../../../registry/records/key-kinds.ts';
+import { noLinks } from '../../../access/acl/acl-records.ts';
+import { aclKey, aclModeRecord, type Rule, type Token } from '../../../registry/records/access/acl-records.ts';
 import { digestOf } from '../../../registry/records/names/token-digest.ts';
 
 export type Row = readonly [key: string, value: string];
@@ -14,7 +13,7 @@ export function rule(text: string): Rule {
   return { level, kind, label: label.replace(/\*$/, ''), isPrefix: label.endsWith('*') } as Rule;
 }
 
-export const modeRow = (mode: string): Row => [aclModeKey, mode];
+export const modeRow = (mode: string): Row => [aclModeRecord.key(), mode];
 
 export function policyRow(id: string, ...rules: string[]): Row {
   const policy = { id, name: id, description: '', text: '', rules: rules.map(rule), datacenters: [] };

@@ -1,9 +1,9 @@
 // Which rule decides, and which rights a token has.
 
 import test from 'ava';
-import { aclKey } from '../../../access/acl/acl-records.ts';
 import { AclTable } from '../../../access/acl/acl-table.ts';
 import { Rights, toRead, toWrite } from '../../../access/acl/rights.ts';
+import { aclKey } from '../../../registry/records/access/acl-records.ts';
 import { policyRow, type Row, rule, tokenRow } from './records.ts';
 
 const rightsOf = (...rules: string[]) => new Rights(rules.map((text) => ({ ...rule(text), from: text })));

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { Rights } from '../../../access/acl/rights.ts';
-import { recordRules } from '../../../access/acl/visible-records.ts';
+import { recordRules, visibleValue } from '../../../access/acl/visible-records.ts';
 import { visibleRegistry } from '../../../access/acl/visible-registry.ts';
 import { eachKey } from '../../../common/client/pages.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
@@ -14,8 +14,13 @@ import { OnDemandRegistry } from '../../../registry/on-demand-registry.ts';
 import { JournalFollower } from '../../../registry/overview/journal-follower.ts';
 import { TroubleFollower } from '../../../registry/overview/trouble-follower.ts';
 import { VacancyFollower } from '../../../registry/overview/vacancy-follower.ts';
-import { keyKinds } from '../../../registry/records/key-kinds.ts';
+import { aclRecords } from '../../../registry/records/access/acl-records.ts';
+import { joinTokenRecords } from '../../../registry/records/access/join-records.ts';
+import { noteRecords } from '../../../registry/records/journal/change-note.ts';
+import { kvRecords } from '../../../registry/records/kv/kv-layout.ts';
 import { skydnsLayout } from '../../../registry/records/layouts/foreign-layouts.ts';
+import { recordKinds } from '../../../registry/records/record-kinds.ts';
+import { queryRecords } from '../../../registry/records/routing/prepared-query.ts';
 import { UsageCache } from '../../../registry/usage/usage-cache.ts';
 import { describeEvent, ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
@@ -119,11 +124,14 @@ function viewOf(rules: readonly string[], rows = records) {
   return { etcd, set, service, read, dump };
 }
 
-test('every kind of key has a rule for what a token sees of it', (t) => {
-  t.deepEqual(
-    keyKinds.filter(({ prefix }) => !recordRules.has(prefix)),
-    [],
+test('a kind of key without a rule is hidden, also from a token that may read everything', (t) => {
+  const hidden = recordKinds.filter(({ prefix }) => !recordRules.has(prefix));
+  const shown = hidden.filter((kind) =>
+    visibleValue(() => true, { key: Buffer.from(kind.key(kind.rest)), value: Buffer.from('{}') }),
   );
+  t.deepEqual(shown, []);
+  for (const kind of [aclRecords, queryRecords, kvRecords, joinTokenRecords, noteRecords])
+    t.true(hidden.includes(kind));
 });
 
 test('no key and no value of the view names a hidden service or node', async (t) => {

@@ -1,9 +1,8 @@
 import test from 'ava';
 import { type AccessStep, planAccess } from '../../../access/etcd-roles/access-plan.ts';
 import { agentAccess, coreAccess, sharedAccess, type WantedAccess } from '../../../access/etcd-roles/wanted-access.ts';
-import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { Permission, PermissionType } from '../../../common/wire/api/generated/messages.ts';
-import { aclPrefix } from '../../../registry/records/key-kinds.ts';
+import { aclRecords } from '../../../registry/records/access/acl-records.ts';
 
 const keeper = 'rollcall-keeper';
 const nothing = { roles: new Map(), users: new Map() };
@@ -21,24 +20,24 @@ test('an agent gets its node record, and its own instances of each service', (t)
   t.deepEqual(planAccess(wanted, nothing).map(text), [
     `add role ${role}`,
     `grant permission ${role} 0 read /rollcall/*`,
-    `grant permission ${role} 2 write /rollcall/nodes/host-a`,
-    `grant permission ${role} 2 write /rollcall/registry/notes/host-a`,
-    `grant permission ${role} 2 write /rollcall/registry/agents/host-a`,
-    `grant permission ${role} 2 write /rollcall/registry/leases/host-a~*`,
-    `grant permission ${role} 2 write /rollcall/answering/host-on-host-a~*`,
-    `grant permission ${role} 2 write /rollcall/services/db/host-a~*`,
-    `grant permission ${role} 2 write /rollcall/services/web/host-a~*`,
-    `grant permission ${role} 2 write /rollcall/registry/drained/db/host-a~*`,
-    `grant permission ${role} 2 write /rollcall/registry/drained/web/host-a~*`,
     `grant permission ${role} 2 write /rollcall/acl-use/denied/host-a~*`,
     `grant permission ${role} 2 write /rollcall/acl-use/tokens/*`,
+    `grant permission ${role} 2 write /rollcall/answering/host-on-host-a~*`,
+    `grant permission ${role} 2 write /rollcall/nodes/host-a`,
+    `grant permission ${role} 2 write /rollcall/registry/agents/host-a`,
+    `grant permission ${role} 2 write /rollcall/registry/drained/db/host-a~*`,
+    `grant permission ${role} 2 write /rollcall/registry/drained/web/host-a~*`,
+    `grant permission ${role} 2 write /rollcall/registry/leases/host-a~*`,
+    `grant permission ${role} 2 write /rollcall/registry/notes/host-a`,
+    `grant permission ${role} 2 write /rollcall/services/db/host-a~*`,
+    `grant permission ${role} 2 write /rollcall/services/web/host-a~*`,
     `grant permission ${role} 2 write /rollcall/usage/callers/host-a~*`,
-    `grant permission ${role} 2 write /rollcall/usage/traffic/host-a~*`,
     `grant permission ${role} 2 write /rollcall/usage/looks/*`,
+    `grant permission ${role} 2 write /rollcall/usage/traffic/host-a~*`,
     `add user ${role}`,
     `grant role ${role} ${role}`,
   ]);
-  const [, own, , , , , db] = wanted.roles.get(role)!;
+  const [, , , , own, , , , , , db] = wanted.roles.get(role)!;
   t.is(own!.rangeEnd.length, 0, 'host-a1 is another node');
   const covers = (key: string): boolean =>
     Buffer.from(key).compare(db!.key) >= 0 && Buffer.from(key).compare(db!.rangeEnd) < 0;
@@ -104,7 +103,7 @@ test('DNS nodes and proxies may also be the keeper of the registry, with one use
 });
 
 test('only an agent with the right to ACLs has a write range that touches them', (t) => {
-  const acls = prefixRange(aclPrefix);
+  const acls = aclRecords.range;
   const writers = ({ roles }: WantedAccess): string[] =>
     [...roles].flatMap(([role, permissions]) =>
       permissions

@@ -5,9 +5,10 @@ import test from 'ava';
 import { admitHost } from '../../../access/identity/admit-host.ts';
 import { atStart, type HostState, isTokenUnheard, requestOf } from '../../../access/identity/host-machine.ts';
 import { KnownRecords } from '../../../access/identity/known-records.ts';
-import { hostRecordKey, tokenDigest, tokenRecordKey } from '../../../access/trust/join-records.ts';
+import { tokenDigest } from '../../../access/trust/join-records.ts';
 import { type JoinToken, tokenIdOf } from '../../../access/trust/join-token.ts';
 import { KeyValue } from '../../../common/wire/api/generated/messages.ts';
+import { hostRecords, joinTokenRecords } from '../../../registry/records/access/join-records.ts';
 
 /** A cluster that has the tokens `web` and `db`, each for the service of that name. */
 function cluster(laterFacts = {}, firstRequest?: object) {
@@ -16,7 +17,7 @@ function cluster(laterFacts = {}, firstRequest?: object) {
     records.set(key, record && KeyValue.create({ value: Buffer.from(JSON.stringify(record)), modRevision: 1 }));
   for (const secret of ['web', 'db']) {
     const token = { kind: 'host', services: [secret], kv: false, digest: tokenDigest(secret, false), createdMs: 0 };
-    write(tokenRecordKey(tokenIdOf(secret)), token);
+    write(joinTokenRecords.key(tokenIdOf(secret)), token);
   }
   const facts = {
     records,
@@ -84,7 +85,13 @@ test('a host shows its token again if the cluster has not judged it', (t) => {
 
 test('a name in another case waits until the keys of its last owner are deleted', (t) => {
   const { ask, write } = cluster();
-  write(hostRecordKey('a'), { key: 'other', signer: 'ca', services: ['web'], tokenId: tokenIdOf('web'), joinedMs: 0 });
+  write(hostRecords.key('a'), {
+    key: 'other',
+    signer: 'ca',
+    services: ['web'],
+    tokenId: tokenIdOf('web'),
+    joinedMs: 0,
+  });
 
   t.deepEqual(ask({ node: 'A', secret: 'web', tokenTurn: 0 }, 60_000), { clear: 'a' });
 });

@@ -6,7 +6,7 @@ import { digestOf, firstAuthority, newGeneration } from '../../../access/trust/a
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { sleep } from '../../../common/runtime/wait.ts';
-import { authorityKey } from '../../../registry/records/key-kinds.ts';
+import { authorityRecord } from '../../../registry/records/access/join-records.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -29,7 +29,7 @@ async function afterChange(readMs: number) {
     },
   };
   const publish = (serial: number) =>
-    etcd.put(authorityKey, JSON.stringify({ ...firstAuthority([generation], 0), serial, spreadMs: 0 }));
+    etcd.put(authorityRecord.key(), JSON.stringify({ ...firstAuthority([generation], 0), serial, spreadMs: 0 }));
   publish(0);
   const upkeep = new HostUpkeep(identity as never, { clock, random: seededRandom(1), log: silentLogger } as never);
   upkeep.follow({

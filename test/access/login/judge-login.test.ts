@@ -2,12 +2,13 @@
 
 import { createHmac } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
-import { aclKey, noLinks } from '../../../access/acl/acl-records.ts';
+import { noLinks } from '../../../access/acl/acl-records.ts';
 import { AclTable } from '../../../access/acl/acl-table.ts';
 import { mayBind, ruleProblem } from '../../../access/login/binding.ts';
 import { fetchKeys } from '../../../access/login/fetch-keys.ts';
 import { LoginJudge } from '../../../access/login/judge-login.ts';
 import { readJwtSettings } from '../../../access/login/jwt-settings.ts';
+import { aclKey } from '../../../registry/records/access/acl-records.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { ecKey, pemOf, rsaKey, sign, startIssuer, variable } from './issuer.ts';
 

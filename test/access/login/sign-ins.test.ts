@@ -4,7 +4,7 @@ import test from 'ava';
 import { SignIns, sessionsOfUserMax, signInsMax } from '../../../access/login/sign-ins.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { signInsPrefix } from '../../../registry/records/key-kinds.ts';
+import { signInRecords } from '../../../registry/records/access/sign-in-records.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -58,8 +58,8 @@ test('leaked links are refused, but a link can still be used, and a user can sig
   const { clock, etcd, store } = open();
   const found = await store.find(await store.add(link));
   const value = JSON.stringify({ ...link, expiresMs: clock.wallMs() + 1_000 });
-  for (let at = 1; at < signInsMax; at++) etcd.put(signInsPrefix + at, value);
-  etcd.put(`${signInsPrefix}broken`, '{');
+  for (let at = 1; at < signInsMax; at++) etcd.put(signInRecords.key(at), value);
+  etcd.put(`${signInRecords.prefix}broken`, '{');
   await t.throwsAsync(store.add(link), { message: /rollcall dashboard revoke/ });
   t.truthy(await store.add({ ...link, kind: 'session' }, found));
   t.truthy(await store.add(sessionOf('ben')));

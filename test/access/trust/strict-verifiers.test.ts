@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { learned } from '../../../access/identity/core-machine.ts';
 import {
-  type Authority,
   type AuthorityKeys,
   digestOf,
   firstAuthority,
@@ -18,6 +17,7 @@ import {
   withSuccessor,
 } from '../../../access/trust/authority.ts';
 import { always } from '../../../common/x509/issue-certificate.ts';
+import type { Authority } from '../../../registry/records/access/join-records.ts';
 import { readAuthority } from '../../../server/join/first-secrets.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
 import { withLimits } from '../../harness/limited-authority.ts';

@@ -2,7 +2,6 @@
 
 import test from 'ava';
 import { readAcls } from '../../../access/acl/acl-reads.ts';
-import { aclKey } from '../../../access/acl/acl-records.ts';
 import { HostAcls } from '../../../access/acl/host-acls.ts';
 import { AclChanges } from '../../../agent/acl/acl-changes.ts';
 import { AclStore } from '../../../agent/acl/acl-store.ts';
@@ -11,6 +10,7 @@ import { silentLogger } from '../../../common/log.ts';
 import type { Disk } from '../../../common/runtime/disk/disk.ts';
 import { realDisk } from '../../../common/runtime/disk/real-disk.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { aclKey } from '../../../registry/records/access/acl-records.ts';
 import { ProblemList } from '../../../registry/records/nodes/problem-list.ts';
 import { modeRow, tokenRow } from '../../access/acl/records.ts';
 import { pemOf, rsaKey, sign } from '../../access/login/issuer.ts';

@@ -5,7 +5,7 @@ import { FollowedEvents } from '../../../agent/events/followed-events.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { readTree } from '../../../registry/kv/kv-reads.ts';
-import { eventsPrefix } from '../../../registry/records/key-kinds.ts';
+import { eventRecords } from '../../../registry/records/kv/kv-layout.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -29,7 +29,7 @@ function following() {
   return {
     ...{ clock, etcd, events, services },
     async start() {
-      started = (await readTree(service, eventsPrefix)).revision;
+      started = (await readTree(service, eventRecords.prefix)).revision;
     },
     fire: (name: string, filters: object = {}) => fireEvent(service, { ...plain, name, ...filters }, random.bits64()),
     async names() {
@@ -41,7 +41,7 @@ function following() {
 
 test('the halves of an id give the revision', (t) => {
   t.is(parseEvent(eventKey(0xf0n), JSON.stringify(plain), 3)?.id, '00000000-0000-00f0-0000-0000000000f3');
-  t.is(parseEvent(`${eventsPrefix}other`, JSON.stringify(plain), 3), undefined);
+  t.is(parseEvent(`${eventRecords.prefix}other`, JSON.stringify(plain), 3), undefined);
   t.is(parseEvent(eventKey(1n), '{"name":1}', 3), undefined);
 });
 
@@ -68,7 +68,7 @@ test('the cluster keeps the latest events, also of writers that overlap', async 
   await names();
   await Promise.all(Array.from({ length: 300 }, (_, index) => fire(String(index))));
 
-  t.is((await readTree(etcd.service, eventsPrefix)).rows.length, eventsMax);
+  t.is((await readTree(etcd.service, eventRecords.prefix)).rows.length, eventsMax);
   t.deepEqual(
     await names(),
     Array.from({ length: eventsMax }, (_, index) => String(300 - eventsMax + index)),

@@ -9,7 +9,7 @@ import { seededRandom } from '../../../common/runtime/random.ts';
 import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
 import { Registrar } from '../../../registry/publish/registrar.ts';
 import { drainedKey, formatDrainedMark } from '../../../registry/records/drains/drained-instances.ts';
-import { formatHeldRecord, heldKeyOf } from '../../../registry/records/leases/held-record.ts';
+import { heldKeyOf, holdRecords } from '../../../registry/records/leases/held-record.ts';
 import { type Serving, serving, whileTimePasses } from '../api/serving-agent.ts';
 
 const auditMs = 17_000;
@@ -163,7 +163,7 @@ test('the held instances of a dead host can be removed', async (t) => {
   await die();
   await agent.clock.runFor(20_000);
   const untilMs = agent.clock.wallMs() + 600_000;
-  await store(heldKeyOf(db.key), formatHeldRecord({ sinceMs: 1, untilMs, reason: '', value: db.record.value }));
+  await store(heldKeyOf(db.key), holdRecords.format({ sinceMs: 1, untilMs, reason: '', value: db.record.value }));
   const count = async () => ((await whileTimePasses(agent, 'GET', 'catalog/service/db')).json as unknown[]).length;
   t.is(await count(), 1);
   t.like(await put(agent, ...removals[3]!), { status: 200 });

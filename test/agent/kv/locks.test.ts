@@ -4,9 +4,8 @@ import test from 'ava';
 import type { ConsulKv } from '../../../agent/kv/consul-kv.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { EventEventType } from '../../../common/wire/api/generated/messages.ts';
-import { dataPrefix, sessionsPrefix } from '../../../registry/records/key-kinds.ts';
 import { readStoredValue } from '../../../registry/records/kv/kv-entry.ts';
-import { dataKey, delayKey } from '../../../registry/records/kv/kv-layout.ts';
+import { dataKey, delayKey, kvRecords, sessionRecords } from '../../../registry/records/kv/kv-layout.ts';
 import { KvAgents, operation } from './kv-agents.ts';
 
 test('of two sessions that lock a key through two agents at once, one gets it', async (t) => {
@@ -85,7 +84,7 @@ test('a client that waits for a lock hears at once that its session has ended', 
   t.true(await agents.locks(a, session));
   b.changes.follow((await clock.outcome(b.store.key('lock'))).revision);
   let heard = 0;
-  b.changes.subscribe({ key: `${dataPrefix}lock`, isTree: false }, () => heard++);
+  b.changes.subscribe({ key: `${kvRecords.prefix}lock`, isTree: false }, () => heard++);
   a.close();
   await clock.runFor(19_900);
   t.is(heard, 0);
@@ -313,10 +312,10 @@ function checkHolders(t: { readonly fail: (message: string) => unknown }, agents
     for (const { type, kv } of order) {
       const key = kv!.key.toString();
       const isDeleted = type === EventEventType.DELETE;
-      if (key.startsWith(sessionsPrefix)) {
-        if (isDeleted) sessions.delete(key.slice(sessionsPrefix.length));
-        else sessions.add(key.slice(sessionsPrefix.length));
-      } else if (key.startsWith(dataPrefix)) {
+      if (key.startsWith(sessionRecords.prefix)) {
+        if (isDeleted) sessions.delete(sessionRecords.nameOf(key));
+        else sessions.add(sessionRecords.nameOf(key));
+      } else if (key.startsWith(kvRecords.prefix)) {
         const next = isDeleted ? undefined : readStoredValue(kv!.value).holder?.session;
         const before = holders.get(key);
         if (next !== undefined && before !== next) {
@@ -331,7 +330,7 @@ function checkHolders(t: { readonly fail: (message: string) => unknown }, agents
   }
   return locks;
   function isSession({ kv }: { readonly kv: { readonly key: Buffer } | undefined }): boolean {
-    return kv!.key.toString().startsWith(sessionsPrefix);
+    return kv!.key.toString().startsWith(sessionRecords.prefix);
   }
 }
 

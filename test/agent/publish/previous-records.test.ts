@@ -2,7 +2,7 @@ import test from 'ava';
 import { HeldInstances } from '../../../agent/publish/previous-records.ts';
 import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
-import { formatHeldRecord, heldKey } from '../../../registry/records/leases/held-record.ts';
+import { heldKey, holdRecords } from '../../../registry/records/leases/held-record.ts';
 import { agentHolder } from '../../../registry/records/leases/lease-record.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 
@@ -10,7 +10,7 @@ test('an agent that looks for its holds gets the keys of other holds once, and n
   const node = await TestNode.open();
   const hold = (host: string, id: string) => {
     const instance = JSON.stringify({ node: host, address: '10.0.0.1', port: 80 });
-    const record = formatHeldRecord({ sinceMs: 1, untilMs: 2, reason: '', holder: agentHolder, value: instance });
+    const record = holdRecords.format({ sinceMs: 1, untilMs: 2, reason: '', holder: agentHolder, value: instance });
     const put = PutRequest.create({ key: Buffer.from(heldKey('web', `${host}~${id}~0`)), value: Buffer.from(record) });
     return node.clock.outcome(Promise.resolve(node.service.put(put, testCall)));
   };

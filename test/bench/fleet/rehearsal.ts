@@ -11,7 +11,7 @@ import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
-import { keeperKey } from '../../../registry/records/key-kinds.ts';
+import { keeperRecord } from '../../../registry/records/keeper/keeper-keys.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { temporaryDirectory } from '../../harness/rollcall.ts';
@@ -135,7 +135,7 @@ export class Rehearsal {
 
   async lead(identity: Identity, actor: Actor): Promise<Recording> {
     const relay = this.#relay;
-    const keeper = RangeRequest.create({ key: Buffer.from(keeperKey()) });
+    const keeper = RangeRequest.create({ key: Buffer.from(keeperRecord.key()) });
     await eventually('a keeper', async () => (await this.#client.range(keeper, call())).count === 1);
     await this.#provide(identity);
     const start = await relay.during(async () => {

@@ -8,7 +8,8 @@ import { isRead } from '../../../common/client/calls/retry-policy.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import type { HeaderField } from '../../../common/wire/http2/header-field.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
-import { authorityKey, servicesPrefix } from '../../../registry/records/key-kinds.ts';
+import { authorityRecord } from '../../../registry/records/access/join-records.ts';
+import { instanceRecords } from '../../../registry/records/instances/instance-value.ts';
 import { median } from '../statistics.ts';
 import { instancesPerHost, serviceName, slotName } from './layout.ts';
 import { isPutOf, type Recording, recordedIdentity } from './rehearsal.ts';
@@ -199,9 +200,9 @@ function watchDetails(
   const common = serviceName(recordedIdentity.used[0]!);
   return {
     readBy: readBy === -1 ? undefined : readBy,
-    isUrgent: key.includes(servicesPrefix()),
+    isUrgent: key.includes(instanceRecords.prefix),
     isCommon: key.includes(`services/${common}/`),
-    isAuthority: key.includes(authorityKey),
+    isAuthority: key.includes(authorityRecord.key()),
   };
 }
 

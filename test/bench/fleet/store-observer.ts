@@ -7,7 +7,9 @@ import { eachKey } from '../../../common/client/pages.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { createWatcher, type WatcherOptions } from '../../../common/client/watch/watcher.ts';
 import { RangeRequest, WatchCreateRequestFilterType } from '../../../common/wire/api/generated/messages.ts';
-import { keeperKey, readersPrefix, servicesPrefix } from '../../../registry/records/key-kinds.ts';
+import { instanceRecords } from '../../../registry/records/instances/instance-value.ts';
+import { keeperRecord } from '../../../registry/records/keeper/keeper-keys.ts';
+import { readerRecords } from '../../../registry/records/reports/reader-record.ts';
 import { hostComplaints } from '../../../registry/usage/troubles.ts';
 import type { Cleanup } from '../cleanup.ts';
 import { type Access, environment, openCluster } from './access.ts';
@@ -36,14 +38,14 @@ export class StoreObserver {
       cleanup.teardown(() => watcher.close());
     };
     watch({
-      ...prefixRange(servicesPrefix()),
+      ...instanceRecords.range,
       filters: [WatchCreateRequestFilterType.NOPUT],
       onEvents: (events) => {
         this.instancesLost += events.length;
       },
     });
     watch({
-      key: Buffer.from(keeperKey()),
+      key: Buffer.from(keeperRecord.key()),
       onEvents: (events) => {
         this.keepersElected += events.filter(({ kv }) => kv?.version === 1).length;
       },
@@ -59,7 +61,7 @@ export class StoreObserver {
           const wrong = await this.#wrongAnswer(host, service);
           if (wrong !== undefined) return `${nodeName(host.identity.host)}, ${serviceName(service)}: ${wrong}`;
         }
-      const { count } = await this.#read(servicesPrefix(), true);
+      const { count } = await this.#read(instanceRecords.prefix, true);
       return count === instances ? undefined : `the store has ${count} of ${instances} instances`;
     } catch (error) {
       return String(error);
@@ -68,7 +70,7 @@ export class StoreObserver {
 
   /** The Raft term, which each election raises. */
   async term(): Promise<number> {
-    this.lastTerm = Number((await this.#read(keeperKey(), true)).header!.raftTerm);
+    this.lastTerm = Number((await this.#read(keeperRecord.key(), true)).header!.raftTerm);
     return this.lastTerm;
   }
 
@@ -77,14 +79,14 @@ export class StoreObserver {
     let length = 0;
     // In pages, as commands do. One answer would have 40 MB, and count as the member's memory.
     const read = (request: RangeRequest) => this.#client.range(request, outgoingCall({ timeoutMs }));
-    await eachKey(read, { ...prefixRange(readersPrefix()), limit: 250 }, (kv) => {
+    await eachKey(read, { ...readerRecords.range, limit: 250 }, (kv) => {
       if (hostComplaints(kv)) length++;
     });
     return length;
   }
 
   async #wrongAnswer(host: RealHost, service: number): Promise<string | undefined> {
-    const { kvs } = await this.#read(`${servicesPrefix()}${serviceName(service)}/`, false);
+    const { kvs } = await this.#read(`${instanceRecords.prefix}${serviceName(service)}/`, false);
     const stored = kvs.map(({ value }) => JSON.parse(value.toString()) as Record<'node' | 'status', string>);
     const expected = stored.flatMap(({ node, status }) => (status === 'passing' ? node : [])).sort();
     const listed = (await host.list(service)).flatMap(({ node, isPassing }) => (isPassing ? node : [])).sort();

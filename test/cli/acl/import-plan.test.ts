@@ -1,7 +1,7 @@
 // What an import decides, for records that the Consul of the other tests cannot have, and batch by batch.
 
 import test from 'ava';
-import { aclKey, anonymousToken, managementPolicy } from '../../../access/acl/acl-records.ts';
+import { anonymousToken, managementPolicy } from '../../../access/acl/acl-records.ts';
 import { AclTable } from '../../../access/acl/acl-table.ts';
 import { toWrite } from '../../../access/acl/rights.ts';
 import { type ConsulAcls, readConsulAcls } from '../../../cli/acl/consul-acls.ts';
@@ -9,6 +9,7 @@ import { settingsWarnings } from '../../../cli/acl/import.ts';
 import { planImport } from '../../../cli/acl/import-plan.ts';
 import { selectRecords } from '../../../cli/acl/import-records.ts';
 import { type ConsulApi, ConsulError } from '../../../common/consul/consul-api.ts';
+import { aclKey } from '../../../registry/records/access/acl-records.ts';
 import { type Row, tokenRow } from '../../access/acl/records.ts';
 import fc from '../../harness/fast-check.ts';
 

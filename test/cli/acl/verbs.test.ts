@@ -3,11 +3,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { aclKey } from '../../../access/acl/acl-records.ts';
-import { lastUseKey } from '../../../access/acl/acl-use.ts';
 import { needText } from '../../../access/acl/rights.ts';
 import { questionOf } from '../../../cli/acl/question.ts';
-import { denialsPrefix } from '../../../registry/records/key-kinds.ts';
+import { aclKey, denialRecords, tokenUseRecords } from '../../../registry/records/access/acl-records.ts';
 import { holderRows, putRows, type Row, tokenRow } from '../../access/acl/records.ts';
 import { temporaryDirectory } from '../../harness/rollcall.ts';
 import { startCoreNode } from '../core-node.ts';
@@ -67,9 +65,9 @@ test('status, tokens and explain show what is stored, as text', async (t) => {
     tokenRow('odd', { id: 'odd', description: 'a\nb\u001b[2J', policies: ['shop', 'broken'] }),
     tokenRow('old', { id: 'old', policies: ['shop'], expiresMs: 1 }),
     [aclKey('policies', 'broken'), '{'],
-    [lastUseKey('shop'), '2026-03-01'],
-    [`${denialsPrefix}host-a~dns`, JSON.stringify([{ ...denial, lastMs: 1000 }])],
-    [`${denialsPrefix}host-b~agent`, JSON.stringify([{ ...denial, lastMs: 2000 }])],
+    [tokenUseRecords.key('shop'), '2026-03-01'],
+    [`${denialRecords.prefix}host-a~dns`, JSON.stringify([{ ...denial, lastMs: 1000 }])],
+    [`${denialRecords.prefix}host-b~agent`, JSON.stringify([{ ...denial, lastMs: 2000 }])],
   ]);
   const explain = (accessor: string, key = 'shop/x') => acl('explain', '--accessor', accessor, 'key', 'write', key);
 

@@ -2,16 +2,15 @@
 
 import { createServer } from 'node:http';
 import type { ExecutionContext } from 'ava';
-import { dataPrefix } from '../../../registry/records/key-kinds.ts';
-import { dataKey, sessionKey } from '../../../registry/records/kv/kv-layout.ts';
-import { keysCopiedKey, parseKeysRecord } from '../../../registry/records/sync/consul-bridge.ts';
+import { dataKey, kvRecords, sessionKey } from '../../../registry/records/kv/kv-layout.ts';
+import { keysCopiedRecords } from '../../../registry/records/sync/consul-bridge.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { execute, memoryDirectory, startRollcall } from '../../harness/rollcall.ts';
 import { withTools } from '../../harness/tools.ts';
 import { startBoth } from './both-registries.ts';
 
 const test = withTools('consul');
-const marker = keysCopiedKey('consul.sync');
+const marker = keysCopiedRecords.key('consul.sync');
 
 async function startAgent(t: ExecutionContext, endpoint: string): Promise<string> {
   const address = `127.0.0.1:${await freePort()}`;
@@ -40,7 +39,7 @@ test("values, flags and odd names arrive, and Consul's own commands take them ba
     stdout: 'added 153 keys, replaced 0, deleted 0\nConsul and Rollcall have the same 153 keys\n',
     stderr: '',
   });
-  t.is(parseKeysRecord(Buffer.from(await rollcall('get', marker, '--print-value-only')))?.keys, 153);
+  t.is(keysCopiedRecords.parse(Buffer.from(await rollcall('get', marker, '--print-value-only')))?.keys, 153);
   t.regex((await mode('--copy-keys')).stdout, /^added 0 keys, replaced 0, deleted 0\n/);
   const { stdout: exported } = await kv(agent, 'export');
   t.regex(exported, /"flags": 18446744073709551615/);
@@ -53,7 +52,7 @@ test("values, flags and odd names arrive, and Consul's own commands take them ba
 
 test('a second run follows Consul, but loses nothing without --overwrite', async (t) => {
   const { consul, mode, rollcall } = await startBoth(t);
-  const stored = () => rollcall('get', '--prefix', dataPrefix, '--print-value-only');
+  const stored = () => rollcall('get', '--prefix', kvRecords.prefix, '--print-value-only');
   for (const key of ['a', 'b', 'c']) await consul.call('PUT', `kv/${key}`, `${key}1`);
   await mode('--copy-keys');
 
@@ -130,7 +129,7 @@ test('keys that cannot be stored are named, and the others are copied', async (t
   const { exitCode, stderr } = await mode('--copy-keys', '--max-request-bytes=100000');
   t.is(exitCode, 1);
   t.regex(stderr, /"bad\ufffd": its name is not UTF-8.*\n {2}"large": it is larger.*\nError: 2 keys could not/);
-  t.is(await rollcall('get', '--prefix', dataPrefix, '--print-value-only'), 'x');
+  t.is(await rollcall('get', '--prefix', kvRecords.prefix, '--print-value-only'), 'x');
   t.is(await rollcall('get', dataKey('/small\u001b\ufffd'), '--print-value-only'), 'x');
   t.is(await rollcall('get', marker), '');
 });

@@ -2,7 +2,7 @@
 
 import type { ExecutionContext } from 'ava';
 import { exportedNodeName, handOverPrefix } from '../../../registry/records/sync/consul-bridge.ts';
-import { formatSyncStatus, syncLeaderKey, syncStatusKey } from '../../../registry/records/sync/sync-records.ts';
+import { syncLeaderRecords, syncStatusRecords } from '../../../registry/records/sync/sync-records.ts';
 import { policyRow } from '../../access/acl/records.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { withTools } from '../../harness/tools.ts';
@@ -17,9 +17,15 @@ async function startSite(t: ExecutionContext) {
     ...both,
     marks: () => both.rollcall('get', '--prefix', '--keys-only', handOverPrefix(node)),
     async runBridge(exports: true | undefined): Promise<void> {
-      const status = formatSyncStatus({ term: 1, source: 'Consul dc1', problems: [], problemCount: 0, exports });
-      await both.rollcall('put', syncLeaderKey(node), '{}');
-      await both.rollcall('put', syncStatusKey(node), status);
+      const status = syncStatusRecords.format({
+        term: 1,
+        source: 'Consul dc1',
+        problems: [],
+        problemCount: 0,
+        exports,
+      });
+      await both.rollcall('put', syncLeaderRecords.key(node), '{}');
+      await both.rollcall('put', syncStatusRecords.key(node), status);
     },
     async register(Node: string, ID: string, { Status = 'passing', Port = 80 } = {}): Promise<void> {
       const parts = { Service: { ID, Service: ID, Port }, Check: { Name: ID, ServiceID: ID, Status } };

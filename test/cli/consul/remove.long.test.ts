@@ -1,9 +1,14 @@
 // `sync consul --remove` on a real Consul and a core node, with the records of a bridge.
 
-import { syncsPrefix } from '../../../registry/records/key-kinds.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
+import { leaseRecordKey, leaseRecords } from '../../../registry/records/leases/lease-record.ts';
 import { exportMeta } from '../../../registry/records/sync/consul-bridge.ts';
-import * as records from '../../../registry/records/sync/sync-records.ts';
+import {
+  syncHolder,
+  syncLeaderRecords,
+  syncPrefix,
+  syncRecords,
+  syncStatusRecords,
+} from '../../../registry/records/sync/sync-records.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { send } from '../../harness/real-consul.ts';
@@ -17,11 +22,11 @@ type Both = Awaited<ReturnType<typeof startBoth>>;
 
 async function leaveBridge({ consul, grant, putInstance, rollcall }: Both, source = 'Consul dc1'): Promise<void> {
   const lease = await grant();
-  const record = formatLeaseRecord({ node, holder: records.syncHolder, ttlSeconds: 600, since: 0 });
+  const record = leaseRecords.format({ node, holder: syncHolder, ttlSeconds: 600, since: 0 });
   await rollcall('put', '--lease', lease, leaseRecordKey(node, BigInt(`0x${lease}`)), record);
-  const status = records.formatSyncStatus({ term: 1, source, problems: [], problemCount: 0 });
-  await rollcall('put', '--lease', lease, records.syncStatusKey(node), status);
-  await rollcall('put', `${records.syncPrefix(node)}keys-copied`, '{}');
+  const status = syncStatusRecords.format({ term: 1, source, problems: [], problemCount: 0 });
+  await rollcall('put', '--lease', lease, syncStatusRecords.key(node), status);
+  await rollcall('put', `${syncPrefix(node)}keys-copied`, '{}');
   await putInstance({ node, service: 'db', sourceNode: 'host-b' }, lease);
   for (const [Node, sync] of Object.entries({ 'a-rollcall': node, 'b-rollcall': node, 'c-rollcall': 'other.sync' })) {
     await consul.call('PUT', 'catalog/register', { Node, Address: '127.0.0.1', NodeMeta: exportMeta(sync) });
@@ -41,15 +46,15 @@ test('it removes only what this bridge wrote, and leaves no report of a lost syn
   await leaveBridge(both);
   t.regex(await rollcall('doctor'), /no copy of consul\.sync/);
 
-  await rollcall('put', records.syncLeaderKey(node), '{}');
+  await rollcall('put', syncLeaderRecords.key(node), '{}');
   t.regex((await mode('--remove')).stderr, /consul\.sync is running/);
   t.is((await nodesOf(both)).length, 4);
-  await rollcall('del', records.syncLeaderKey(node));
+  await rollcall('del', syncLeaderRecords.key(node));
 
   const stdout = 'removed 1 instance of consul.sync from Rollcall\nremoved 2 nodes from Consul\n';
   t.deepEqual(await mode('--remove'), { exitCode: 0, stdout, stderr: '' });
   t.deepEqual(await nodesOf(both), ['c-rollcall', 'consul-server']);
-  t.is(await rollcall('get', '--prefix', syncsPrefix), '');
+  t.is(await rollcall('get', '--prefix', syncRecords.prefix), '');
   await eventually('the entry', async () => (await rollcall('service', 'history', 'db')).includes('deregistered'));
   t.notRegex(await rollcall('doctor'), /consul\.sync|\bdb\b/);
   t.notRegex(await rollcall('node', 'list'), /consul\.sync/);
@@ -62,7 +67,7 @@ test('it says what it could not remove from Consul, and still cleans Rollcall', 
   await leaveBridge(both, 'Kubernetes 1234');
   t.regex((await mode('--remove')).stderr, /is a sync of Kubernetes/);
   t.regex(await rollcall('service', 'list'), /db/);
-  await rollcall('del', records.syncStatusKey(node));
+  await rollcall('del', syncStatusRecords.key(node));
 
   const partial = await mode('--remove', '--force', ...(await tokenFlags('node "a-rollcall" { policy = "write" }')));
   t.regex(partial.stderr, /may not read all exported nodes/);
@@ -127,7 +132,7 @@ test("it names keys and queries that are newer than the copy, and needs only the
     '  prepared query "late" is only in Consul',
   ]);
 
-  await rollcall('put', `${records.syncPrefix(node)}keys-copied`, '{"at":1,"keys":3}');
+  await rollcall('put', `${syncPrefix(node)}keys-copied`, '{"at":1,"keys":3}');
   t.regex((await mode('--remove')).stderr, /"dropped" is only in Consul\n.*unless they were changed or deleted/);
 
   t.is((await mode('--copy-keys', '--overwrite')).exitCode, 0);

@@ -2,10 +2,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { aclProblems } from '../../../access/acl/acl-problems.ts';
-import { aclKey } from '../../../access/acl/acl-records.ts';
 import { AclTable } from '../../../access/acl/acl-table.ts';
 import { type AclFacts, aclFindings } from '../../../cli/doctor/acl-findings.ts';
-import { aclVersionKey } from '../../../registry/records/key-kinds.ts';
+import { aclKey, aclVersionRecord } from '../../../registry/records/access/acl-records.ts';
 import type { LeaseRecord } from '../../../registry/records/leases/lease-record.ts';
 import type { ReaderRecord } from '../../../registry/records/reports/reader-record.ts';
 import { modeRow, policyRow, putRows, type Row, tokenRow } from '../../access/acl/records.ts';
@@ -65,7 +64,7 @@ test('hosts that disagree with the cluster are a problem, and so is a cluster th
     'problem: these enforce none, and allow every request: new',
   ]);
   t.deepEqual(lines([tokenRow('restored')], { reporters: [] }), ['problem: the cluster has lost its ACLs']);
-  t.deepEqual(lines([tokenRow('prepared'), [aclVersionKey, '']], { reporters: [open] }), []);
+  t.deepEqual(lines([tokenRow('prepared'), [aclVersionRecord.key(), '']], { reporters: [open] }), []);
   t.deepEqual(lines([modeRow('enforce')], { reporters: [blind, { name: 'a', mode: 'enforce' }] }), [
     'problem: these get no changes of the ACLs, because their users may not read them: dns on b',
     'problem: in the cluster, ACLs are enforced, but on these, ACLs are off: dns on b',

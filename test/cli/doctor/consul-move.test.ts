@@ -1,8 +1,13 @@
 import { lockKey } from '../../../registry/records/kv/kv-layout.ts';
 import { nodeKey } from '../../../registry/records/layouts/key-layout.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
+import { leaseRecordKey, leaseRecords } from '../../../registry/records/leases/lease-record.ts';
 import { bridgeSource, handOverPrefix } from '../../../registry/records/sync/consul-bridge.ts';
-import * as records from '../../../registry/records/sync/sync-records.ts';
+import {
+  syncHolder,
+  syncLeaderRecords,
+  syncPrefix,
+  syncStatusRecords,
+} from '../../../registry/records/sync/sync-records.ts';
 import { Etcd } from '../../harness/etcd.ts';
 import { withEtcd } from '../../harness/tools.ts';
 import { runToEnd } from '../verb-run.ts';
@@ -13,13 +18,13 @@ withEtcd('doctor reads how far the move is from the keys of a bridge', async (t)
     (await runToEnd(['--endpoints', etcd.endpoint, ...args])).stdout;
   t.notRegex(await run('doctor'), /consul/i);
   const node = 'consul.sync';
-  const prefix = records.syncPrefix(node);
+  const prefix = syncPrefix(node);
   const status = { term: 1, source: bridgeSource('dc1'), problems: [], problemCount: 0 };
   const copy = JSON.stringify({ address: '127.0.0.1', port: 1, status: 'critical', node, sourceNode: 'host-a' });
   const keys = [
-    [leaseRecordKey(node, 1n), formatLeaseRecord({ node, holder: records.syncHolder, ttlSeconds: 60, since: 0 })],
-    [records.syncLeaderKey(node), '{"name":"one"}'],
-    [records.syncStatusKey(node), records.formatSyncStatus(status)],
+    [leaseRecordKey(node, 1n), leaseRecords.format({ node, holder: syncHolder, ttlSeconds: 60, since: 0 })],
+    [syncLeaderRecords.key(node), '{"name":"one"}'],
+    [syncStatusRecords.key(node), syncStatusRecords.format(status)],
     [`${prefix}nodes/host-a`, '127.0.0.1'],
     [`${prefix}nodes/host-b`, '127.0.0.1'],
     [nodeKey('host-a'), '127.0.0.1'],

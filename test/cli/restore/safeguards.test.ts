@@ -4,8 +4,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import test from 'ava';
 import { offlineWarning } from '../../../cli/restore/acl-mode.ts';
 import { decide, restoredValue, savedState } from '../../../cli/restore/key-rules.ts';
-import { aclVersionKey, dataPrefix } from '../../../registry/records/key-kinds.ts';
+import { aclVersionRecord } from '../../../registry/records/access/acl-records.ts';
 import { readStoredValue, storedValue } from '../../../registry/records/kv/kv-entry.ts';
+import { kvRecords } from '../../../registry/records/kv/kv-layout.ts';
 import { holderRows, modeRow } from '../../access/acl/records.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { runToEnd } from '../verb-run.ts';
@@ -101,7 +102,7 @@ test('ACLs come back only with their own prefix, and a mode that the cluster has
   t.regex((await cluster.restore('--prefix=/rollcall/acl/mode')).stderr, /never restored/);
 
   t.regex((await cluster.restore('--prefix=/rollcall/acl/')).stderr, /brings back tokens/);
-  t.deepEqual(await cluster.keys(), { ...old, ...enforced, [aclVersionKey]: 'enforce', other: '1' });
+  t.deepEqual(await cluster.keys(), { ...old, ...enforced, [aclVersionRecord.key()]: 'enforce', other: '1' });
 });
 
 test('an offline restore says what becomes of the ACLs', async (t) => {
@@ -125,24 +126,28 @@ test('a missing mode comes back with the records, unless hosts enforce a stricte
 
   await lose();
   t.regex((await cluster.restore('--prefix=/rollcall/acl/')).stderr, /has no mode of the ACLs.*rollcall acl enable/);
-  t.deepEqual(await cluster.keys(), { ...records, [aclVersionKey]: 'log-only' }, 'no host tells what it enforces');
+  t.deepEqual(
+    await cluster.keys(),
+    { ...records, [aclVersionRecord.key()]: 'log-only' },
+    'no host tells what it enforces',
+  );
 
   await lose();
   const host = { '/rollcall/nodes/a': JSON.stringify({ address: '10.0.0.1', acls: { mode: 'log-only' } }) };
   await cluster.put(host, await cluster.lease());
   t.regex((await cluster.restore()).stderr, /has no mode of the ACLs.*repeat this command with --prefix/);
-  t.deepEqual(await cluster.keys(), { ...host, [aclVersionKey]: 'log-only' });
+  t.deepEqual(await cluster.keys(), { ...host, [aclVersionRecord.key()]: 'log-only' });
   t.regex((await cluster.restore('--prefix=/rollcall/acl/')).stdout, /^Mode of the ACLs to bring back: log-only$/m);
-  t.deepEqual(await cluster.keys(), { ...host, ...records, ...logged, [aclVersionKey]: 'log-only' });
+  t.deepEqual(await cluster.keys(), { ...host, ...records, ...logged, [aclVersionRecord.key()]: 'log-only' });
 
   await lose();
-  await cluster.put({ [aclVersionKey]: 'enforce' });
+  await cluster.put({ [aclVersionRecord.key()]: 'enforce' });
   t.regex((await cluster.restore('--prefix=/rollcall/acl/')).stderr, /has no mode of the ACLs.*rollcall acl enable/);
-  t.deepEqual(await cluster.keys(), { ...host, ...records, [aclVersionKey]: 'enforce' });
+  t.deepEqual(await cluster.keys(), { ...host, ...records, [aclVersionRecord.key()]: 'enforce' });
 });
 
 test('a user who cannot see the notes of locks restores an overwritten key so that agents put its lock back', (t) => {
-  const key = `${dataPrefix}shop/leader`;
+  const key = `${kvRecords.prefix}shop/leader`;
   const value = storedValue({ value: Buffer.from('saved'), flags: 0n, lockIndex: 3, holder: undefined });
   const current = { value: Buffer.from('careless'), lease: 0n, modRevision: 9 };
   const outcomeIf = (isNoted) => {

@@ -4,9 +4,9 @@ import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import { toRead } from '../../../access/acl/rights.ts';
 import { visibleValue } from '../../../access/acl/visible-records.ts';
-import { batchKey, formatBatch, parseBatch } from '../../../registry/journal/journal-batch.ts';
+import { batchKey, journalRecords } from '../../../registry/records/journal/journal-batch.ts';
 import { journalEntry } from '../../../registry/records/journal/journal-entry.ts';
-import { rulesPrefix } from '../../../registry/records/key-kinds.ts';
+import { rulesRecords } from '../../../registry/records/routing/service-rules.ts';
 import { splitRefusals, splitWarnings } from '../../../registry/resolve/split-review.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { foundCluster, hostNode, type Machine } from '../../harness/joined-cluster.ts';
@@ -29,12 +29,12 @@ test.after.always(async () => {
 
 const run = (line: string, flags = core.flags()) => runToEnd([...flags, ...line.split(' ')]);
 const ok = (line: string) => core.run(...line.split(' '));
-const stored = async (name: string) => (await ok(`get --print-value-only ${rulesPrefix()}${name}`)).trim();
+const stored = async (name: string) => (await ok(`get --print-value-only ${rulesRecords.prefix}${name}`)).trim();
 const register = (path: string, port: number, ...tags: string[]) =>
   ok(`put /rollcall/services/${path} ${JSON.stringify({ address: '127.0.0.1', port, tags })}`);
 
 test.serial('a change keeps all that it does not name, and the last one deletes the key', async (t) => {
-  await ok(`put ${rulesPrefix()}db {"future":1}`);
+  await ok(`put ${rulesRecords.prefix}db {"future":1}`);
   const { stderr, stdout } = await run('service rules set DB --unmatched-timeout 1s --balance least');
   t.is(stdout, 'rules of db: unmatched-timeout 1s, balance least\n');
   t.regex(stderr, /at a drain/);
@@ -112,7 +112,7 @@ test.serial('explain and resolve follow a split, and other commands still see hi
 });
 
 test.serial('doctor reports unreadable rules, hidden services and old hosts; only remove repairs', async (t) => {
-  await ok(`put ${rulesPrefix()}torn {`);
+  await ok(`put ${rulesRecords.prefix}torn {`);
   await ok('put /rollcall/answering/dns-on-old~1 {"name":"old-dns","revision":1,"remotes":[]}');
   await register('dark/a', 1, 'blue');
   t.regex((await run('service split dark blue=0 --force')).stderr, /ignore rules.*: old-dns\n/);
@@ -150,9 +150,9 @@ test("a token sees the changes of rules for its services and for '*'", (t) => {
   const entries = ['web', 'db', '*'].map((name) =>
     journalEntry({ atMs: 1, kind: 'rules', event: 'rules-changed', name, service: name }),
   );
-  const kv = { key: Buffer.from(batchKey(1)), value: Buffer.from(formatBatch({ through: 1, entries })) };
-  t.deepEqual(parseBatch(visibleValue((need) => isDeepStrictEqual(need, toRead('service', 'web')), kv)!).entries, [
-    entries[0],
-    entries[2],
-  ]);
+  const kv = { key: Buffer.from(batchKey(1)), value: Buffer.from(journalRecords.format({ through: 1, entries })) };
+  t.deepEqual(
+    journalRecords.parse(visibleValue((need) => isDeepStrictEqual(need, toRead('service', 'web')), kv)!).entries,
+    [entries[0], entries[2]],
+  );
 });

@@ -1,15 +1,15 @@
 // What hosts and syncs of a secured cluster may do with ACLs and prepared queries.
 
 import test from 'ava';
-import { lastUseKey } from '../../../access/acl/acl-use.ts';
 import { HostIdentity, type JoinedHostOptions } from '../../../access/join/host-identity.ts';
 import { exchange } from '../../../access/trust/join-exchange.ts';
-import { hostRecordKey } from '../../../access/trust/join-records.ts';
 import { mayWrite } from '../../../common/client/may-write.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
-import { aclModeKey, denialsPrefix, queriesPrefix } from '../../../registry/records/key-kinds.ts';
+import { aclModeRecord, denialRecords, tokenUseRecords } from '../../../registry/records/access/acl-records.ts';
+import { hostRecords } from '../../../registry/records/access/join-records.ts';
+import { queryRecords } from '../../../registry/records/routing/prepared-query.ts';
 import { holderRows, modeRow } from '../../access/acl/records.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { call, foundCluster, hostNode, type Machine } from '../../harness/joined-cluster.ts';
@@ -17,7 +17,11 @@ import { memoryDirectory } from '../../harness/rollcall.ts';
 
 async function rightsOf(host: Machine, { endpoint }: Machine): Promise<string[]> {
   const client = host.client([endpoint]);
-  const keys = { acl: aclModeKey, queries: `${queriesPrefix()}x`, 'foreign denials': `${denialsPrefix}other~host` };
+  const keys = {
+    acl: aclModeRecord.key(),
+    queries: `${queryRecords.prefix}x`,
+    'foreign denials': `${denialRecords.prefix}other~host`,
+  };
   const rights: string[] = [];
   for (const [name, key] of Object.entries(keys)) if (await mayWrite(client, key, call())) rights.push(name);
   return rights;
@@ -50,9 +54,9 @@ test.serial('a host that joined before ACLs gets the right to its reports by its
   t.timeout(120_000);
   const [core] = await foundCluster(t, 1);
   const host = await (await hostNode(t, 'old')).start(await core.token('--services=web'));
-  const stored = JSON.parse(await core.run('get', '--print-value-only', hostRecordKey('old'))) as object;
-  await core.run('put', hostRecordKey('old'), JSON.stringify({ ...stored, acl: undefined, queries: undefined }));
-  for (const prefix of [lastUseKey(''), `${denialsPrefix}old~`]) {
+  const stored = JSON.parse(await core.run('get', '--print-value-only', hostRecords.key('old'))) as object;
+  await core.run('put', hostRecords.key('old'), JSON.stringify({ ...stored, acl: undefined, queries: undefined }));
+  for (const prefix of [tokenUseRecords.key(''), `${denialRecords.prefix}old~`]) {
     await core.run('role', 'revoke-permission', '--prefix', 'rollcall-agent-old', prefix);
   }
   await host.register('web');

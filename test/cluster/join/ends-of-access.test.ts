@@ -8,14 +8,11 @@ import { keyOfLink } from '../../../access/trust/shared-key.ts';
 import { fetchText } from '../../../common/http/send-request.ts';
 import { pemTls } from '../../../common/tls/client-tls.ts';
 import { AlarmRequest, AlarmRequestAlarmAction, AlarmType } from '../../../common/wire/api/generated/messages.ts';
-import {
-  aclPrefix,
-  departureKey,
-  entryVersionsPrefix,
-  hostsPrefix,
-  joinPrefix,
-  signInsPrefix,
-} from '../../../registry/records/key-kinds.ts';
+import { aclRecords } from '../../../registry/records/access/acl-records.ts';
+import { departureRecord, hostRecords } from '../../../registry/records/access/join-records.ts';
+import { signInRecords } from '../../../registry/records/access/sign-in-records.ts';
+import { joinPrefix } from '../../../registry/records/declaration.ts';
+import { entryVersionRecords } from '../../../registry/records/kv/history-records.ts';
 import type { LinkAccess } from '../../../registry/records/routing/datacenter-record.ts';
 import * as issuer from '../../access/login/issuer.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
@@ -90,16 +87,16 @@ test.serial('ephemeral hosts that leave share one new key, and no lookup fails m
     [...answers].filter((text) => !text.includes('10.2.0.1')),
     [],
   );
-  const [last] = JSON.parse(await far.run('get', '--prefix', hostsPrefix, '-w', 'json')).kvs;
+  const [last] = JSON.parse(await far.run('get', '--prefix', hostRecords.prefix, '-w', 'json')).kvs;
   t.regex(
-    await far.run('get', '--prefix', hostsPrefix, `--rev=${last.mod_revision - 1}`),
+    await far.run('get', '--prefix', hostRecords.prefix, `--rev=${last.mod_revision - 1}`),
     /formerDelegate/,
     'both keys were valid in between',
   );
 
   const shared = await link();
   await second!.process.end('SIGINT');
-  await eventually('the departure is noted', async () => (await home.run('get', departureKey)) !== '');
+  await eventually('the departure is noted', async () => (await home.run('get', departureRecord.key())) !== '');
   t.deepEqual(await link(), shared);
   await replacesKey('node forget', () => runToEnd([...home.flags(), 'node', 'forget', 'c']));
   await replacesKey('a revocation', () => home.run('join-token', 'revoke', token.slice('--join='.length)));
@@ -154,7 +151,7 @@ for (const tokens of ['simple', 'jwt']) {
     const valid = async (): Promise<boolean[]> => {
       await eventually('the host has the method', async () => (await api('GET', 'acl/auth-method/ci')).ok);
       return [
-        (await core.run('get', '--prefix', signInsPrefix)) !== '',
+        (await core.run('get', '--prefix', signInRecords.prefix)) !== '',
         (await api('GET', 'acl/token/self', undefined, SecretID)).ok,
         (await post(core, '/v3/kv/range', { key: 'YQ==' }, { headers: { authorization: token } })).status === 200,
         (await post(core, '/v3/auth/user/list', {}, { headers: { authorization: token } })).status === 200,
@@ -168,9 +165,9 @@ for (const tokens of ['simple', 'jwt']) {
     await core.run('user', 'delete', 'ann');
     await api('DELETE', 'acl/auth-method/ci');
 
-    for (const prefix of ['', joinPrefix, aclPrefix])
+    for (const prefix of ['', joinPrefix, aclRecords.prefix])
       await core.run('snapshot', 'restore', file, '--online', `--prefix=${prefix}`);
-    await t.throwsAsync(core.run('snapshot', 'restore', file, '--online', `--prefix=${signInsPrefix}`), {
+    await t.throwsAsync(core.run('snapshot', 'restore', file, '--online', `--prefix=${signInRecords.prefix}`), {
       message: /never restored/,
     });
     t.deepEqual(await valid(), none);
@@ -188,7 +185,7 @@ for (const tokens of ['simple', 'jwt']) {
     renameSync(`${directory}/data/member`, `${core.directory}/member`);
     await core.start('--init', ...flags);
     t.deepEqual(await valid(), none);
-    t.is(await core.run('get', '--prefix', '--print-value-only', entryVersionsPrefix), '[1]\n');
+    t.is(await core.run('get', '--prefix', '--print-value-only', entryVersionRecords.prefix), '[1]\n');
   });
 }
 

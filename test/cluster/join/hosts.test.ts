@@ -3,7 +3,7 @@
 import { cpSync } from 'node:fs';
 import test from 'ava';
 import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
-import { coresPrefix } from '../../../registry/records/key-kinds.ts';
+import { coreRecords } from '../../../registry/records/access/join-records.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { call, foundCluster, hostNode } from '../../harness/joined-cluster.ts';
@@ -117,7 +117,7 @@ test.serial(
 
     await eventually(
       'the core node has its record again',
-      async () => (await core.run('get', '--prefix', coresPrefix)) !== '',
+      async () => (await core.run('get', '--prefix', coreRecords.prefix)) !== '',
     );
     const newer = await (await hostNode(t, 'host-5')).start(await core.token());
     await newer.register('db');

@@ -11,7 +11,7 @@ import { systemRandom } from '../../../common/runtime/system-random.ts';
 import { pemTls } from '../../../common/tls/client-tls.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import { AuthenticateResponse, PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
-import { parseDatacenter } from '../../../registry/records/routing/datacenter-record.ts';
+import { datacenterRecords } from '../../../registry/records/routing/datacenter-record.ts';
 import { LoginLanes } from '../../../server/auth/login-lanes.ts';
 import { GuestAccess } from '../../../server/join/guest-access.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
@@ -122,7 +122,8 @@ test.serial('a link only reads, survives rotations, and ends with its token', as
     await eventually(`${service} of dc2`, async () => /10\.2\.0\.1/.test(await (await fetch(url)).text()));
   };
   const record = async () =>
-    parseDatacenter(await home.run('get', '--print-value-only', '/rollcall/routing/datacenters/dc2'), 'dc2').value;
+    datacenterRecords.read(await home.run('get', '--print-value-only', '/rollcall/routing/datacenters/dc2'), 'dc2')
+      .value;
   const clientOf = (stored) => {
     const client = remoteAccess(stored, { directory: '', readFile: (path) => t.fail(`${path} is read`) }).open({
       clock: realClock,

@@ -3,7 +3,7 @@
 import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { tokensPrefix } from '../../../registry/records/key-kinds.ts';
+import { joinTokenRecords } from '../../../registry/records/access/join-records.ts';
 import { coreNode, hostNode } from '../../harness/joined-cluster.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
 
@@ -54,9 +54,9 @@ test("the token for a founder's host stays deleted after a restart", async (t) =
   await core.start(...flags);
   t.true(existsSync(token));
 
-  await core.run('del', '--prefix', tokensPrefix);
+  await core.run('del', '--prefix', joinTokenRecords.prefix);
   await core.process.end('SIGTERM');
   await core.start(...flags);
-  t.is(await core.run('get', '--prefix', tokensPrefix), '');
+  t.is(await core.run('get', '--prefix', joinTokenRecords.prefix), '');
   t.false(existsSync(token));
 });

@@ -5,7 +5,7 @@ import { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import { put } from '../../../common/wire/api/txn.ts';
 import type { Part } from '../../../dashboard/keys/folder-messages.ts';
 import { readFolder, readNamed, searchedMax, searchKeys } from '../../../dashboard/keys/folder-reader.ts';
-import { dataPrefix } from '../../../registry/records/key-kinds.ts';
+import { kvRecords } from '../../../registry/records/kv/kv-layout.ts';
 import { keyName } from '../../../ui/model/key-ids.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 
@@ -28,11 +28,11 @@ async function start() {
   };
   const write = async (keys: readonly string[]): Promise<void> => {
     for (let at = 0; at < keys.length; at += 128) {
-      const success = keys.slice(at, at + 128).map((key) => put(dataPrefix + key, 'x'));
+      const success = keys.slice(at, at + 128).map((key) => put(kvRecords.key(key), 'x'));
       await node.answer(() => node.service.txn(TxnRequest.create({ success }), testCall));
     }
   };
-  const parts = async (read, argument: string | boolean, prefix = dataPrefix) => {
+  const parts = async (read, argument: string | boolean, prefix = kvRecords.prefix) => {
     const all = [];
     for (let next = ''; next !== undefined; next = all.at(-1).next) {
       const scan = { prefix: Buffer.from(prefix), after: Buffer.from(next, 'base64url'), rights };
@@ -77,7 +77,7 @@ test('a hidden folder is skipped, and the keys after hidden ones have their valu
 
 test("large values come in parts, and a folder never has Rollcall's own keys", async (t) => {
   const { node, parts } = await start();
-  for (const key of ['/rollcall/x', `${dataPrefix}x`, 'a', 'b', 'c']) await node.put(key, 'x'.repeat(600_000));
+  for (const key of ['/rollcall/x', `${kvRecords.prefix}x`, 'a', 'b', 'c']) await node.put(key, 'x'.repeat(600_000));
   t.deepEqual(
     (await parts(readFolder, true, '')).map((part) => names([part])),
     [['a', 'b'], ['c']],
@@ -88,8 +88,10 @@ test("large values come in parts, and a folder never has Rollcall's own keys", a
 test('a named key that is hidden, or outside the folder, looks like one that does not exist', async (t) => {
   const { access, node, write } = await start();
   await write(['a/fixed', 'a/hidden', 'b']);
-  const keys = ['a/fixed', 'a/new', 'a/hidden', 'a/hidden-new', 'b'].map((name) => Buffer.from(dataPrefix + name));
-  const found = await node.answer(() => readNamed(access, { prefix: Buffer.from(`${dataPrefix}a/`), rights }, keys));
+  const keys = ['a/fixed', 'a/new', 'a/hidden', 'a/hidden-new', 'b'].map((name) => Buffer.from(kvRecords.key(name)));
+  const found = await node.answer(() =>
+    readNamed(access, { prefix: Buffer.from(`${kvRecords.prefix}a/`), rights }, keys),
+  );
   const closed = { revision: 0, mayChange: false };
   t.deepEqual(
     found.map(({ key: _, ...rest }) => rest),

@@ -5,12 +5,13 @@ import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { put } from '../../../common/wire/api/txn.ts';
 import type { KeyAccess } from '../../../dashboard/keys/key-access.ts';
 import { changeKey, type KeyAction } from '../../../dashboard/keys/key-changes.ts';
-import { editsMax, latestEdits } from '../../../dashboard/keys/key-edits.ts';
+import { latestEdits } from '../../../dashboard/keys/key-edits.ts';
 import { entryBytesMax } from '../../../dashboard/keys/key-messages.ts';
 import { readKey } from '../../../dashboard/keys/key-reader.ts';
-import { entryEditsPrefix, keyKinds, plainEditsPrefix } from '../../../registry/records/key-kinds.ts';
+import { editsMax, entryEditRecords, plainEditRecords } from '../../../registry/records/kv/history-records.ts';
 import { readStoredValue, storedValue } from '../../../registry/records/kv/kv-entry.ts';
 import { dataKey, lockKey } from '../../../registry/records/kv/kv-layout.ts';
+import { recordKinds } from '../../../registry/records/record-kinds.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 
 const save = (value: string | Buffer): KeyAction => ({ verb: 'save', value: Buffer.from(value) });
@@ -107,7 +108,7 @@ test('a plain key keeps its lease, and a long binary value is put back whole', a
 test('own keys, values that Consul would refuse, and names that its clients cannot read are refused', async (t) => {
   const { node, change } = await start();
   const { revision } = node;
-  const own = keyKinds.map(({ prefix }) => (prefix === dataKey('') ? prefix : `${prefix}x`));
+  const own = recordKinds.map(({ prefix }) => (prefix === dataKey('') ? prefix : `${prefix}x`));
   for (const key of [...own, '/rollcall/new-kind', '/rollcall-kv/x']) {
     for (const action of [save('x'), deletion]) await t.throwsAsync(change(key, 0, action), { message: /read-only/ });
   }
@@ -138,7 +139,7 @@ test('the history says who did what without the values, and reaches across a del
     [current!, ...earlier].map(({ value }) => value),
     ['secret-1', 'secret-2', 'secret-1'],
   );
-  const records = [await below(entryEditsPrefix), await below(plainEditsPrefix)];
+  const records = [await below(entryEditRecords.prefix), await below(plainEditRecords.prefix)];
   t.deepEqual([records[0]!.length, records[1]!.length], [4, 1]);
   t.false(records.flat().some(({ value }) => value.includes('secret')));
   t.deepEqual(await below('/rollcall/'), []);
@@ -148,12 +149,14 @@ test('the history says who did what without the values, and reaches across a del
 
 test('the oldest records make room, and those that cannot be read are skipped', async (t) => {
   const { node, access, change, below } = await start();
-  await node.put(`${plainEditsPrefix}z-oldest`, 'null');
+  await node.put(`${plainEditRecords.prefix}z-oldest`, 'null');
   for (let start = 1; start < editsMax; start += 111) {
-    await node.txn({ success: Array.from({ length: 111 }, (_, at) => put(`${plainEditsPrefix}${start + at}`, '{')) });
+    await node.txn({
+      success: Array.from({ length: 111 }, (_, at) => put(`${plainEditRecords.prefix}${start + at}`, '{')),
+    });
   }
   await change('k', 0, save('x'));
-  t.is((await below(plainEditsPrefix)).length, editsMax);
-  t.is(await node.get(`${plainEditsPrefix}z-oldest`), undefined);
+  t.is((await below(plainEditRecords.prefix)).length, editsMax);
+  t.is(await node.get(`${plainEditRecords.prefix}z-oldest`), undefined);
   t.is((await node.answer(() => latestEdits(access, ['plain'], () => true))).length, 1);
 });

@@ -3,8 +3,7 @@
 import test from 'ava';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { lookIdleMs, TrafficLooks } from '../../../dashboard/usage/traffic-looks.ts';
-import { looksPrefix } from '../../../registry/records/key-kinds.ts';
-import { lookedAtMax } from '../../../registry/records/reports/proxy-reports.ts';
+import { lookedAtMax, subscriptionRecords } from '../../../registry/records/reports/proxy-reports.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { shop, trafficKeys } from '../../ui/used-site.ts';
@@ -14,7 +13,8 @@ function start() {
   const store = new ModelEtcd(clock);
   const looks = new TrafficLooks({ clock, random: seededRandom(1) });
   const ask = (label: string, hosts = 4) => looks.ask({ label, hosts, rights: { id: '', service: store.service } });
-  const open = (): number => Object.keys(store.values).filter((key) => key.startsWith(looksPrefix())).length;
+  const open = (): number =>
+    Object.keys(store.values).filter((key) => key.startsWith(subscriptionRecords.prefix)).length;
   return { clock, store, looks, ask, open };
 }
 

@@ -11,12 +11,11 @@ import { digestOf, emptyPlan, filtersOf } from '../../../network/intentions/plan
 import { Verdicts } from '../../../network/intentions/verdict.ts';
 import {
   callerKey,
-  parseCallerRecord,
-  parseGuardReport,
+  callerRecords,
+  guardReportRecords,
   placeKey,
 } from '../../../registry/records/intentions/guard-records.ts';
 import { IntentionTable } from '../../../registry/records/intentions/intention-table.ts';
-import { guardReportsPrefix } from '../../../registry/records/key-kinds.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -64,14 +63,14 @@ class Machine {
 
   async record() {
     const { responses } = await this.ask(get(callerKey('billing', 'app')));
-    return parseCallerRecord(responses[0].responseRange.kvs[0].value);
+    return callerRecords.parse(responses[0].responseRange.kvs[0].value);
   }
 
   async obstacles() {
-    const { responses } = await this.ask(get(`${guardReportsPrefix}app`));
-    return parseGuardReport(responses[0].responseRange.kvs[0].value).obstacles.flatMap((it) =>
-      it.isIdle ? [] : `${it.caller}: ${it.text}`,
-    );
+    const { responses } = await this.ask(get(`${guardReportRecords.prefix}app`));
+    return guardReportRecords
+      .parse(responses[0].responseRange.kvs[0].value)
+      .obstacles.flatMap((it) => (it.isIdle ? [] : `${it.caller}: ${it.text}`));
   }
 
   settle() {

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { canonicalAddress, memberTest, parseNetwork } from '../../../common/host/network.ts';
 import { parseCallers } from '../../../network/intentions/callers.ts';
-import { parseIntention } from '../../../registry/records/intentions/intention.ts';
+import { intentionRecords } from '../../../registry/records/intentions/intention.ts';
 
 test('a declared caller is a user, an address or the whole machine', (t) => {
   t.deepEqual(parseCallers(['Billing=alice', 'billing = 1002', 'batch=172.17.0.2', 'report']), [
@@ -38,7 +38,7 @@ test('a network has its first and last address, and none of the other family', (
 });
 
 test('an intention ignores unknown fields, and names what is wrong with the others', (t) => {
-  const parsed = (fields: object) => parseIntention(JSON.stringify({ mode: 'log', ...fields }));
+  const parsed = (fields: object) => intentionRecords.read(JSON.stringify({ mode: 'log', ...fields }));
   t.deepEqual(parsed({ networks: ['10.0.0.1/32'], later: 1 }), {
     value: { mode: 'log', callers: [], networks: ['10.0.0.1'] },
   });

@@ -1,7 +1,8 @@
 import test from 'ava';
 import { KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import { SilentInstances } from '../../../registry/catalog/silent-instances.ts';
-import { leaseCountKey, leasesPrefix, progressKey } from '../../../registry/records/key-kinds.ts';
+import { leaseCountRecord, progressRecord } from '../../../registry/records/keeper/keeper-keys.ts';
+import { leaseRecords } from '../../../registry/records/leases/lease-record.ts';
 
 test('a snapshot is in doubt if it lacks a lease that the keeper has counted, whatever leases are newer', (t) => {
   const row = (key: string, value: string, createRevision = 1) =>
@@ -9,8 +10,8 @@ test('a snapshot is in doubt if it lacks a lease that the keeper has counted, wh
   // At revision 10, the keeper has counted two leases.
   const isInDoubt = (created: number[]) => {
     const silent = new SilentInstances('/rollcall/');
-    const leases = created.map((revision) => row(`${leasesPrefix()}host-${revision}~1`, '', revision));
-    silent.contents([...leases, row(progressKey(), '10'), row(leaseCountKey(), '10 2')], new Set(), 20);
+    const leases = created.map((revision) => row(`${leaseRecords.prefix}host-${revision}~1`, '', revision));
+    silent.contents([...leases, row(progressRecord.key(), '10'), row(leaseCountRecord.key(), '10 2')], new Set(), 20);
     return silent.hasUnseenExpiries;
   };
   t.deepEqual([[3, 4], [3, 4, 15], [3], [3, 15]].map(isInDoubt), [false, false, true, true]);

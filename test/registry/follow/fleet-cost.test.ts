@@ -6,7 +6,7 @@ import { addressOctets } from '../../../common/host/address-octets.ts';
 import type { Need } from '../../../registry/catalog/source.ts';
 import { drainProgress } from '../../../registry/presence/drain-progress.ts';
 import { drainedKey, formatDrainedMark } from '../../../registry/records/drains/drained-instances.ts';
-import { keeperKey } from '../../../registry/records/key-kinds.ts';
+import { keeperRecord } from '../../../registry/records/keeper/keeper-keys.ts';
 import { settled } from '../../../registry/resolve/resolution.ts';
 import { World } from './world.ts';
 
@@ -74,7 +74,7 @@ test('a deregistration, an expiry without a hold, and a drain with its end cost 
 test('a deregistration is applied within seconds although the keeper has died', async (t) => {
   const { world, keeper, reader, costOf } = await fleet();
   await world.clock.outcome(keeper.close());
-  world.etcd.put(keeperKey(), '{"keepsIndexes":true}');
+  world.etcd.put(keeperRecord.key(), '{"keepsIndexes":true}');
   await world.clock.runFor(100);
   t.like(await costOf(() => world.deregister('web', 1), 3_100), { reads: 1 });
   t.deepEqual(reader.serving('web'), [2, 3, 4]);
@@ -87,7 +87,7 @@ test('other spellings are found, also new ones and under a keeper of version 0.2
   await world.clock.runFor(100);
   t.deepEqual(reader.serving('web'), [1, 2, 3, 4, 6]);
   await world.clock.outcome(keeper.close());
-  world.etcd.put(keeperKey(), '{"name":"older"}');
+  world.etcd.put(keeperRecord.key(), '{"name":"older"}');
   for (const [name, port] of [
     ['Web', 7],
     ['Old.Name', 8],
@@ -97,7 +97,7 @@ test('other spellings are found, also new ones and under a keeper of version 0.2
   }
   await world.clock.runFor(100);
   t.deepEqual([await reader.ask('web'), await reader.ask('old-name')], [[1, 2, 3, 4, 6, 7], [8]]);
-  world.etcd.delete(keeperKey());
+  world.etcd.delete(keeperRecord.key());
   world.keeper();
   await world.clock.runFor(5_000);
   t.deepEqual(await world.reader('used').ask('old-name'), [8]);
@@ -132,9 +132,9 @@ test('an address is looked up without following anything, and its hint moves wit
 test('a keeper adds the hints that one of version 0.2 has not written', async (t) => {
   const { world, keeper, node, catalogFor } = await fleet();
   await world.clock.outcome(keeper.close());
-  world.etcd.put(keeperKey(), '{"name":"older"}');
+  world.etcd.put(keeperRecord.key(), '{"name":"older"}');
   world.etcd.put('/rollcall/registry/progress', String(node(7)));
-  world.etcd.delete(keeperKey());
+  world.etcd.delete(keeperRecord.key());
   world.keeper();
   await world.clock.runFor(5_000);
   t.is((await catalogFor({ address: addressOctets('10.1.0.7')! }))?.node('host-7')?.address, '10.1.0.7');

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
-import { keeperKey } from '../../../registry/records/key-kinds.ts';
+import { keeperRecord } from '../../../registry/records/keeper/keeper-keys.ts';
 import { World } from './world.ts';
 
 /** Three instances of `web`, a reader that has them, and a keeper that `stall` keeps from deciding. */
@@ -21,7 +21,7 @@ async function started(follow: 'all' | 'used') {
     /** As if the keeper had just died: its key stays, and says that it has caught up. */
     async stall(): Promise<void> {
       await clock.outcome(keeper.close());
-      etcd.put(keeperKey(), '{"name":"keeper"}');
+      etcd.put(keeperRecord.key(), '{"name":"keeper"}');
       await clock.runFor(100);
     },
     /** The reader learns of the change from a snapshot. */
@@ -45,7 +45,7 @@ for (const follow of ['all', 'used'] as const) {
       for (const lease of leases.slice(1)) world.expire(lease);
     });
     t.deepEqual([reader.home.freshness, reader.serving('web')], ['live', [1, 2, 3]]);
-    world.etcd.put(keeperKey(), '{"name":"next","isCatchingUp":true}');
+    world.etcd.put(keeperRecord.key(), '{"name":"next","isCatchingUp":true}');
     await world.clock.runFor(20_000);
     t.deepEqual(reader.serving('web'), [1, 2, 3]);
   });
@@ -66,8 +66,8 @@ for (const follow of ['all', 'used'] as const) {
     });
     await world.clock.runFor(8_000);
     t.is(await reader.ask('web'), undefined);
-    world.etcd.put(keeperKey(), '{"name":"next"}');
-    world.etcd.delete(keeperKey());
+    world.etcd.put(keeperRecord.key(), '{"name":"next"}');
+    world.etcd.delete(keeperRecord.key());
     world.keeper();
     await world.clock.runFor(70_000);
     t.not(await reader.ask('web'), undefined);

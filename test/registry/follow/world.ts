@@ -7,7 +7,7 @@ import { registryDefaults } from '../../../registry/catalog/registry-options.ts'
 import type { Need } from '../../../registry/catalog/source.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
+import { leaseRecordKey, leaseRecords } from '../../../registry/records/leases/lease-record.ts';
 import { settled } from '../../../registry/resolve/resolution.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { noNetwork } from '../../harness/no-network.ts';
@@ -104,7 +104,7 @@ export class World {
     this.etcd.grant(lease, 1e6);
     this.etcd.put(
       leaseRecordKey(node, lease),
-      formatLeaseRecord({ node, holder: 'agent', ttlSeconds: 15, since: 1 }),
+      leaseRecords.format({ node, holder: 'agent', ttlSeconds: 15, since: 1 }),
       lease,
     );
     this.etcd.put(

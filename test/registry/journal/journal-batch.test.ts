@@ -1,6 +1,6 @@
 import test from 'ava';
-import { batchesSince, batchKey, batchTime, formatBatch, parseBatch } from '../../../registry/journal/journal-batch.ts';
 import { instanceStatuses } from '../../../registry/records/instances/instance.ts';
+import { batchesSince, batchKey, batchTime, journalRecords } from '../../../registry/records/journal/journal-batch.ts';
 import {
   causeCharsMax,
   type JournalEntry,
@@ -33,7 +33,7 @@ test('every entry survives storing', (t) => {
       const entries: JournalEntry[] = fields.map((each) =>
         journalEntry({ ...each, slot: namesInstance(each.kind) ? `slot of ${each.name}` : '' }),
       );
-      t.deepEqual(parseBatch(Buffer.from(formatBatch({ through, entries }))), { through, entries });
+      t.deepEqual(journalRecords.parse(Buffer.from(journalRecords.format({ through, entries }))), { through, entries });
     }),
   );
 });
@@ -41,7 +41,8 @@ test('every entry survives storing', (t) => {
 test('older entries show maintenance only by their cause', (t) => {
   const stored = { at: 1, event: 'status', name: 'web-1', after: 'critical' };
   const isMaintenance = (cause: string): boolean | undefined =>
-    parseBatch(Buffer.from(JSON.stringify({ entries: [{ ...stored, cause }] }))).entries[0]?.after?.isMaintenance;
+    journalRecords.parse(Buffer.from(JSON.stringify({ entries: [{ ...stored, cause }] }))).entries[0]?.after
+      ?.isMaintenance;
   t.true(isMaintenance('node host-a is in maintenance: new disk'));
   t.is(isMaintenance('http: 500'), undefined);
 });
@@ -49,12 +50,12 @@ test('older entries show maintenance only by their cause', (t) => {
 test('what cannot be read is skipped, and long texts are cut', (t) => {
   const good = { at: 1, event: 'status', name: 'web-1' };
   const entries = [good, null, 7, { ...good, event: 'exploded' }, { ...good, at: 'x' }, { ...good, name: ['a'] }];
-  t.is(parseBatch(Buffer.from(JSON.stringify({ entries }))).entries.length, 1);
-  t.deepEqual(parseBatch(Buffer.from('\xff{')), { through: 0, entries: [] });
-  t.deepEqual(parseBatch(Buffer.from('null')), { through: 0, entries: [] });
+  t.is(journalRecords.parse(Buffer.from(JSON.stringify({ entries }))).entries.length, 1);
+  t.deepEqual(journalRecords.parse(Buffer.from('\xff{')), { through: 0, entries: [] });
+  t.deepEqual(journalRecords.parse(Buffer.from('null')), { through: 0, entries: [] });
   const cause = 'x'.repeat(65_536);
   t.is(
-    parseBatch(Buffer.from(JSON.stringify({ entries: [{ ...good, cause }] }))).entries[0]?.cause.length,
+    journalRecords.parse(Buffer.from(JSON.stringify({ entries: [{ ...good, cause }] }))).entries[0]?.cause.length,
     causeCharsMax,
   );
 });

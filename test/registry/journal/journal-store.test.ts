@@ -2,14 +2,15 @@
 
 import test from 'ava';
 import { RequestOp } from '../../../common/wire/api/generated/messages.ts';
-import { batchKey, formatBatch } from '../../../registry/journal/journal-batch.ts';
 import { JournalStore } from '../../../registry/journal/journal-store.ts';
+import { batchKey, journalRecords } from '../../../registry/records/journal/journal-batch.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 test('some batches are read without those after them, which may be many megabytes', async (t) => {
   const etcd = new ModelEtcd(new SimulatedClock());
-  for (let time = 1; time <= 50; time++) etcd.put(batchKey(time), formatBatch({ through: time, entries: [] }));
+  for (let time = 1; time <= 50; time++)
+    etcd.put(batchKey(time), journalRecords.format({ through: time, entries: [] }));
   let read = 0;
   const range: typeof etcd.service.range = async (request, call) => {
     const response = await etcd.service.range(request, call);

@@ -7,7 +7,6 @@ import { seededRandom } from '../../../common/runtime/random.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../../common/wire/api/txn.ts';
-import { batchKey, parseBatch } from '../../../registry/journal/journal-batch.ts';
 import { JournalWriter } from '../../../registry/journal/journal-writer.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
 import { keeperCall } from '../../../registry/keeper/keeper-calls.ts';
@@ -15,12 +14,13 @@ import {
   drainedKey,
   drainedTtlSeconds,
   formatDrainedMark,
+  nodeDrainRecords,
 } from '../../../registry/records/drains/drained-instances.ts';
 import { clusterActor, noteOperation } from '../../../registry/records/journal/change-note.ts';
+import { batchKey, journalRecords } from '../../../registry/records/journal/journal-batch.ts';
 import { isLost, type JournalEntry, keeperName, stateWord } from '../../../registry/records/journal/journal-entry.ts';
-import { drainedNodesPrefix, journalPrefix } from '../../../registry/records/key-kinds.ts';
-import { formatHeldRecord, heldKey } from '../../../registry/records/leases/held-record.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
+import { heldKey, holdRecords } from '../../../registry/records/leases/held-record.ts';
+import { leaseRecordKey, leaseRecords } from '../../../registry/records/leases/lease-record.ts';
 import { Sweep } from '../../../registry/sweep/sweep.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
@@ -57,16 +57,16 @@ function cluster(log: Logger = silentLogger, clock = new SimulatedClock()) {
   };
   const journal = (): JournalEntry[] =>
     Object.entries(etcd.values)
-      .filter(([name]) => name.startsWith(journalPrefix()))
+      .filter(([name]) => name.startsWith(journalRecords.prefix))
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .flatMap(([, value]) => parseBatch(Buffer.from(value)).entries);
+      .flatMap(([, value]) => journalRecords.parse(Buffer.from(value)).entries);
   const told = (): string[] =>
     journal().map(({ event, name, cause, actor }) =>
       [event, name, cause, actor].filter((text) => text !== '').join(' | '),
     );
   const agent = (leaseId: bigint, ttl = 15): void => {
     etcd.grant(leaseId, ttl);
-    const lease = formatLeaseRecord({ node: 'host-a', holder: 'agent', ttlSeconds: 15, since: 1 });
+    const lease = leaseRecords.format({ node: 'host-a', holder: 'agent', ttlSeconds: 15, since: 1 });
     etcd.put(leaseRecordKey('host-a', leaseId), lease, leaseId);
   };
   const byAlice = (operation: RequestOp, note = noteOperation('host-b', { by: 'alice', why: 'a command' })) =>
@@ -289,7 +289,7 @@ test('after a compaction, held and unreadable instances are not gone, and old dr
   const times = { sinceMs: clock.wallMs(), untilMs: clock.wallMs() + 600_000 };
   etcd.put(
     heldKey('web', slot('held')),
-    formatHeldRecord({ ...times, reason: 'it answers', value: record('passing') }),
+    holdRecords.format({ ...times, reason: 'it answers', value: record('passing') }),
   );
   etcd.delete(key('held'));
   etcd.put(key('odd'), '{');
@@ -325,11 +325,11 @@ test('a hold is recorded when it begins, and when it ends without a registration
   await clock.runFor(2_000);
   const held = (id: string): string => heldKey('web', key(id).slice('/rollcall/services/web/'.length));
   const times = { sinceMs: 1, untilMs: 600_000 + clock.wallMs() };
-  const hold = formatHeldRecord({ ...times, reason: 'it accepts connections', value: record('passing') });
+  const hold = holdRecords.format({ ...times, reason: 'it accepts connections', value: record('passing') });
   etcd.put(held('back'), hold);
   etcd.put(held('dead'), hold);
   etcd.put(held('ended'), hold);
-  etcd.put(held('late'), formatHeldRecord({ ...times, untilMs: 1, reason: 'no port', value: record('passing') }));
+  etcd.put(held('late'), holdRecords.format({ ...times, untilMs: 1, reason: 'no port', value: record('passing') }));
   // All in one batch of events.
   etcd.put(held('short'), hold);
   etcd.put(key('short'), record('passing'));
@@ -387,7 +387,10 @@ test('what the keeper finds out at once about a silent instance is one entry', a
   etcd.put('other', 'a call lets the model notice the time');
   const times = { sinceMs: clock.wallMs(), untilMs: clock.wallMs() + 600_000 };
   for (const id of ['alive', 'dead']) {
-    etcd.put(heldKey('web', slot(id)), formatHeldRecord({ ...times, reason: 'it answers', value: record('passing') }));
+    etcd.put(
+      heldKey('web', slot(id)),
+      holdRecords.format({ ...times, reason: 'it answers', value: record('passing') }),
+    );
   }
   await clock.runFor(1_000);
   const requestDeleteRange = DeleteRangeRequest.create({ key: Buffer.from(heldKey('web', slot('dead'))) });
@@ -541,7 +544,7 @@ test('a token in the output of a check does not reach the journal, whichever age
   await clock.runFor(2_000);
   etcd.put(key('web-1'), record('critical', 'HTTP GET http://a/health?token=opensesame: refused'));
   await clock.runFor(5_000);
-  const stored = Object.entries(etcd.values).filter(([name]) => name.startsWith(journalPrefix()));
+  const stored = Object.entries(etcd.values).filter(([name]) => name.startsWith(journalRecords.prefix));
   t.regex(stored.join(), /health\?token=\*\*\*: refused/);
   await clock.outcome(writer.close());
 });
@@ -635,7 +638,7 @@ test('every end of a drain is recorded once, also between two keepers, and reviv
 test('the drain of a node has its author and its end, also if the node is removed', async (t) => {
   const { byAlice, clock, etcd, journal, keeper, told } = cluster();
   const first = keeper();
-  const mark = `${drainedNodesPrefix()}host-a`;
+  const mark = `${nodeDrainRecords.prefix}host-a`;
   for (const operation of [put(mark, '{}'), put(mark, '{}'), remove(mark), put(mark, '{}')]) await byAlice(operation);
   await byAlice(remove('other'), noteOperation(clusterActor, { by: clusterActor, why: 'it is gone', node: 'host-a' }));
   etcd.delete(mark);

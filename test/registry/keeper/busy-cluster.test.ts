@@ -3,7 +3,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import type { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
-import { progressKey } from '../../../registry/records/key-kinds.ts';
+import { progressRecord } from '../../../registry/records/keeper/keeper-keys.ts';
 import { SilentWorld } from './silent-world.ts';
 
 const refuse = (): Promise<never> => Promise.reject(apiError('tooManyRequests'));
@@ -81,12 +81,12 @@ test('progress does not pass an expiry before its hold is written', async (t) =>
   const { txn } = service;
   const writesHold = ({ success }: TxnRequest) => success.some(({ requestTxn }) => requestTxn !== undefined);
   service.txn = (request, call) => (writesHold(request) ? refuse() : txn(request, call));
-  const before = world.etcd.values[progressKey()];
+  const before = world.etcd.values[progressRecord.key()];
   world.silence(1);
   await world.clock.runFor(60_000);
-  t.is(world.etcd.values[progressKey()], before);
+  t.is(world.etcd.values[progressRecord.key()], before);
   service.txn = txn;
   await world.clock.runFor(2_000);
   t.is(world.heldKeys.length, 1);
-  t.not(world.etcd.values[progressKey()], before);
+  t.not(world.etcd.values[progressRecord.key()], before);
 });

@@ -4,10 +4,11 @@ import test, { type ExecutionContext } from 'ava';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import { encode } from '../../../common/wire/protobuf/codec.ts';
-import { failedNodesPrefix, journalPrefix } from '../../../registry/records/key-kinds.ts';
+import { journalRecords } from '../../../registry/records/journal/journal-batch.ts';
 import { nodeKey } from '../../../registry/records/layouts/key-layout.ts';
 import { failedPrefix, failedTtlSeconds } from '../../../registry/records/leases/failed-records.ts';
 import { leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
+import { failedNodeRecords } from '../../../registry/records/nodes/node.ts';
 import { KeptStore } from './kept-store.ts';
 
 function host(store: KeptStore, node: string, holder = 'agent'): bigint {
@@ -26,14 +27,14 @@ async function withFailedHost(t: ExecutionContext): Promise<KeptStore> {
 }
 
 const failed = (store: KeptStore): string[] => [...store.below('failed-nodes'), ...store.below('failed')];
-const failedLease = ({ etcd }: KeptStore): bigint => etcd.rows.get(`${failedNodesPrefix()}a`)!.lease;
+const failedLease = ({ etcd }: KeptStore): bigint => etcd.rows.get(`${failedNodeRecords.prefix}a`)!.lease;
 
 test('the last values of a silent host are kept under one lease, after its holds', async (t) => {
   const store = await KeptStore.start(t);
   const lease = host(store, 'a');
   const before = store.etcd.values;
   await store.expire(lease);
-  t.is(store.etcd.values[`${failedNodesPrefix()}a`], before[nodeKey('a')]);
+  t.is(store.etcd.values[`${failedNodeRecords.prefix}a`], before[nodeKey('a')]);
   t.is(store.etcd.values[`${failedPrefix('db')}a`], before['/rollcall/services/db/a']);
   t.is(store.etcd.rows.get(`${failedPrefix('web')}a`)?.lease, failedLease(store));
   t.is(store.etcd.leases.get(failedLease(store))?.ttl, failedTtlSeconds);
@@ -67,10 +68,10 @@ test('a host that was forgotten stays so, and its records make no entries in the
   for (const revokes of [true, false]) {
     const store = await withFailedHost(t);
     await store.clock.runFor(10_000);
-    const journal = () => Object.keys(store.etcd.values).filter((key) => key.startsWith(journalPrefix()));
+    const journal = () => Object.keys(store.etcd.values).filter((key) => key.startsWith(journalRecords.prefix));
     const before = journal();
     if (revokes) store.etcd.leases.delete(failedLease(store));
-    store.etcd.delete(`${failedNodesPrefix()}a`);
+    store.etcd.delete(`${failedNodeRecords.prefix}a`);
     await store.clock.runFor(10_000);
     t.deepEqual(failed(store), []);
     t.deepEqual(journal(), before);

@@ -5,8 +5,8 @@ import { apiError } from '../../../common/wire/api/errors.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
 import type { ChangeBatch, Duty } from '../../../registry/keeper/duty.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
-import { keeperKey } from '../../../registry/records/key-kinds.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
+import { keeperRecord } from '../../../registry/records/keeper/keeper-keys.ts';
+import { leaseRecordKey, leaseRecords } from '../../../registry/records/leases/lease-record.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
@@ -99,7 +99,7 @@ test('an expired lease is dealt with once: its revision is saved', async (t) => 
   const keeper = candidate();
   await clock.runFor(1_000);
   etcd.grant(5n, 15);
-  const record = formatLeaseRecord({ node: 'host-a', holder: 'agent', ttlSeconds: 15, since: 1 });
+  const record = leaseRecords.format({ node: 'host-a', holder: 'agent', ttlSeconds: 15, since: 1 });
   etcd.put(leaseRecordKey('host-a', 5n), record, 5n);
   etcd.put(web, '10.0.0.1:80', 5n);
   await clock.runFor(20_000);
@@ -130,7 +130,7 @@ test('a process whose lease is lost is no longer the keeper, and another one is 
 test('a process that was killed is the keeper again as soon as its old lease has expired', async (t) => {
   const { clock, etcd, candidate } = cluster();
   etcd.grant(5n, 3);
-  etcd.put(keeperKey(), '{}', 5n);
+  etcd.put(keeperRecord.key(), '{}', 5n);
   const restarted = candidate();
   await clock.runFor(6_000);
   t.true(restarted.isKeeper);
@@ -170,7 +170,7 @@ test('a follow-up that fails delays no decision, and the next keeper makes up fo
   const first = candidate(etcd.service, silentLogger, followUp(true));
   await clock.runFor(1_000);
   etcd.grant(5n, 15);
-  const record = formatLeaseRecord({ node: 'host-a', holder: 'agent', ttlSeconds: 15, since: 1 });
+  const record = leaseRecords.format({ node: 'host-a', holder: 'agent', ttlSeconds: 15, since: 1 });
   etcd.put(leaseRecordKey('host-a', 5n), record, 5n);
   etcd.put(web, '10.0.0.1:80', 5n);
   etcd.leases.delete(5n);
@@ -220,12 +220,12 @@ test('one slow read does not keep a candidate waiting after the cluster has reco
 
 test('a candidate whose watch shows a keeper reads nothing, and takes over soon after a vacancy', async (t) => {
   const { clock, etcd, candidate } = cluster();
-  etcd.put(keeperKey(), '{}');
+  etcd.put(keeperRecord.key(), '{}');
   const keeper = candidate();
   keeper.see(true);
   await clock.runFor(600_000);
   t.deepEqual(etcd.calls, []);
-  etcd.delete(keeperKey());
+  etcd.delete(keeperRecord.key());
   keeper.see(false);
   await clock.runFor(400);
   t.true(keeper.isKeeper);
@@ -244,9 +244,9 @@ for (const isSeen of [true, false]) {
       if (!isSeen) etcd.delete(web);
       await clock.runFor(100);
       for (const stream of etcd.watchStreams) stream.silent = !isSeen;
-      etcd.delete(keeperKey());
+      etcd.delete(keeperRecord.key());
       await clock.runFor(10_000);
-      t.true(keeper.isKeeper && etcd.rows.has(keeperKey()));
+      t.true(keeper.isKeeper && etcd.rows.has(keeperRecord.key()));
     }
     const revision = etcd.put(`${web}2`, '{}');
     await clock.runFor(1_000);

@@ -6,7 +6,7 @@ import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import type { Keeper } from '../../../registry/keeper/keeper.ts';
-import { formatLeaseRecord, type LeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
+import { type LeaseRecord, leaseRecordKey, leaseRecords } from '../../../registry/records/leases/lease-record.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -53,7 +53,7 @@ export class KeptStore {
   }
 
   describe(node: string, lease: bigint, more: Partial<LeaseRecord>): void {
-    const record = formatLeaseRecord({ node, holder: 'agent', ttlSeconds: 15, since: 1, ...more });
+    const record = leaseRecords.format({ node, holder: 'agent', ttlSeconds: 15, since: 1, ...more });
     this.etcd.put(leaseRecordKey(node, lease), record, lease);
   }
 

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
-import { jitterKey, keeperKey } from '../../../registry/records/key-kinds.ts';
+import { jitterRecord, keeperRecord } from '../../../registry/records/keeper/keeper-keys.ts';
 import { World } from '../follow/world.ts';
 
 test('all readers learn over which time to spread their reports, and rarely of a change', async (t) => {
@@ -11,7 +11,7 @@ test('all readers learn over which time to spread their reports, and rarely of a
   const readers = [world.reader('all'), world.reader('used')];
   const told = async () => {
     await world.clock.runFor(5_000);
-    return [...readers.map(({ registry }) => registry.jitterMs), world.etcd.rows.get(jitterKey())?.version];
+    return [...readers.map(({ registry }) => registry.jitterMs), world.etcd.rows.get(jitterRecord.key())?.version];
   };
   const leases = Array.from({ length: 400 }, (_, port) => world.register(`s${port}`, port + 1));
   t.deepEqual(await told(), [0, 0, undefined]);
@@ -33,7 +33,7 @@ for (const [awayMs, survives, isSame] of [
     const { clock, etcd } = world;
     const keeper = world.keeper();
     await clock.runFor(5_000);
-    const { createRevision, lease } = etcd.rows.get(keeperKey())!;
+    const { createRevision, lease } = etcd.rows.get(keeperRecord.key())!;
     etcd.down = new TransportError('connection refused', true);
     etcd.cut();
     // A new leader gives every lease its whole TTL.
@@ -42,6 +42,9 @@ for (const [awayMs, survives, isSame] of [
     t.is(keeper.isKeeper, awayMs < 9_000);
     etcd.down = undefined;
     await clock.runFor(20_000);
-    t.deepEqual([keeper.isKeeper, etcd.rows.get(keeperKey())!.createRevision === createRevision], [true, isSame]);
+    t.deepEqual(
+      [keeper.isKeeper, etcd.rows.get(keeperRecord.key())!.createRevision === createRevision],
+      [true, isSame],
+    );
   });
 }

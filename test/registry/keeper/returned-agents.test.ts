@@ -1,7 +1,7 @@
 // An agent that has registered everything again ends its remaining holds.
 
 import test, { type ExecutionContext } from 'ava';
-import { formatHeldRecord, heldKey } from '../../../registry/records/leases/held-record.ts';
+import { heldKey, holdRecords } from '../../../registry/records/leases/held-record.ts';
 import { KeptStore } from './kept-store.ts';
 
 const place = { address: '10.0.0.1', hostName: 'a.example' };
@@ -64,7 +64,7 @@ test('a hold that version 0.2 wrote ends if its instance has the address of the 
     const value = JSON.stringify({ address, port: 80, node: 'a', onHostAddress: true });
     store.etcd.put(
       heldKey(service, 'a'),
-      formatHeldRecord({ sinceMs: 1, untilMs: 2, reason: '', value, holder: 'agent' }),
+      holdRecords.format({ sinceMs: 1, untilMs: 2, reason: '', value, holder: 'agent' }),
     );
   }
   store.lease('a', complete);

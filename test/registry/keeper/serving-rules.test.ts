@@ -1,18 +1,15 @@
 // Holds count only the instances that clients get.
 
 import test from 'ava';
-import { drainedKey, withMarkHint } from '../../../registry/records/drains/drained-instances.ts';
-import {
-  drainedNodesPrefix,
-  intentionsPrefix,
-  policiesPrefix,
-  rulesPrefix,
-} from '../../../registry/records/key-kinds.ts';
+import { drainedKey, nodeDrainRecords, withMarkHint } from '../../../registry/records/drains/drained-instances.ts';
+import { intentionRecords } from '../../../registry/records/intentions/intention.ts';
+import { policyRecords } from '../../../registry/records/routing/service-policy.ts';
+import { rulesRecords } from '../../../registry/records/routing/service-rules.ts';
 import { KeptStore } from './kept-store.ts';
 
 const warning = { status: 'warning' };
 const onlyGreen = '{"split":[{"tag":"green","percent":100},{"tag":"blue","percent":0}]}';
-const marksOf = (node: string) => [drainedKey('Web', node), drainedNodesPrefix() + node];
+const marksOf = (node: string) => [drainedKey('Web', node), nodeDrainRecords.key(node)];
 
 test('a drained instance does not prevent a hold, also under the next keeper', async (t) => {
   for (const mark of marksOf('b')) {
@@ -62,11 +59,11 @@ test('a drained instance becomes a successor only when the drain is undone', asy
   const lease = store.lease('a');
   store.register('Web/a', lease);
   await store.expire(lease);
-  store.etcd.put(`${drainedNodesPrefix()}b`, '{}');
+  store.etcd.put(`${nodeDrainRecords.prefix}b`, '{}');
   store.register('Web/b', store.lease('b'));
   await store.settle();
   t.deepEqual(store.below('held'), ['Web/a']);
-  store.etcd.delete(`${drainedNodesPrefix()}b`);
+  store.etcd.delete(`${nodeDrainRecords.prefix}b`);
   await store.settle();
   t.deepEqual(store.below('held'), []);
 });
@@ -100,7 +97,7 @@ test('a warning counts as the policy of the service says, or else that of all se
   for (const row of rows) {
     const store = await KeptStore.start(t);
     for (const [name, rule] of Object.entries(row.policies)) {
-      store.etcd.put(policiesPrefix() + name, JSON.stringify({ warning: rule }));
+      store.etcd.put(policyRecords.key(name), JSON.stringify({ warning: rule }));
     }
     const lease = store.lease('a');
     store.register('Web/a', lease, row.lost);
@@ -123,7 +120,7 @@ test('hidden instances do not prevent a hold, and are held as without a split', 
   ];
   for (const [index, row] of rows.entries()) {
     const store = await KeptStore.start(t);
-    for (const [name, value] of Object.entries(row.rules)) store.etcd.put(rulesPrefix() + name, value);
+    for (const [name, value] of Object.entries(row.rules)) store.etcd.put(rulesRecords.key(name), value);
     const [silent, living] = [store.lease('a'), store.lease('b')];
     for (const [at, tag] of row.lost.entries()) store.register(`Web/a${at}`, silent, { tags: [tag], port: 80 + at });
     for (const [at, tag] of row.left.entries()) store.register(`Web/b${at}`, living, { tags: [tag], port: 90 + at });
@@ -137,13 +134,13 @@ test('a hidden instance succeeds a hidden one, and any other only when the split
   for (const tags of [[], ['blue']]) {
     const store = await KeptStore.start(t);
     const lease = store.lease('a');
-    store.etcd.put(`${rulesPrefix()}web`, onlyGreen);
+    store.etcd.put(`${rulesRecords.prefix}web`, onlyGreen);
     store.register('Web/a', lease, { tags });
     await store.expire(lease);
     store.register('Web/b', store.lease('b'), { tags: ['blue'] });
     await store.settle();
     t.deepEqual(store.below('held'), tags.length === 0 ? ['Web/a'] : []);
-    store.etcd.delete(`${rulesPrefix()}web`);
+    store.etcd.delete(`${rulesRecords.prefix}web`);
     await store.settle();
     t.deepEqual(store.below('held'), []);
   }
@@ -153,7 +150,7 @@ test('an instance that readers skip for lack of a guard does not prevent a hold'
   for (const mode of ['log', 'enforce']) {
     const store = await KeptStore.start(t);
     const lease = store.lease('a');
-    store.etcd.put(`${intentionsPrefix()}web`, JSON.stringify({ mode }));
+    store.etcd.put(`${intentionRecords.prefix}web`, JSON.stringify({ mode }));
     store.register('Web/a', lease, { isGuarded: true });
     store.register('Web/b', store.lease('b'));
     await store.expire(lease);

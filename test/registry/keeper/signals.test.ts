@@ -2,13 +2,12 @@
 
 import test from 'ava';
 import { apiError } from '../../../common/wire/api/errors.ts';
-import { isCatchingUp } from '../../../registry/records/keeper/keeper-keys.ts';
-import { keeperKey, progressKey } from '../../../registry/records/key-kinds.ts';
+import { isCatchingUp, keeperRecord, progressRecord } from '../../../registry/records/keeper/keeper-keys.ts';
 import { KeptStore } from './kept-store.ts';
 
 function keeperValuesAfter({ etcd }: KeptStore, revision: number): Buffer[] {
   const puts = etcd.history.filter(({ kv, type }) => type === 0 && kv!.modRevision > revision);
-  return puts.flatMap(({ kv }) => (kv!.key.toString() === keeperKey() ? kv!.value : []));
+  return puts.flatMap(({ kv }) => (kv!.key.toString() === keeperRecord.key() ? kv!.value : []));
 }
 
 test('a keeper is catching up at first, also without changes and after a compaction', async (t) => {
@@ -83,7 +82,7 @@ test('deregistrations are followed by one save within a second, and an idle regi
   await store.clock.runFor(10);
   const last = store.etcd.revision;
   await store.clock.runFor(800);
-  t.is(store.etcd.values[progressKey()], String(last));
+  t.is(store.etcd.values[progressRecord.key()], String(last));
   await store.clock.runFor(60_000);
   t.deepEqual(store.writesAfter(start, /./), [
     'put labels/web',

@@ -9,7 +9,7 @@ import { Keeper } from '../../../registry/keeper/keeper.ts';
 import type { TermContext } from '../../../registry/keeper/keeper-calls.ts';
 import type { HoldCheck } from '../../../registry/records/instances/hold-terms.ts';
 import { rollcallLayout } from '../../../registry/records/layouts/key-layout.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
+import { leaseRecordKey, leaseRecords } from '../../../registry/records/leases/lease-record.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -87,7 +87,7 @@ export class SilentWorld {
     const node = `host-${host}`;
     this.#silent.delete(lease);
     this.etcd.grant(lease, ttlSeconds);
-    const record = formatLeaseRecord({ node, holder: 'agent', ttlSeconds, since: 1 });
+    const record = leaseRecords.format({ node, holder: 'agent', ttlSeconds, since: 1 });
     this.etcd.put(leaseRecordKey(node, lease), record, lease);
     this.write(host, more, service);
   }

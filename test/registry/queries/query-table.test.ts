@@ -2,7 +2,7 @@ import test from 'ava';
 import { JsonFields } from '../../../common/consul/json-fields.ts';
 import { QueryTable } from '../../../registry/catalog/query-table.ts';
 import { filledIn } from '../../../registry/queries/template.ts';
-import { formatQuery, parseQuery, readPreparedQuery } from '../../../registry/records/routing/prepared-query.ts';
+import { formatQuery, queryRecords, readPreparedQuery } from '../../../registry/records/routing/prepared-query.ts';
 
 const Template = { Type: 'name_prefix_match' };
 const read = (body: object) => JsonFields.read({ Service: { Service: 'web' }, ...body }, readPreparedQuery);
@@ -39,9 +39,9 @@ test('the stored form keeps empty tags and values, and has a limit', (t) => {
     Name: 'a',
     Service: { Service: 'b', Tags: [''], NodeMeta: { a: '' }, Failover: { Targets: [{}] } },
   });
-  t.deepEqual(parseQuery(formatQuery(query)), { value: query });
+  t.deepEqual(queryRecords.read(formatQuery(query)), { value: query });
   t.throws(() => formatQuery(read({ Name: 'a', Service: { Service: 'b', Tags: Array(5).fill('x'.repeat(1000)) } })));
-  t.like(parseQuery('{"Name":"a","Service":{"Service":"b","OnlyBlue":true}}'), {
+  t.like(queryRecords.read('{"Name":"a","Service":{"Service":"b","OnlyBlue":true}}'), {
     problem: 'Service: "OnlyBlue": this field is not supported',
   });
 });

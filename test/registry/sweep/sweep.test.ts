@@ -6,8 +6,10 @@ import { anonymousAccessor } from '../../../common/consul/consul-api.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
-import { dayMs, hourMs, replaced } from '../../../registry/records/key-ends.ts';
-import { calendarKey, keyKinds, sweptKey } from '../../../registry/records/key-kinds.ts';
+import { calendarRecord } from '../../../registry/records/keeper/keeper-keys.ts';
+import { kvSweepRecord } from '../../../registry/records/kv/history-records.ts';
+import { dayMs, hourMs, overwritten } from '../../../registry/records/lifetimes.ts';
+import { recordKinds } from '../../../registry/records/record-kinds.ts';
 import { advanced, ageOf, formatCalendar, parseCalendar } from '../../../registry/sweep/calendar.ts';
 import { dueKeys, keyReader, Sweep, type SweepOptions } from '../../../registry/sweep/sweep.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
@@ -25,7 +27,7 @@ function store() {
     etcd.put(key.startsWith('/') ? key : `/rollcall/${key}`, JSON.stringify(value), lease);
   const keys = () =>
     [...etcd.rows.keys()].flatMap((key) =>
-      key === calendarKey() || key === sweptKey ? [] : key.replace('/rollcall/', ''),
+      key === calendarRecord.key() || key === kvSweepRecord.key() ? [] : key.replace('/rollcall/', ''),
     );
   /** The sweeps of these days, one for each. */
   const pass = async (days: number) => {
@@ -42,12 +44,12 @@ function store() {
 }
 
 test('a kind with any number of keys names what ends them, and only an operator ends data', (t) => {
-  const fixed = keyKinds.filter(({ end }) => end.text.startsWith(replaced.text));
+  const fixed = recordKinds.filter(({ lifetime }) => lifetime.text.startsWith(overwritten.text));
   t.deepEqual(
     fixed.flatMap(({ rest }) => rest || []),
-    ['NN', 'INDEX'],
+    ['INDEX', 'NN'],
   );
-  for (const { end, prefix, rest, restore } of keyKinds) {
+  for (const { lifetime: end, prefix, rest, restore } of recordKinds) {
     if (restore === 'always') t.is(end.by, 'operator', prefix);
     if (end.by === 'operator') t.is(end.sweep, undefined, prefix);
     for (const word of end.sweep?.owners?.join().match(/[A-Z]+/g) ?? []) t.true(rest.includes(word), prefix);
@@ -100,9 +102,9 @@ test('each key with an age ends on its day', async (t) => {
     'registry/agents/h': 92,
   };
   const values = {
-    revoked: { revokedMs: nowMs, sync: 'prod' },
-    used: { kind: 'host', usesMax: 1, usedBy: [{}] },
-    expiring: { createdMs: nowMs, expiresMs: nowMs + 10 * dayMs },
+    revoked: { kind: 'host', revokedMs: nowMs, sync: 'prod' },
+    used: { kind: 'host', usesMax: 1, usedBy: [{ from: '10.0.0.5' }] },
+    expiring: { kind: 'core', createdMs: nowMs, expiresMs: nowMs + 10 * dayMs },
   };
   for (const key of Object.keys(days))
     put(key, values[key.split('/').at(-1)!] ?? { writtenMs: nowMs, sinceMs: nowMs, atMs: nowMs });
@@ -129,8 +131,8 @@ test('years end nothing that is in use, that is data, or that has an unknown for
     put(key, old);
   put('registry/notes/leased', old, 5n);
   put('usage/vacant/web', { ...old, alarmMs: 1 });
-  put('/rollcall-join/tokens/endless', old);
-  put('/rollcall-join/tokens/sync', { ...old, expiresMs: 2, sync: 'prod' });
+  put('/rollcall-join/tokens/endless', { ...old, kind: 'host' });
+  put('/rollcall-join/tokens/sync', { ...old, kind: 'host', expiresMs: 2, sync: 'prod' });
   const before = keys();
   start();
   for (let year = 0; year < 4; year++) {
@@ -239,7 +241,7 @@ test('hosts sweep the KV only while nobody else does', async (t) => {
 });
 
 test('above their limit, reports end early, but not the latest use of a service', (t) => {
-  const kind = keyKinds.find(({ prefix }) => prefix.endsWith('usage/callers/'))!;
+  const kind = recordKinds.find(({ prefix }) => prefix.endsWith('usage/callers/'))!;
   const read = keyReader(kind, kind.prefix, '/rollcall/');
   const keys = Object.entries({ monthly: ['db', 5], a: ['web', 6], b: ['web', 7], c: ['web', 8], d: ['db', 1] }).map(
     ([node, [name, lastMs]], at) => {
@@ -247,7 +249,7 @@ test('above their limit, reports end early, but not the latest use of a service'
       return read({ key: Buffer.from(`${kind.prefix}${node}~host`), value, lease: 0n, modRevision: at + 1 } as never)!;
     },
   );
-  const due = dueKeys(keys, { ...kind.end.sweep, countMax: 3 }, parseCalendar(undefined), 10);
+  const due = dueKeys(keys, { ...kind.lifetime.sweep, countMax: 3 }, parseCalendar(undefined), 10);
   t.deepEqual(
     due.map(({ key }) => String(key).slice(kind.prefix.length)),
     ['a~host', 'b~host'],

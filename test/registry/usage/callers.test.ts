@@ -1,7 +1,7 @@
 // What hosts report about the services that their clients ask for, and what that costs.
 
 import test from 'ava';
-import { parseUsageRecord, usesMax } from '../../../registry/records/reports/usage-record.ts';
+import { usageRecords, usesMax } from '../../../registry/records/reports/usage-record.ts';
 import { UsageIndex } from '../../../registry/usage/callers.ts';
 import { day, hour, minute, UsageWorld } from './usage-world.ts';
 
@@ -263,9 +263,9 @@ test('a host of another datacenter uses a service of ours if it names us or may 
 });
 
 test('a damaged or oversized report is cut to its limits', (t) => {
-  for (const text of ['', 'null', '[]', '{"writtenMs":"x"}']) t.is(parseUsageRecord(Buffer.from(text)), undefined);
+  for (const text of ['', 'null', '[]', '{"writtenMs":"x"}']) t.is(usageRecords.parse(Buffer.from(text)), undefined);
   const uses = [null, 7, { name: 'web' }, ...new Array(5_000).fill({ name: 'x'.repeat(999), how: 'dns', caller: 3 })];
-  const record = parseUsageRecord(Buffer.from(JSON.stringify({ writtenMs: 1, uses, missing: 'no' })));
+  const record = usageRecords.parse(Buffer.from(JSON.stringify({ writtenMs: 1, uses, missing: 'no' })));
   t.is(record?.uses.length, usesMax - 3);
   t.is(record?.uses[0]?.name.length, 255);
 });

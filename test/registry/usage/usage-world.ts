@@ -14,7 +14,7 @@ import { followServices } from '../../../proxy/services.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
-import { parseBatch } from '../../../registry/journal/journal-batch.ts';
+import { journalRecords } from '../../../registry/records/journal/journal-batch.ts';
 import { UsageIndex } from '../../../registry/usage/callers.ts';
 import { proxyingHosts, readClusterUsage } from '../../../registry/usage/cluster-usage.ts';
 import { hostComplaints, troublesOf } from '../../../registry/usage/troubles.ts';
@@ -122,7 +122,7 @@ export class UsageWorld {
   }
 
   usage() {
-    return readClusterUsage((page) => this.etcd.service.range(page, outgoingCall()), this.clock.wallMs());
+    return readClusterUsage({ service: this.etcd.service, call: outgoingCall }, this.clock.wallMs());
   }
 
   async index(): Promise<UsageIndex> {
@@ -136,7 +136,7 @@ export class UsageWorld {
 
   /** The entries of the journal about errors, or of another kind. */
   errorEntries(wanted = 'traffic') {
-    const entries = this.rowsBelow('/rollcall/journal/').flatMap(({ value }) => parseBatch(value).entries);
+    const entries = this.rowsBelow('/rollcall/journal/').flatMap(({ value }) => journalRecords.parse(value).entries);
     return entries.filter(({ kind }) => kind === wanted);
   }
 

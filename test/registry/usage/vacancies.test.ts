@@ -1,7 +1,7 @@
 // The alarm for a service that has callers and no instance.
 
 import test from 'ava';
-import { formatRetirement } from '../../../registry/records/reports/vacancy.ts';
+import { retirementRecords } from '../../../registry/records/reports/vacancy.ts';
 import { KeptStore } from '../keeper/kept-store.ts';
 import { day, hour, minute, UsageWorld } from './usage-world.ts';
 
@@ -18,7 +18,8 @@ async function fleet() {
     host,
     startKeeper,
     ask: (ms: number, from = host) => world.repeat(ms, 2_000, () => from.ask('db.service')),
-    retire: () => world.etcd.put('/rollcall/usage/retired/db', formatRetirement(world.clock.wallMs())),
+    retire: () =>
+      world.etcd.put('/rollcall/usage/retired/db', retirementRecords.format({ atMs: world.clock.wallMs() })),
     story: () => world.errorEntries('service').map(({ cause, event }) => `${event}: ${cause}`),
   };
 }
@@ -118,7 +119,7 @@ test('an instance that returns after its lease has expired does not end a retire
   const store = await KeptStore.start(t);
   const [first, second] = [store.lease('a'), store.lease('a')];
   store.register('web/a', first);
-  store.etcd.put('/rollcall/usage/retired/web', formatRetirement(store.clock.wallMs()));
+  store.etcd.put('/rollcall/usage/retired/web', retirementRecords.format({ atMs: store.clock.wallMs() }));
   await store.settle();
   await store.expire(first);
   store.register('web/a', second);

@@ -9,8 +9,8 @@ import { grantDiscoveryLease } from '../../../common/wire/api/discovery-lease.ts
 import { LeaseGrantRequest, StatusRequest } from '../../../common/wire/api/generated/messages.ts';
 import { spaceReportIn, spaceReportName } from '../../../common/wire/api/space-report.ts';
 import { put } from '../../../common/wire/api/txn.ts';
-import { keyKinds } from '../../../registry/records/key-kinds.ts';
 import { ownerOfKey } from '../../../registry/records/key-owner.ts';
+import { recordKinds } from '../../../registry/records/record-kinds.ts';
 import { HeavyPrefixes } from '../../../server/mvcc/heavy-prefixes.ts';
 import { prefixEnd, TestNode, testCall } from '../../harness/test-node.ts';
 
@@ -226,7 +226,7 @@ test('the notes of all commands have one share', (t) => {
 });
 
 test('every kind of key that has a node in its name is charged to that host', (t) => {
-  for (const { prefix, rest, writers } of keyKinds.filter(({ rest }) => rest.includes('NODE'))) {
+  for (const { prefix, rest, writers } of recordKinds.filter(({ rest }) => rest.includes('NODE'))) {
     const owner = ownerOfKey(prefix + rest.replace(/[A-Z]+/g, (word) => (word === 'NODE' ? 'n-on-1' : 'x')));
     if (writers.includes('kv')) t.is(owner, undefined, prefix);
     else if (owner !== 'cluster') t.is(owner.writer, 'host n-on-1', prefix);

@@ -2,19 +2,24 @@
 // them online. A restore decides about the mode with the code of `snapshot restore`.
 
 import { readAcls } from '../../../access/acl/acl-reads.ts';
-import { aclKey, anonymousToken, type Policy, type Token } from '../../../access/acl/acl-records.ts';
+import { anonymousToken } from '../../../access/acl/acl-records.ts';
 import type { AclTable } from '../../../access/acl/acl-table.ts';
 import { type AclChange, writeAcls } from '../../../access/acl/acl-writes.ts';
-import type { Rule } from '../../../access/acl/rights.ts';
 import { planMode, withMode } from '../../../cli/restore/acl-mode.ts';
 import type { RestorePlan } from '../../../cli/restore/restore-plan.ts';
 import type { Session } from '../../../cli/session.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
-import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { put, remove } from '../../../common/wire/api/txn.ts';
-import { aclModeKey, aclPrefix } from '../../../registry/records/key-kinds.ts';
+import {
+  aclKey,
+  aclModeRecord,
+  aclRecords,
+  type Policy,
+  type Rule,
+  type Token,
+} from '../../../registry/records/access/acl-records.ts';
 import { digestOf } from '../../../registry/records/names/token-digest.ts';
 import { type Life, Machine } from './machine.ts';
 import { Trouble } from './trouble.ts';
@@ -69,7 +74,7 @@ export class AclOperator extends Machine {
   }
 
   lose(what: 'all' | 'mode'): Promise<void> {
-    const success = [remove(what === 'all' ? prefixRange(aclPrefix) : aclModeKey)];
+    const success = [remove(what === 'all' ? aclRecords.range : aclModeRecord.key())];
     return this.#command(`delete ${what} of the ACLs`, () =>
       this.#service!.txn(TxnRequest.create({ success }), call()),
     );
@@ -87,7 +92,7 @@ export class AclOperator extends Machine {
         session,
         { puts: records, deletions: [] } as unknown as RestorePlan,
         'enforce',
-        aclPrefix,
+        aclRecords.prefix,
       );
       await withMode(
         session,

@@ -5,7 +5,7 @@ import { prefixRange } from '../../../common/client/prefix-range.ts';
 import type { Random } from '../../../common/runtime/random.ts';
 import { CompactionRequest, type KeyValue, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
-import { defaultPrefix } from '../../../registry/records/key-kinds.ts';
+import { defaultPrefix } from '../../../registry/records/declaration.ts';
 import { registryRange } from '../../../registry/records/layouts/key-layout.ts';
 import { memberId } from '../../../server/cluster/member-ids.ts';
 import { loadMeta } from '../../../server/mvcc/mvcc-loader.ts';

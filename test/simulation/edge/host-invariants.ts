@@ -2,9 +2,9 @@
 // a host as failed from the expiry of its lease until it returns.
 
 import type { RegistryChange } from '../../../registry/records/journal/registry-change.ts';
-import { failedNodesPrefix } from '../../../registry/records/key-kinds.ts';
 import { nodeKey } from '../../../registry/records/layouts/key-layout.ts';
 import { failedPrefix } from '../../../registry/records/leases/failed-records.ts';
+import { failedNodeRecords } from '../../../registry/records/nodes/node.ts';
 import { demand } from '../journal.ts';
 import { failedHostExcuses, registrationExcuses } from './excuses.ts';
 import type { SimHost } from './host.ts';
@@ -30,7 +30,7 @@ export class HostInvariants {
     this.#site = site;
     this.#subjects = subjects.filter((subject) => subject.host === host);
     this.#nodeKey = nodeKey(host.name);
-    this.#failedKey = failedNodesPrefix() + host.name;
+    this.#failedKey = failedNodeRecords.key(host.name);
   }
 
   see({ after, before, cause, revision }: RegistryChange): void {

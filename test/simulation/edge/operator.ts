@@ -6,8 +6,7 @@ import * as m from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { bridgeProgress, concernedBridges } from '../../../registry/presence/bridge-progress.ts';
 import { type Drain, drainProgress } from '../../../registry/presence/drain-progress.ts';
-import { drainedKey, formatDrainedMark } from '../../../registry/records/drains/drained-instances.ts';
-import { drainedNodesPrefix } from '../../../registry/records/key-kinds.ts';
+import { drainedKey, formatDrainedMark, nodeDrainRecords } from '../../../registry/records/drains/drained-instances.ts';
 import { type Life, Machine } from './machine.ts';
 
 const pollMs = 200;
@@ -83,6 +82,6 @@ export class DrainOperator extends Machine {
 }
 
 function marksOf(instances: Marked, node: Node | undefined): readonly Buffer[] {
-  const ofNode = node === undefined ? [] : [drainedNodesPrefix() + node.name];
+  const ofNode = node === undefined ? [] : [nodeDrainRecords.key(node.name)];
   return [...ofNode, ...instances.map(({ service, slot }) => drainedKey(service, slot))].map((key) => Buffer.from(key));
 }

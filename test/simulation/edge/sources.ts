@@ -4,7 +4,7 @@
 import type { Random } from '../../../common/runtime/random.ts';
 import { type DrainMark, parseMark } from '../../../registry/records/drains/drained-instances.ts';
 import type { Instance } from '../../../registry/records/instances/instance.ts';
-import { servicesPrefix } from '../../../registry/records/key-kinds.ts';
+import { instanceRecords } from '../../../registry/records/instances/instance-value.ts';
 import { exportedNodeName, exportMeta } from '../../../registry/records/sync/consul-bridge.ts';
 import { storedInstance } from '../../../sync/synced-records.ts';
 import { ModelConsul } from '../../sync/consul/model-consul.ts';
@@ -163,7 +163,7 @@ export class Sources {
     const content = { revision, size: keys.size, instances: [] as Instance[], marks: [] as DrainMark[] };
     for (const [key, kv] of keys) {
       if (key.includes('/drained/')) content.marks.push(parseMark(kv)!);
-      if (!key.startsWith(servicesPrefix())) continue;
+      if (!key.startsWith(instanceRecords.prefix)) continue;
       if (!this.#parsed.has(kv)) this.#parsed.set(kv, storedInstance(key, String(kv.value))!);
       content.instances.push(this.#parsed.get(kv)!);
     }

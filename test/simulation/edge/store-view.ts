@@ -6,8 +6,7 @@ import { copyOfEvent } from '../../../common/client/watch/event-copy.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { changesOf, type RegistryChange } from '../../../registry/records/journal/registry-change.ts';
-import { progressOf } from '../../../registry/records/keeper/keeper-keys.ts';
-import { keeperKey, progressKey } from '../../../registry/records/key-kinds.ts';
+import { keeperRecord, progressOf, progressRecord } from '../../../registry/records/keeper/keeper-keys.ts';
 import { registryRange } from '../../../registry/records/layouts/key-layout.ts';
 import { callFrom } from '../caller.ts';
 
@@ -65,7 +64,7 @@ export class StoreView {
   }
 
   #readKeeper(): void {
-    const [keeper, progress] = [this.keys.get(keeperKey()), this.keys.get(progressKey())];
+    const [keeper, progress] = [this.keys.get(keeperRecord.key()), this.keys.get(progressRecord.key())];
     this.keeper = keeper && (JSON.parse(keeper.value.toString()) as { name: string }).name;
     this.progress = progress === undefined ? 0 : progressOf(progress.value);
   }

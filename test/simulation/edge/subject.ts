@@ -2,8 +2,7 @@
 // deadline has passed. From then on, and for as long as it is true, it binds every reader that has
 // been in contact since, whatever happens to that reader later.
 
-import { drainedKey } from '../../../registry/records/drains/drained-instances.ts';
-import { drainedNodesPrefix } from '../../../registry/records/key-kinds.ts';
+import { drainedKey, nodeDrainRecords } from '../../../registry/records/drains/drained-instances.ts';
 import { instanceSlot } from '../../../registry/records/layouts/instance-slot.ts';
 import { instanceKey, nodeKey } from '../../../registry/records/layouts/key-layout.ts';
 import { heldKey } from '../../../registry/records/leases/held-record.ts';
@@ -83,7 +82,7 @@ export class Subject {
       held: heldKey(service, slot),
       mark: drainedKey(service, slot),
       node: nodeKey(host.name),
-      nodeMark: drainedNodesPrefix() + host.name,
+      nodeMark: nodeDrainRecords.key(host.name),
     };
   }
 

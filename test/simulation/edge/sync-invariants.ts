@@ -1,13 +1,12 @@
 // The promises about the processes that Kubernetes and Consul know, and about what Consul has of ours.
 // As in invariants.ts, a fact becomes due when the parts that it needs have been calm for a while.
 
-import { processOf } from '../../../registry/records/drains/drained-instances.ts';
+import { nodeDrainRecords, processOf } from '../../../registry/records/drains/drained-instances.ts';
 import { isServing } from '../../../registry/records/instances/instance.ts';
 import type { RegistryChange } from '../../../registry/records/journal/registry-change.ts';
-import { drainedNodesPrefix } from '../../../registry/records/key-kinds.ts';
 import { parseInstance } from '../../../registry/records/layouts/key-layout.ts';
-import { identityKey, isExported, isExportOf, parseIdentity } from '../../../registry/records/sync/consul-bridge.ts';
-import { parseSyncStatus, syncStatusKey } from '../../../registry/records/sync/sync-records.ts';
+import { identityRecords, isExported, isExportOf } from '../../../registry/records/sync/consul-bridge.ts';
+import { syncStatusRecords } from '../../../registry/records/sync/sync-records.ts';
 import { healthOf } from '../../../sync/consul/consul-rows.ts';
 import { demand } from '../journal.ts';
 import { textOf } from './answer.ts';
@@ -76,7 +75,7 @@ export class SyncInvariants {
       const { inRollcall, inSource, isInMaintenance, isReady, live, name, out, wasOrdered } = process;
       const isMarked =
         wasOrdered &&
-        (core.store.keys.has(drainedNodesPrefix() + name.split('/')[0]) || this.sources.marksOf(process).length > 0);
+        (core.store.keys.has(nodeDrainRecords.prefix + name.split('/')[0]) || this.sources.marksOf(process).length > 0);
       if (inRollcall && this.sources.mover.trouble.calmMs <= settleMs) live.excuse('moverTroubled');
       const isWanted = (inSource || inRollcall) && isReady && !isInMaintenance;
       const hasMoved =
@@ -138,7 +137,7 @@ export class SyncInvariants {
   checkAgreement(): void {
     const { keys } = this.#site.core.store;
     const entries = this.sources.consul.entries();
-    const { ids = [] } = parseIdentity(keys.get(identityKey(bridgeNode))?.value) ?? {};
+    const { ids = [] } = identityRecords.parse(keys.get(identityRecords.key(bridgeNode))?.value) ?? {};
     const originals = entries.flatMap(({ Node, Service }) =>
       isExported(Service.Meta) ? [] : `${Service.Service} ${Node.Node}/${Service.ID}`.toLowerCase(),
     );
@@ -153,7 +152,9 @@ export class SyncInvariants {
       .filter((it) => it.sourceNode === undefined && !originals.includes(`${it.service} ${processOf(it)}`))
       .map((it) => `${it.service} ${it.address}:${it.port} ${isServing(it)}`);
     demand(String(has.sort()) === String(wanted.sort()), () => `${rules.converges}: Consul has ${has}, not ${wanted}`);
-    const problems = parseSyncStatus(keys.get(syncStatusKey(bridgeNode))?.value)?.problems ?? ['no status'];
+    const problems = syncStatusRecords.parse(keys.get(syncStatusRecords.key(bridgeNode))?.value)?.problems ?? [
+      'no status',
+    ];
     const unexpected = problems.filter((text) => !text.includes('from another bridge'));
     demand(unexpected.length === 0, () => `${rules.converges}: the bridge reports ${unexpected}`);
   }

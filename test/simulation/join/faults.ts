@@ -3,10 +3,9 @@
 
 import { createPublicKey } from 'node:crypto';
 import { digestsIn, keyDigest } from '../../../access/trust/authority.ts';
-import type { TokenRecord } from '../../../access/trust/join-records.ts';
 import type { Random } from '../../../common/runtime/random.ts';
 import { always } from '../../../common/x509/issue-certificate.ts';
-import { rotationKey } from '../../../registry/records/key-kinds.ts';
+import { rotationRecord, type TokenRecord } from '../../../registry/records/access/join-records.ts';
 import { withLimits } from '../../harness/limited-authority.ts';
 import { SimCore } from './core.ts';
 import { SimHost } from './host.ts';
@@ -334,7 +333,7 @@ const actions: Readonly<Record<string, readonly [weight: number, Action]>> = {
       const isSaved =
         site.leader?.identity?.state.authority.serial === site.truth.authority?.serial &&
         site.leader?.identity?.signer.index === 0;
-      const mayBeCopied = isSaved && site.truth.authority!.trusted === 1 && !site.truth.rows.has(rotationKey);
+      const mayBeCopied = isSaved && site.truth.authority!.trusted === 1 && !site.truth.rows.has(rotationRecord.key());
       return site.backup !== undefined && isCalm(site) && mayBeCopied ? site.restore() : undefined;
     },
   ],

@@ -5,16 +5,17 @@ import { agentUser } from '../../../access/etcd-roles/wanted-access.ts';
 import type { HostState } from '../../../access/identity/host-machine.ts';
 import type { KnownRecords } from '../../../access/identity/known-records.ts';
 import { rotationReport } from '../../../access/identity/rotation-report.ts';
-import { parseJoinRecord, removalKey, type TokenRecord, tokenRecordKey } from '../../../access/trust/join-records.ts';
 import { endpointsOf } from '../../../access/trust/machine-files.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
 import { objectIn } from '../../../common/runtime/json-in.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
-import { datacentersPrefix, dataPrefix, keeperKey, rotationKey } from '../../../registry/records/key-kinds.ts';
+import { joinTokenRecords, removalRecords, rotationRecord } from '../../../registry/records/access/join-records.ts';
+import { keeperRecord } from '../../../registry/records/keeper/keeper-keys.ts';
+import { kvRecords } from '../../../registry/records/kv/kv-layout.ts';
 import { instancePrefix } from '../../../registry/records/layouts/instance-slot.ts';
 import { nodeKey } from '../../../registry/records/layouts/key-layout.ts';
-import { type DatacenterRecord, parseDatacenter } from '../../../registry/records/routing/datacenter-record.ts';
+import { type DatacenterRecord, datacenterRecords } from '../../../registry/records/routing/datacenter-record.ts';
 import type { ExcuseName } from '../excuse-counts.ts';
 import { type Credentials, SimConnection } from './connection.ts';
 import { linkExcuses, type lockOutExcuses, orphanExcuses, rightsExcuses, rotationExcuses } from './excuses.ts';
@@ -34,7 +35,7 @@ const allowedBy: Readonly<Record<string, readonly string[]>> = {
 
 /** Whether the cluster has the token of this host, it admits any number of strangers, and it leads to a core node. */
 function hasGoodToken({ truth }: Site, { token }: SimHost): boolean {
-  const record = parseJoinRecord<TokenRecord>(truth.rows.get(tokenRecordKey(token?.id ?? ''))?.value);
+  const record = joinTokenRecords.parse(truth.rows.get(joinTokenRecords.key(token?.id ?? ''))?.value);
   return (
     record !== undefined && [record.revokedMs, record.expiresMs, record.usesMax].every((limit) => limit === undefined)
   );
@@ -121,7 +122,8 @@ export function coreProblems(site: Site): string[] {
   const { trusted } = truth.authority!;
   const isKeyLost = members(site).every(({ identity }) => identity?.signer.index !== 0);
   const isExcused = site.world.journal.excuses.note(rotationExcuses, trusted > 1 && isKeyLost && 'keyLost');
-  if ((trusted > 1 && !isExcused) || truth.rows.has(rotationKey)) problems.push('rule 1: the rotation does not end');
+  if ((trusted > 1 && !isExcused) || truth.rows.has(rotationRecord.key()))
+    problems.push('rule 1: the rotation does not end');
   return problems;
 }
 
@@ -146,7 +148,7 @@ export async function hostProblems(site: Site, host: SimHost, records: KnownReco
     const isExcused = site.world.journal.excuses.note(rightsExcuses, mayHave && 'perhapsGranted');
     if (has !== must && !isExcused) problems.push(`rule 4: ${label} ${has ? 'has' : 'lacks'} ${service}`);
   }
-  if ((await host.mayWrite(`${dataPrefix}a`).catch(() => undefined)) !== terms.kv)
+  if ((await host.mayWrite(`${kvRecords.prefix}a`).catch(() => undefined)) !== terms.kv)
     problems.push(`rule 4: ${label} has the wrong right to keys`);
   const signer = site.leader!.identity!.signer;
   if (leafOf(host.file('tls/cert.pem')!).issuer !== signer.certificate.subject)
@@ -174,7 +176,7 @@ async function readProblem(
   for (const endpoint of process === undefined ? [] : endpoints) {
     try {
       const connection = await SimConnection.open(process!, endpoint, credentials);
-      const request = m.RangeRequest.create({ key: Buffer.from(keeperKey()) });
+      const request = m.RangeRequest.create({ key: Buffer.from(keeperRecord.key()) });
       await Promise.resolve(connection.service.range(request, outgoingCall({}))).finally(() => connection.destroy());
       return undefined;
     } catch (error) {
@@ -204,7 +206,7 @@ export async function leftovers(site: Site, records: KnownRecords): Promise<stri
     forgetAfterMs !== undefined && !rows.has(nodeKey(node)) ? node : [],
   );
   const removals = [...records.removals].flatMap(([node, { cause, isFinal }]) =>
-    cause === 'forgotten' && isFinal ? [] : removalKey(node),
+    cause === 'forgotten' && isFinal ? [] : removalRecords.key(node),
   );
   const claims = [...records.claims.values()].flatMap(({ node }) =>
     records.hosts.has(node) ? [] : `the claim of ${node}`,
@@ -225,7 +227,7 @@ export async function linkProblems(
   const read = ({ link, urls }: DatacenterRecord) =>
     readProblem(from.station, endpointsOf(urls), { cert: link!.certificate, ca: link!.trusted });
   const record = datacenterIn(from, to);
-  const stored = parseJoinRecord<TokenRecord>(to.truth.rows.get(tokenRecordKey(token.id))?.value);
+  const stored = joinTokenRecords.parse(to.truth.rows.get(joinTokenRecords.key(token.id))?.value);
   const isAdmitted = [...to.truth.hosts.values()].some(({ tokenId }) => tokenId === token.id);
   const isLostHere = record === undefined && from.truth.wasRestored;
   const isLostThere = to.truth.wasRestored && stored?.revokedMs === undefined && (stored === undefined || !isAdmitted);
@@ -240,6 +242,6 @@ export async function linkProblems(
 }
 
 export function datacenterIn(from: Site, to: Site): DatacenterRecord | undefined {
-  const parsed = parseDatacenter(from.truth.rows.get(datacentersPrefix() + to.name)?.value ?? '', to.name);
+  const parsed = datacenterRecords.read(from.truth.rows.get(datacenterRecords.key(to.name))?.value ?? '', to.name);
   return 'value' in parsed ? parsed.value : undefined;
 }

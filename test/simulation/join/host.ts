@@ -19,7 +19,7 @@ import * as m from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { instancePrefix } from '../../../registry/records/layouts/instance-slot.ts';
 import { nodeKey } from '../../../registry/records/layouts/key-layout.ts';
-import { agentHolder, formatLeaseRecord, leaseRecordKey } from '../../../registry/records/leases/lease-record.ts';
+import { agentHolder, leaseRecordKey, leaseRecords } from '../../../registry/records/leases/lease-record.ts';
 import { lost, SimConnection } from './connection.ts';
 import { balancer } from './core.ts';
 import { keyOf } from './handshake.ts';
@@ -173,7 +173,7 @@ export class SimHost extends Machine {
     };
     const unlessDenied = (error: unknown) =>
       isApiError(error, 'permissionDenied') ? undefined : Promise.reject(error);
-    const record = formatLeaseRecord({ node, holder: agentHolder, ttlSeconds, since: 0, home: this.home });
+    const record = leaseRecords.format({ node, holder: agentHolder, ttlSeconds, since: 0, home: this.home });
     await ensure(leaseRecordKey(node, this.#lease), this.#lease, record);
     await ensure(nodeKey(node));
     for (const service of services) await ensure(`${instancePrefix(service, node)}${this.label}`).catch(unlessDenied);

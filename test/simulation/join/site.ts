@@ -8,14 +8,7 @@ import { forgetHosts, revokeToken } from '../../../access/join/end-access.ts';
 import { JoinStore } from '../../../access/join/join-store.ts';
 import { noteGrant } from '../../../access/join/note-grant.ts';
 import { digestOf, lineageIn } from '../../../access/trust/authority.ts';
-import {
-  type HostRights,
-  hostRecordKey,
-  joinedEndpoints,
-  type TokenRecord,
-  tokenDigest,
-  tokenRecordKey,
-} from '../../../access/trust/join-records.ts';
+import { joinedEndpoints, tokenDigest } from '../../../access/trust/join-records.ts';
 import { type JoinToken, tokenIdOf } from '../../../access/trust/join-token.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
@@ -25,7 +18,15 @@ import { newSecret } from '../../../common/runtime/random.ts';
 import { decorated } from '../../../common/wire/api/decorated-service.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
 import { encode } from '../../../common/wire/protobuf/codec.ts';
-import { authorityKey, joinPrefix, rotationKey } from '../../../registry/records/key-kinds.ts';
+import {
+  authorityRecord,
+  type HostRights,
+  hostRecords,
+  joinTokenRecords,
+  rotationRecord,
+  type TokenRecord,
+} from '../../../registry/records/access/join-records.ts';
+import { joinPrefix } from '../../../registry/records/declaration.ts';
 import { MemberRow } from '../../../server/commands/generated/commands.ts';
 import { givenAuthority } from '../../../server/join/first-secrets.ts';
 import { loadMeta } from '../../../server/mvcc/mvcc-loader.ts';
@@ -149,7 +150,7 @@ export class Site {
       if (records.authority === undefined || endpoints.length === 0)
         throw new Error('the first core node is still starting');
       await store.commit(records, {
-        writes: { [tokenRecordKey(id)]: { ...all, digest: tokenDigest(secret, all.isReader), createdMs } },
+        writes: { [joinTokenRecords.key(id)]: { ...all, digest: tokenDigest(secret, all.isReader), createdMs } },
       });
       const { cluster, lineage, trusted } = records.authority;
       const text = {
@@ -183,7 +184,7 @@ export class Site {
   async grant(node: string): Promise<void> {
     const end = this.truth.orderGrant(node);
     await this.command(`auth setup --agent ${node} --services db`, async (store) => {
-      if (!(await store.read([hostRecordKey(node)])).hosts.has(node)) return;
+      if (!(await store.read([hostRecords.key(node)])).hosts.has(node)) return;
       await noteGrant(store, node, { services: ['db'], kv: false });
       await store.grant(joinedHostAccess(node, ['db'], { kv: false, foreignPrefixes: [] }));
     });
@@ -192,7 +193,7 @@ export class Site {
 
   async rotate(): Promise<void> {
     await this.command('cert rotate', (store) =>
-      store.service.put(m.PutRequest.create({ key: Buffer.from(rotationKey) }), store.call()),
+      store.service.put(m.PutRequest.create({ key: Buffer.from(rotationRecord.key()) }), store.call()),
     );
   }
 
@@ -208,7 +209,7 @@ export class Site {
     };
     const datacenter = { name: other.name, urls: [], clusterId: '', lanAddresses: false };
     await this.command(`datacenter add ${other.name}`, async (store) => {
-      const { authority } = await store.read([authorityKey]);
+      const { authority } = await store.read([authorityRecord.key()]);
       if (authority === undefined) throw new Error('the first core node is still starting');
       const own = { cluster: authority.cluster, datacenter: this.name };
       await addLink(store, { datacenter, own, token: token.text, check: async () => {} }, environment);

@@ -2,25 +2,23 @@
 // them. It uses none of the product's decisions. final-rules.ts has those that must hold after the faults.
 
 import { rootName } from '../../../access/etcd-roles/wanted-access.ts';
-import { type Authority, digestOf } from '../../../access/trust/authority.ts';
-import {
-  type CoreRecord,
-  coreRecordKey,
-  type HostRecord,
-  hostRecordKey,
-  parseJoinRecord,
-  type RemovalRecord,
-  removalKey,
-  type TokenRecord,
-  tokenRecordKey,
-} from '../../../access/trust/join-records.ts';
+import { digestOf } from '../../../access/trust/authority.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
-import { authorityKey, datacentersPrefix, hostsPrefix, servicesPrefix } from '../../../registry/records/key-kinds.ts';
+import {
+  type Authority,
+  authorityRecord,
+  coreRecords,
+  type HostRecord,
+  hostRecords,
+  joinTokenRecords,
+  removalRecords,
+} from '../../../registry/records/access/join-records.ts';
+import { instanceRecords } from '../../../registry/records/instances/instance-value.ts';
 import { nodeKey } from '../../../registry/records/layouts/key-layout.ts';
 import { leaseRecordsOf } from '../../../registry/records/leases/lease-record.ts';
-import { type DatacenterRecord, parseDatacenter } from '../../../registry/records/routing/datacenter-record.ts';
+import { type DatacenterRecord, datacenterRecords } from '../../../registry/records/routing/datacenter-record.ts';
 import { demand } from '../journal.ts';
 import { asUser, type SimCore } from './core.ts';
 import { orderExcuses, removalExcuses, returnExcuses } from './excuses.ts';
@@ -64,7 +62,7 @@ export class Truth {
   }
 
   get authority(): Authority | undefined {
-    return parseJoinRecord<Authority>(this.rows.get(authorityKey)?.value);
+    return authorityRecord.parse(this.rows.get(authorityRecord.key())?.value);
   }
 
   nameOf(key: string | undefined): string | undefined {
@@ -72,7 +70,7 @@ export class Truth {
   }
 
   hasVoted(name: string): boolean {
-    return parseJoinRecord<CoreRecord>(this.rows.get(coreRecordKey(name))?.value)?.wantsVote === false;
+    return coreRecords.parse(this.rows.get(coreRecords.key(name))?.value)?.wantsVote === false;
   }
 
   /** Any member may be the first to apply a change. */
@@ -146,7 +144,7 @@ export class Truth {
   orderGrant(node: string): () => void {
     const before = this.hosts.get(node);
     const order = { node, keys: new Set(before === undefined ? [] : [before.key]) };
-    const revision = this.rows.get(hostRecordKey(node))?.modRevision;
+    const revision = this.rows.get(hostRecords.key(node))?.modRevision;
     this.#granting.push(order);
     this.grantedNames.add(node);
     if (before !== undefined) this.perhapsGranted.add(before.key);
@@ -159,7 +157,7 @@ export class Truth {
   }
 
   async #caughtUp(): Promise<void> {
-    const request = m.RangeRequest.create({ key: Buffer.from(authorityKey) });
+    const request = m.RangeRequest.create({ key: Buffer.from(authorityRecord.key()) });
     const { header } = await this.#site.command('get', async (store) => store.service.range(request, store.call()));
     while (this.#revision < header!.revision) await this.#site.station.process!.sleep(50);
   }
@@ -180,11 +178,11 @@ export class Truth {
   #set(key: string, row: Row | undefined): void {
     if (row === undefined) this.rows.delete(key);
     else this.rows.set(key, row);
-    if (key === authorityKey)
+    if (key === authorityRecord.key())
       for (const generation of this.authority!.lineage)
         this.issuers.set(digestOf(generation), leafOf(generation.certificate).subject);
-    if (!key.startsWith(hostsPrefix)) return;
-    const [name, host] = [key.slice(hostsPrefix.length), parseJoinRecord<HostRecord>(row?.value)];
+    if (!key.startsWith(hostRecords.prefix)) return;
+    const [name, host] = [hostRecords.nameOf(key), hostRecords.parse(row?.value)];
     if (host === undefined) this.hosts.delete(name);
     else this.hosts.set(name, host);
   }
@@ -207,7 +205,7 @@ export class Truth {
   }
 
   #isRevoked(id: string): boolean {
-    return parseJoinRecord<TokenRecord>(this.rows.get(tokenRecordKey(id))?.value)?.revokedMs !== undefined;
+    return joinTokenRecords.parse(this.rows.get(joinTokenRecords.key(id))?.value)?.revokedMs !== undefined;
   }
 
   #checkLoss(name: string, { delegate, key, tokenId }: HostRecord): void {
@@ -220,7 +218,7 @@ export class Truth {
     );
     demand(renamer?.copiedKey !== key || victim === undefined, () => `rule 3: a copy has evicted ${name}, which runs`);
     if (this.nameOf(key) !== undefined || (delegate !== undefined && this.#isRevoked(tokenId))) return;
-    const { cause } = parseJoinRecord<RemovalRecord>(this.rows.get(removalKey(name))?.value) ?? {};
+    const { cause } = removalRecords.parse(this.rows.get(removalRecords.key(name))?.value) ?? {};
     const orders = this.#removing.filter(({ node }) => this.#names.get(key)!.has(node.toLowerCase()));
     this.granted.delete(key);
     if (cause === 'forgotten') {
@@ -229,7 +227,7 @@ export class Truth {
       demand(orders.length > 0 || isExcused, () => `rule 3: ${name} was forgotten without an order`);
       for (const { keys } of orders) keys.add(key);
       this.forgotten.add(key);
-      const link = parseDatacenter(this.rows.get(`${datacentersPrefix()}far`)?.value ?? '', 'far');
+      const link = datacenterRecords.read(this.rows.get(`${datacenterRecords.prefix}far`)?.value ?? '', 'far');
       if ('value' in link) this.oldLinks.push(link.value);
       this.mayRejoin.delete(key);
       return;
@@ -276,7 +274,7 @@ export class Truth {
   /** An instance says which machine has written it. */
   #checkWrite({ key, value }: m.KeyValue): void {
     const machine = this.#site.hosts.find(({ label }) => label === value.toString());
-    if (!key.toString().startsWith(servicesPrefix()) || machine === undefined) return;
+    if (!key.toString().startsWith(instanceRecords.prefix) || machine === undefined) return;
     const isOut = this.forgotten.has(machine.key!) && !this.#removing.some(({ keys }) => keys.has(machine.key!));
     demand(!isOut, () => `rule 2: ${machine.label} was removed, but has written ${key}`);
   }

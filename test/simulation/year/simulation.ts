@@ -16,17 +16,14 @@ import * as m from '../../../common/wire/api/generated/messages.ts';
 import { changeInstance } from '../../../dashboard/instance-actions.ts';
 import { changeKey } from '../../../dashboard/keys/key-changes.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
+import { aclVersionRecord } from '../../../registry/records/access/acl-records.ts';
 import { drainedTtlSeconds } from '../../../registry/records/drains/drained-instances.ts';
-import { dayMs } from '../../../registry/records/key-ends.ts';
-import {
-  aclVersionKey,
-  callersPrefix,
-  kindOf,
-  retiredPrefix,
-  servicesPrefix,
-} from '../../../registry/records/key-kinds.ts';
+import { instanceRecords } from '../../../registry/records/instances/instance-value.ts';
+import { dayMs } from '../../../registry/records/lifetimes.ts';
 import { digestOf } from '../../../registry/records/names/token-digest.ts';
-import { formatRetirement } from '../../../registry/records/reports/vacancy.ts';
+import { kindOf } from '../../../registry/records/record-kinds.ts';
+import { usageRecords } from '../../../registry/records/reports/usage-record.ts';
+import { retirementRecords } from '../../../registry/records/reports/vacancy.ts';
 import { givenAuthority } from '../../../server/join/first-secrets.ts';
 import { startSweep } from '../../../server/node/start-sweep.ts';
 import { QuickTimeline } from '../edge/quick-timeline.ts';
@@ -201,7 +198,7 @@ class Year implements World {
 
   #changeAcls(change: Parameters<typeof writeAcls>[1]['changes'][number]): Promise<unknown> {
     return this.#site.command('acl', async (store) => {
-      const after = (await store.read([aclVersionKey])).revisionOf(aclVersionKey);
+      const after = (await store.read([aclVersionRecord.key()])).revisionOf(aclVersionRecord.key());
       return writeAcls(store.service, { after, lastMode: 'log-only', changes: [change] });
     });
   }
@@ -209,13 +206,16 @@ class Year implements World {
   /** A new CI machine drains the old instance, retires an old service, and replaces a key. */
   async #operate(store: JoinStore, round: number, nowMs: number): Promise<void> {
     const { call, service } = store;
-    const below = `${servicesPrefix()}web/`;
+    const below = `${instanceRecords.prefix}web/`;
     const { kvs } = await service.range(m.RangeRequest.create(prefixRange(below)), call());
     for (const { key } of kvs.filter((kv) => kv.key.includes(`~web-${round - 1}~`))) {
       const slot = key.toString().slice(below.length);
       await changeInstance(store, { verb: 'drain', service: 'web', slot, by: 'ci', writer: `cli-ci-${round}`, nowMs });
     }
-    const [key, value] = [`${retiredPrefix()}pr-${round - 1}-0`, formatRetirement(nowMs)].map((it) => Buffer.from(it));
+    const [key, value] = [
+      `${retirementRecords.prefix}pr-${round - 1}-0`,
+      retirementRecords.format({ atMs: nowMs }),
+    ].map((it) => Buffer.from(it));
     await service.put(m.PutRequest.create({ key, value }), call());
     const setting = Buffer.from('/app/setting');
     const revision = (await service.range(m.RangeRequest.create({ key: setting }), call())).kvs[0]?.modRevision ?? 0;
@@ -225,7 +225,7 @@ class Year implements World {
 
   async #demandReport(node: string): Promise<void> {
     const hasReport = await this.#site.command('callers', (store) =>
-      store.has(prefixRange(`${callersPrefix()}${node}~`)),
+      store.has(prefixRange(`${usageRecords.prefix}${node}~`)),
     );
     demand(hasReport, () => `the report of ${node} is gone after a few days`);
   }

@@ -10,14 +10,8 @@ import { drainedKey } from '../../../registry/records/drains/drained-instances.t
 import { serviceNames } from '../../../registry/records/instances/instance.ts';
 import { instanceSlot } from '../../../registry/records/layouts/instance-slot.ts';
 import { instanceKey } from '../../../registry/records/layouts/key-layout.ts';
-import {
-  copiedServicesPrefix,
-  exportMeta,
-  formatCopiedNode,
-  identityKey,
-  parseIdentity,
-} from '../../../registry/records/sync/consul-bridge.ts';
-import { parseSyncStatus, syncStatusKey } from '../../../registry/records/sync/sync-records.ts';
+import { copiedServiceRecords, exportMeta, identityRecords } from '../../../registry/records/sync/consul-bridge.ts';
+import { syncStatusRecords } from '../../../registry/records/sync/sync-records.ts';
 import { healthOf } from '../../../sync/consul/consul-rows.ts';
 import { ConsulSource } from '../../../sync/consul/main.ts';
 import { SyncCopy } from '../../../sync/sync-copy.ts';
@@ -54,8 +48,8 @@ function world() {
         );
         return { service: names.service, slot };
       },
-      problems: () => parseSyncStatus(etcd.rows.get(syncStatusKey(node))?.value)!.problems,
-      id: () => parseIdentity(etcd.rows.get(identityKey(node))?.value)!.ids[0]!,
+      problems: () => syncStatusRecords.parse(etcd.rows.get(syncStatusRecords.key(node))?.value)!.problems,
+      id: () => identityRecords.parse(etcd.rows.get(identityRecords.key(node))?.value)!.ids[0]!,
       progress: async (instance: { service: string; slot: string }) =>
         bridgeProgress(access, await concernedBridges(access, [instance]), [instance]),
       async drain(instance: { service: string; slot: string }) {
@@ -130,7 +124,7 @@ test('a cluster that has lost its identity gets it back from its bridge, or from
   ours.register('api', 'api', 1);
   const bridge = await ours.bridge();
   const id = ours.id();
-  ours.etcd.delete(identityKey(node));
+  ours.etcd.delete(identityRecords.key(node));
   await run();
   t.is(ours.id(), id);
   await bridge.stop();
@@ -259,7 +253,10 @@ test('what --copy-services has taken over is not imported again', async (t) => {
   await ours.bridge();
   const imports = () => [...ours.etcd.rows.keys()].filter((key) => key.startsWith('/rollcall/services/db/')).length;
   t.is(imports(), 1);
-  ours.etcd.put(`${copiedServicesPrefix(node)}rds`, formatCopiedNode({ marks: [], taken: new Map([['Main', '']]) }));
+  ours.etcd.put(
+    `${copiedServiceRecords.key(node)}rds`,
+    copiedServiceRecords.format({ marks: [], taken: new Map([['Main', '']]) }),
+  );
   await run();
   t.is(imports(), 0);
 });

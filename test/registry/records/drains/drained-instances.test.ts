@@ -6,7 +6,7 @@ import { registryDefaults } from '../../../../registry/catalog/registry-options.
 import { HostRegistry } from '../../../../registry/host-registry.ts';
 import { confirmationSpreadMs } from '../../../../registry/presence/drain-progress.ts';
 import { formatDrainedMark } from '../../../../registry/records/drains/drained-instances.ts';
-import { type OpenTraffic, parseReaderRecord } from '../../../../registry/records/reports/reader-record.ts';
+import { type OpenTraffic, readerRecords } from '../../../../registry/records/reports/reader-record.ts';
 import { ModelEtcd } from '../../../harness/model-etcd.ts';
 import { noNetwork } from '../../../harness/no-network.ts';
 import { SimulatedClock } from '../../../harness/simulated-clock.ts';
@@ -59,7 +59,7 @@ test('marks that exist before the reader starts count, and each reader confirms 
   t.deepEqual(statuses(), ['draining']);
   const record = () => {
     const row = [...etcd.rows].find(([key]) => key.startsWith('/rollcall/answering/dns-on-a~'));
-    return row === undefined ? undefined : parseReaderRecord(row[1].value);
+    return row === undefined ? undefined : readerRecords.parse(row[1].value);
   };
   const other = '/rollcall/registry/drained/web/web-2';
   etcd.put(other, '{"since":5}');

@@ -1,12 +1,12 @@
 import test from 'ava';
 import { Event, EventEventType, KeyValue } from '../../../../common/wire/api/generated/messages.ts';
 import { changesOf } from '../../../../registry/records/journal/registry-change.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../../../registry/records/leases/lease-record.ts';
+import { leaseRecordKey, leaseRecords } from '../../../../registry/records/leases/lease-record.ts';
 
 const web = '/rollcall/services/web/host-a~web-1~1';
 const api = '/rollcall/services/api/host-a~api-1~1';
 const record = leaseRecordKey('host-a', 0x1fn);
-const recordValue = formatLeaseRecord({ node: 'host-a', holder: 'agent', ttlSeconds: 15, since: 1 });
+const recordValue = leaseRecords.format({ node: 'host-a', holder: 'agent', ttlSeconds: 15, since: 1 });
 
 function kv(key: string, modRevision: number, value = '10.0.0.1:80', lease = 0x1fn): KeyValue {
   return KeyValue.create({ key: Buffer.from(key), value: Buffer.from(value), modRevision, lease });

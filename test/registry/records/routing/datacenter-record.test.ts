@@ -1,13 +1,13 @@
 // The size of the record of a linked datacenter.
 
 import test from 'ava';
-import { formatDatacenter, parseDatacenter } from '../../../../registry/records/routing/datacenter-record.ts';
+import { datacenterRecords } from '../../../../registry/records/routing/datacenter-record.ts';
 
 function parsedWith(authorities: number) {
   const pems = (count: number) => `${'x'.repeat(700)}\n`.repeat(count);
   const link = { secret: 's', certificate: pems(8), trusted: pems(authorities), signer: 'a' };
   const record = { name: 'far', urls: ['https://10.0.0.1:2379'], clusterId: '1', lanAddresses: false, link };
-  return parseDatacenter(formatDatacenter(record), 'far');
+  return datacenterRecords.read(datacenterRecords.format(record), 'far');
 }
 
 test('a link stays readable through many rotations of the CA, but its size has a limit', (t) => {

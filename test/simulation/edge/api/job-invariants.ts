@@ -1,8 +1,7 @@
 // Judges the jobs that run under locks and semaphores: how many run at once, when they must stop, and
 // when they must not. `#whyOverlapping` has every reason for which one too many may run.
 
-import { locksPrefix } from '../../../../registry/records/key-kinds.ts';
-import { dataKey, lockedKey, sessionKey } from '../../../../registry/records/kv/kv-layout.ts';
+import { dataKey, lockedKey, lockRecords, sessionKey } from '../../../../registry/records/kv/kv-layout.ts';
 import type { ExcuseName } from '../../excuse-counts.ts';
 import type { ApiHost } from './api-host.ts';
 import { noticeExcuses, overlapExcuses, sessionExcuses, stopExcuses } from './excuses.ts';
@@ -111,8 +110,8 @@ export class JobInvariants {
     const { nowMs } = this.#world.timeline;
     for (const { key, value } of changes) if (value === undefined) this.#deletedMs.set(key, nowMs);
     for (const { key, value } of changes) {
-      if (value !== undefined && key.startsWith(locksPrefix))
-        this.#holders.set(lockedKey(key), key.slice(locksPrefix.length).split('/')[0]!);
+      if (value !== undefined && key.startsWith(lockRecords.prefix))
+        this.#holders.set(lockedKey(key), lockRecords.nameOf(key).split('/')[0]!);
       const order = [...this.#orderedDeletions].find((it) => it.key === key);
       if (value !== undefined || order === undefined) continue;
       this.#orderedDeletions.delete(order);

@@ -1,8 +1,8 @@
 // Lets every program try every instance after each change of a kernel, a proxy or the store, and judges
 // the results. A fact has *spread* once both hosts have been in contact for the stated time after it.
 
+import { instanceRecords } from '../../../../registry/records/instances/instance-value.ts';
 import type { StoredIntention } from '../../../../registry/records/intentions/intention.ts';
-import { servicesPrefix } from '../../../../registry/records/key-kinds.ts';
 import type { ExcuseName } from '../../excuse-counts.ts';
 import { demand } from '../../journal.ts';
 import type { Machine, Site } from '../machine.ts';
@@ -134,7 +134,7 @@ export class IntentionInvariants {
     const reports = new Map<string, boolean>();
     for (const [key, { value }] of this.#site.core.store.keys) {
       const id = /~(i\d+)~/.exec(key)?.[1];
-      if (id === undefined || (reports.has(id) && !key.startsWith(servicesPrefix()))) continue;
+      if (id === undefined || (reports.has(id) && !key.startsWith(instanceRecords.prefix))) continue;
       reports.set(id, value.includes('"isGuarded":true'));
     }
     return new Set([...reports.keys()].filter((id) => reports.get(id)));

@@ -8,8 +8,11 @@ import { type RequestOp, TxnRequest } from '../../../../common/wire/api/generate
 import type { Service } from '../../../../common/wire/api/generated/service.ts';
 import { get, put, remove } from '../../../../common/wire/api/txn.ts';
 import { type GuardRecords, guardRecordsOf, unconfirmedNodes } from '../../../../network/intentions/review.ts';
-import type { Intention, StoredIntention } from '../../../../registry/records/intentions/intention.ts';
-import { intentionsPrefix } from '../../../../registry/records/key-kinds.ts';
+import {
+  type Intention,
+  intentionRecords,
+  type StoredIntention,
+} from '../../../../registry/records/intentions/intention.ts';
 import { pick } from '../api/world.ts';
 import { type Life, Machine } from '../machine.ts';
 import { callerNames, guardedServices, networks } from './rules.ts';
@@ -30,12 +33,12 @@ export class IntentionOperator extends Machine {
 
   /** The intention as the store has it at this instant. */
   intentionOf(service: string): StoredIntention | undefined {
-    const kv = this.site.core.store.keys.get(intentionsPrefix() + service);
+    const kv = this.site.core.store.keys.get(intentionRecords.key(service));
     return kv && { ...(JSON.parse(String(kv.value)) as Intention), revision: kv.modRevision };
   }
 
   change(random: Random, service: string = pick(random, guardedServices)): void {
-    const [key, next] = [intentionsPrefix() + service, drawIntention(this.intentionOf(service), random)];
+    const [key, next] = [intentionRecords.key(service), drawIntention(this.intentionOf(service), random)];
     const value = next && JSON.stringify({ ...next, revision: undefined });
     this.site.journal.note(`CHANGE the intention of ${service}: ${value}`);
     void this.#txn(value === undefined ? remove(key) : put(key, value));

@@ -1,9 +1,10 @@
-// What ends a key. key-kinds.ts gives each kind one of these, and ../sweep enforces those that have a
-// `sweep`. The others need no task: the store ends a lease, or the writer deletes the key with its owner.
+// The lifetimes of keys. Each declaration has one, and ../sweep enforces those that have a `sweep`. The others
+// need no task: the store ends a lease, or the writer deletes the key with its owner.
 
 export const hourMs = 3_600_000;
 export const dayMs = 24 * hourMs;
 
+/** When the sweep deletes a key. */
 export interface SweepRule {
   /**
    * Patterns of keys with the words of the kind, such as `nodes/NODE`. The key stays while one of them exists.
@@ -20,7 +21,8 @@ export interface SweepRule {
   readonly countMax?: number;
 }
 
-export interface End {
+/** What ends the keys of a kind. */
+export interface Lifetime {
   readonly by: 'lease' | 'owner' | 'age' | 'operator';
   /** Completes "it ends …". */
   readonly text: string;
@@ -30,28 +32,34 @@ export interface End {
 }
 
 /** A client may write such a key without a lease. Only an operator ends it then. */
-export const lease: End = { by: 'lease', text: "when the key's lease expires or is revoked" };
-export const operator: End = { by: 'operator', text: 'when you delete the key' };
+export const withLease: Lifetime = { by: 'lease', text: "when the key's lease expires or is revoked" };
+export const untilDeleted: Lifetime = { by: 'operator', text: 'when you delete the key' };
 /** The number of such keys is fixed, and their writer replaces them. */
-export const replaced: End = {
+export const overwritten: Lifetime = {
   by: 'owner',
   text: 'at no set time; the number of these keys is fixed, and Rollcall overwrites them',
 };
 
-export function ownedBy(owner: string, sweep?: SweepRule): End {
+export function ownedBy(owner: string, sweep?: SweepRule): Lifetime {
   return { by: 'owner', text: `with ${owner}`, ...(sweep && { sweep }) };
 }
 
-export function latest(count: number): End {
+export function latest(count: number): Lifetime {
   return { by: 'age', text: `when the key is no longer among the newest ${count.toLocaleString('en')} of its kind` };
 }
 
 /** `since` completes "35 days after …". */
-export function aged(ageMs: number, since: string, sweep?: SweepRule): End {
+export function aged(ageMs: number, since: string, sweep?: SweepRule): Lifetime {
   const time = ageMs > dayMs ? `${ageMs / dayMs} days` : `${ageMs / 60_000} minutes`;
   return { by: 'age', text: `${time} after ${since}`, sweep: { ...sweep, ageMs } };
 }
 
-export function orWithHost(end: End): End {
-  return { ...end, text: `${end.text}; also when the host is removed`, withHost: true };
+export function orWithHost(lifetime: Lifetime): Lifetime {
+  return { ...lifetime, text: `${lifetime.text}; also when the host is removed`, withHost: true };
 }
+
+/** For how long the cluster remembers what a host has used, or that a service has existed. It covers monthly jobs. */
+export const usageAgeMaxMs: number = 35 * dayMs;
+
+/** The key stays while the process `NODE~ROLE` runs. */
+export const whileRunning: SweepRule = { owners: ['nodes/NODE', 'answering/ROLE-on-NODE~'] };
