@@ -28,7 +28,7 @@ export interface FormerIdOptions extends TaskEnvironment {
 
 /** Undefined if the directory has none for this name. */
 export async function savedNodeId(files: DataFiles | undefined, node: string): Promise<string | undefined> {
-  const saved: { readonly node?: unknown; readonly id?: unknown } = objectIn(await files?.read(fileName)) ?? {};
+  const saved = objectIn(await files?.read(fileName)) ?? {};
   return saved.node === node && isUuid(String(saved.id)) ? String(saved.id) : undefined;
 }
 

@@ -1,6 +1,7 @@
 // The first start of the host on the machine that founds a cluster: it waits for the token that the core
 // node writes for it (server/join/own-host.ts).
 
+import { hostStateSchema } from '../access/identity/host-machine.ts';
 import type { JoinEnvironment } from '../access/trust/join-exchange.ts';
 import { readTokenText } from '../access/trust/join-options.ts';
 import { MachineFiles } from '../access/trust/machine-files.ts';
@@ -20,7 +21,8 @@ export async function withFounderToken(values: HostValues, environment: JoinEnvi
   // With --init on existing data, the host goes on with the settings that it has.
   const hasCluster = join + joinFile + discoverySrv !== '' || endpoints.join() !== clientOptions.endpoints.default;
   if (!init || path === '' || hasCluster) return values;
-  if (dataDir !== '' && (await new MachineFiles(dataDir, 'host', environment).state()) !== undefined) return values;
+  if (dataDir !== '' && (await new MachineFiles(dataDir, 'host', hostStateSchema, environment).state()) !== undefined)
+    return values;
   const { clock, log } = environment;
   const endMs = clock.monotonicMs() + patienceMs;
   for (let looks = 0; ; looks++) {

@@ -1,21 +1,28 @@
 // The registry as the agent of this host shows it to a token, for a user without credentials for the
 // cluster. The variables are those of Consul's commands. agent-reads.ts decides when a command uses it.
 
-import { leaseJson, type ReaderFacts, rangeJson, readPaths, statusHeader } from '../access/acl/command-reads.ts';
+import * as v from 'valibot';
+import {
+  leaseJson,
+  type ReaderFacts,
+  rangeJson,
+  readerFactsSchema,
+  readPaths,
+  statusHeader,
+} from '../access/acl/command-reads.ts';
 import { refusingService } from '../access/acl/visible-registry.ts';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { readTokenFile } from '../common/consul/consul-options.ts';
 import { ownAgentAt } from '../common/consul/own-agent.ts';
 import { fetchText } from '../common/http/send-request.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
-import { jsonIn } from '../common/runtime/json-in.ts';
+import { jsonAs, parseJson } from '../common/runtime/json-in.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import { type RangeRequest, RangeRequestSortOrder, type RangeResponse } from '../common/wire/api/generated/messages.ts';
 import { ApiError, type Status } from '../common/wire/api/status.ts';
-import type { ListedAddress } from '../network/virtual/listed-addresses.ts';
-import { fieldsOf } from '../registry/records/stored-json.ts';
+import { type ListedAddress, listedAddressSchema } from '../network/virtual/listed-addresses.ts';
 import { ExitError, exitCodes } from './exit-error.ts';
 
 const answerBytesMax = 64 * 1024 * 1024;
@@ -74,11 +81,11 @@ export function openLocalAgent(env: Variables): LocalAgent {
   return {
     hasToken: token !== '',
     async facts(call) {
-      const facts = fieldsOf(jsonIn(await ask(readPaths.facts, {}, call)));
-      if (typeof facts.isFiltered !== 'boolean') throw stranger();
-      return facts as unknown as ReaderFacts;
+      const facts = jsonAs(readerFactsSchema, await ask(readPaths.facts, {}, call));
+      if (facts === undefined) throw stranger();
+      return facts;
     },
-    virtualAddresses: async (call) => JSON.parse(await ask(readPaths.virtual, {}, call)) as ListedAddress[],
+    virtualAddresses: async (call) => parseJson(v.array(listedAddressSchema), await ask(readPaths.virtual, {}, call)),
     client: (dc) => clientOver((path, query, call) => ask(path, { ...query, ...(dc && { dc }) }, call), url),
   };
 }

@@ -1,5 +1,7 @@
 // The ACLs in memory: records by their ids, tokens by their digests, and the rights of each token. Pure.
 
+import * as v from 'valibot';
+import type * as field from '../../common/records/fields.ts';
 import {
   type AclList,
   type AclRecords,
@@ -18,12 +20,13 @@ import { type AclMode, aclModes } from '../../registry/records/nodes/acl-report.
 import { anonymousToken, builtInPolicies } from './acl-records.ts';
 import { type Grant, Rights } from './rights.ts';
 
-export interface AclRow {
-  readonly key: string;
-  readonly value: string;
-  readonly createRevision: number;
-  readonly modRevision: number;
-}
+export const aclRowSchema = v.object({
+  key: v.string(),
+  value: v.string(),
+  createRevision: v.number(),
+  modRevision: v.number(),
+});
+export type AclRow = field.Value<typeof aclRowSchema>;
 
 /** The revisions are 0 for one that is built in. */
 export type Stored<T> = T & Pick<AclRow, 'createRevision' | 'modRevision'>;

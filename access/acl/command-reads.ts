@@ -1,6 +1,8 @@
 // The routes through which client commands read the registry from the agent of their host, as both sides
 // know them. Ranges and leases are answered with etcd's JSON.
 
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { jsonMapping, messageTypeOf } from '../../common/wire/api/json.ts';
 import type { ForeignValues } from '../../registry/catalog/foreign-options.ts';
@@ -20,11 +22,16 @@ export const readPaths = {
 export const statusHeader = 'x-rollcall-status';
 
 /** What root's commands take from the settings of the host, and what the ACLs mean for the client. */
-export interface ReaderFacts extends ForeignValues {
-  readonly zone: string;
+export const readerFactsSchema = v.object({
+  zone: field.string,
+  skydnsPrefix: field.string,
+  grpcPrefix: field.string,
+  kratosPrefix: field.string,
+  goZeroKeys: field.list(v.string()),
   /** The ACLs are enforced, and the token may not read all services and nodes. */
-  readonly isFiltered: boolean;
-}
+  isFiltered: v.boolean(),
+}) satisfies field.Field<ForeignValues>;
+export type ReaderFacts = field.Value<typeof readerFactsSchema>;
 
 export const rangeJson = jsonMapping(messageTypeOf(m.RangeResponse));
 export const leaseJson = jsonMapping(messageTypeOf(m.LeaseTimeToLiveResponse));

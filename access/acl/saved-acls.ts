@@ -2,11 +2,14 @@
 // that it knew. The file exists only while ACLs are on, so one that cannot be read denies everything.
 
 import { join } from 'node:path';
+import * as v from 'valibot';
+import type * as field from '../../common/records/fields.ts';
 import type { Disk } from '../../common/runtime/disk/disk.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { parseJson } from '../../common/runtime/json-in.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
-import { type AclRow, AclTable } from './acl-table.ts';
+import { AclTable, aclRowSchema } from './acl-table.ts';
 
 const format = 1;
 /** The pause after a save grows with the file. */
@@ -24,16 +27,18 @@ export interface Saved {
 }
 
 /** The token of clients that have none. */
-export interface DefaultToken {
-  readonly digest: string;
+export const defaultTokenSchema = v.object({
+  digest: v.string(),
   /** Greater than the indexes that these clients got with another token. */
-  readonly sinceRevision: number;
-}
+  sinceRevision: v.number(),
+});
+export type DefaultToken = field.Value<typeof defaultTokenSchema>;
 
-interface SavedFile extends Omit<Saved, 'table'> {
-  readonly format: number;
-  readonly rows: readonly AclRow[];
-}
+const savedFile = v.object({
+  format: v.number(),
+  rows: v.array(aclRowSchema),
+  defaultToken: v.optional(defaultTokenSchema),
+});
 
 export class SavedAcls {
   readonly #options: SavedAclsOptions;
@@ -52,7 +57,7 @@ export class SavedAcls {
   /** Undefined if ACLs were off. */
   async read(): Promise<Saved | 'unreadable' | undefined> {
     try {
-      const saved = JSON.parse(String(await this.#options.disk.read(this.#path))) as SavedFile;
+      const saved = parseJson(savedFile, await this.#options.disk.read(this.#path));
       const table = new AclTable(saved.rows);
       if (saved.format !== format || table.mode === undefined) throw new Error('its format is unknown');
       this.#hasFile = true;

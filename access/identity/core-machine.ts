@@ -1,30 +1,35 @@
 // What a core node knows about its cluster without asking it, and how news change that. From it, the node
 // signs its own certificates, and gives its peers the keys that they lack, so neither needs a leader. Pure.
 
-import type { Authority } from '../../registry/records/access/join-records.ts';
-import { type AuthorityKeys, digestOf, provedBy, signerIndex, unlimited } from '../trust/authority.ts';
-import type { CoreAnswer } from '../trust/join-routes.ts';
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
+import { type Authority, authoritySchema } from '../../registry/records/access/join-records.ts';
+import { digestOf, provedBy, signerIndex, unlimited } from '../trust/authority.ts';
+import { type CoreAnswer, coreAnswerSchema } from '../trust/join-routes.ts';
 
-export interface CoreState {
-  readonly kind: 'core';
-  readonly name: string;
-  readonly address: string;
-  readonly authority: Authority;
+export const coreStateSchema = field.extensible({
+  kind: v.literal('core'),
+  name: v.string(),
+  address: field.string,
+  authority: authoritySchema,
   /** One of them belongs to an accepted CA of `authority`. */
-  readonly keys: AuthorityKeys;
+  keys: field.dictionary(v.string()),
   /** The members that may have these keys. It is never older than they are, so no removed member gets a later one. */
-  readonly roster?: CoreAnswer['roster'];
+  roster: coreAnswerSchema.entries.roster,
   /** `host:port` of the other core nodes. */
-  readonly others: readonly string[];
+  others: field.list(v.string()),
   /** It has founded an empty cluster, so it may enable authentication without asking. */
-  readonly isFounder: boolean;
+  isFounder: field.flag,
   /** It has founded that cluster to accept passwords without certificates. 0.3.0 never has. */
-  readonly allowsPasswords?: boolean;
+  allowsPasswords: field.omittable(v.boolean()),
   /** The token that it has made, as a founder, for the host of its machine. `isRecorded`: the cluster has had it. */
-  readonly ownHost?: { readonly secret: string; readonly createdMs: number; readonly isRecorded?: true } | undefined;
+  ownHost: field.omittable(
+    field.extensible({ secret: field.string, createdMs: field.number, isRecorded: field.optionalFlag }),
+  ),
   /** Where it was added. A first start that was cut short continues there. */
-  readonly place?: CoreAnswer['place'] | undefined;
-}
+  place: coreAnswerSchema.entries.place,
+});
+export type CoreState = field.Value<typeof coreStateSchema>;
 
 export type CoreNews = Partial<Pick<CoreState, 'authority' | 'keys' | 'roster' | 'others'>>;
 

@@ -2,35 +2,37 @@
 // of that. Pure; ../join/host-identity.ts makes the requests, the keys and the files.
 
 import { X509Certificate } from 'node:crypto';
-import type { Validity } from '../../common/tls/validity.ts';
-import { validityOf } from '../../common/tls/validity.ts';
-import type { HostAnswer, HostRequest, RefusalKind } from '../trust/join-routes.ts';
-import type { JoinToken } from '../trust/join-token.ts';
-import { tokenIdOf } from '../trust/join-token.ts';
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
+import { type Validity, validityOf } from '../../common/tls/validity.ts';
+import { type HostAnswer, type HostRequest, hostAnswerSchema, type RefusalKind } from '../trust/join-routes.ts';
+import { type JoinToken, tokenIdOf } from '../trust/join-token.ts';
 
-export interface HostState extends Omit<HostAnswer, 'renewAfterMs'> {
-  readonly kind: 'host';
-  readonly cluster: string;
-  readonly node: string;
-  readonly tokenId: string;
+export const hostStateSchema = field.extensible({
+  ...v.omit(hostAnswerSchema, ['renewAfterMs']).entries,
+  kind: v.literal('host'),
+  cluster: field.string,
+  node: field.string,
+  tokenId: field.string,
   /** By this machine's clock. */
-  readonly issuedMs: number;
-  readonly dueMs: number;
+  issuedMs: field.number,
+  dueMs: field.number,
   /** The `DataHome.id` in which it last ran under this name. */
-  readonly home: string;
+  home: field.string,
   /** A hardware address of the machine that has got this name. */
-  readonly mac?: string | undefined;
+  mac: field.optionalString,
   /** It has started on other hardware, or met a twin. Its past under this name may then be that of its original. */
-  readonly mayBeCopy?: true | undefined;
+  mayBeCopy: field.optionalFlag,
   /** PEM. 0.3.0 has the key only in `key.pem`. */
-  readonly key?: string;
+  key: field.optionalString,
   /** A new key that the cluster may have recorded already. A copy with another name must not use it. */
-  readonly next?: { readonly node: string; readonly key: string } | undefined;
+  next: field.omittable(field.extensible({ node: field.string, key: field.string })),
   /** The cluster has said so. It then comes back only with another token or name. */
-  readonly isRemoved?: true | undefined;
+  isRemoved: field.optionalFlag,
   /** `host:port` of its way to the cluster, if that is not `endpoints`: a load balancer, or a tunnel. */
-  readonly detour?: readonly string[] | undefined;
-}
+  detour: field.omittable(v.array(v.string())),
+});
+export type HostState = field.Value<typeof hostStateSchema>;
 
 /** What the settings say, and where the process runs. */
 export interface HostSelf {

@@ -19,7 +19,7 @@ import {
 } from '../../registry/records/routing/datacenter-record.ts';
 import { digestsIn, keyDigest } from '../trust/authority.ts';
 import type { Question } from '../trust/join-client.ts';
-import { type HostAnswer, JoinRefused, joinPaths, type ReaderRequest } from '../trust/join-routes.ts';
+import { type HostAnswer, hostAnswerSchema, JoinRefused, joinPaths, type ReaderRequest } from '../trust/join-routes.ts';
 import type { JoinToken } from '../trust/join-token.ts';
 import { endpointsOf, endpointUrl } from '../trust/machine-files.ts';
 import { keyOfLink } from '../trust/shared-key.ts';
@@ -57,7 +57,7 @@ export function linkQuestion(
   link: LinkRecord,
   expulsion: number,
   way: { readonly urls: readonly string[]; readonly trust: JoinToken | LinkAccess; readonly keepsFormer?: boolean },
-): Question {
+): Question<HostAnswer> {
   const { keepsFormer, trust } = way;
   const delegate = String(
     createPublicKey(keyOfLink(hostsSecret(link, expulsion))).export({ type: 'spki', format: 'pem' }),
@@ -75,6 +75,7 @@ export function linkQuestion(
     trust: isToken ? trust : trust.trusted,
     key,
     path: joinPaths.reader,
+    answer: hostAnswerSchema,
     body,
   };
 }

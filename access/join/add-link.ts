@@ -9,7 +9,6 @@ import { linkedRecord, linkQuestion, newLink } from '../identity/link.ts';
 import { digestOf } from '../trust/authority.ts';
 import { askCluster } from '../trust/join-client.ts';
 import type { JoinEnvironment } from '../trust/join-exchange.ts';
-import type { HostAnswer } from '../trust/join-routes.ts';
 import type { JoinToken } from '../trust/join-token.ts';
 import { endpointUrl } from '../trust/machine-files.ts';
 import { changeRecords } from './end-access.ts';
@@ -35,7 +34,7 @@ export async function addLink(
   const key = datacenterRecords.key(name);
   const expulsion = (await store.read([expulsionRecord.key()])).revisionOf(expulsionRecord.key());
   const way = { urls: link.hasOwnUrls ? urls : token.endpoints.map(endpointUrl), trust: token };
-  const answer = await askCluster<HostAnswer>(linkQuestion(link, expulsion, way), environment);
+  const answer = await askCluster(linkQuestion(link, expulsion, way), environment);
   const record = linkedRecord(
     { ...datacenter, urls: way.urls },
     { link, expulsion, answer, nowMs: environment.clock.wallMs() },

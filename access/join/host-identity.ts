@@ -2,9 +2,11 @@
 // their results in the host's files. host-upkeep.ts decides when.
 
 import { createPrivateKey, type KeyObject } from 'node:crypto';
+import * as v from 'valibot';
 import { readCredentials } from '../../common/client/auth/read-credentials.ts';
 import type { RoleClientValues } from '../../common/client/role-client.ts';
 import { clientOptions } from '../../common/config/client-options.ts';
+import type * as field from '../../common/records/fields.ts';
 import { StartError, UsageError } from '../../common/runtime/role.ts';
 import { syncNode } from '../../registry/records/names/node-name.ts';
 import {
@@ -17,12 +19,20 @@ import {
   type HostSelf,
   type HostState,
   hasNewToken,
+  hostStateSchema,
   isTokenUnheard,
   requestOf,
 } from '../identity/host-machine.ts';
 import { askCluster, askUntilDecided, NoAnswer, type Question } from '../trust/join-client.ts';
 import { type JoinValues, readJoinToken, refuseOtherCluster } from '../trust/join-options.ts';
-import { type HostAnswer, type HostRequest, JoinRefused, joinPaths, type RightsAnswer } from '../trust/join-routes.ts';
+import {
+  type HostRequest,
+  hostAnswerSchema,
+  JoinRefused,
+  joinPaths,
+  type RightsAnswer,
+  rightsAnswerSchema,
+} from '../trust/join-routes.ts';
 import {
   endpointsOf,
   endpointUrl,
@@ -66,7 +76,7 @@ export class HostIdentity {
    */
   static async open(options: JoinedHostOptions): Promise<HostIdentity | undefined> {
     const { node, values } = options;
-    const files = new MachineFiles<HostState>(values.dataDir, 'host', options);
+    const files = new MachineFiles<HostState>(values.dataDir, 'host', hostStateSchema, options);
     const state = values.dataDir === '' ? undefined : await files.state();
     const token = readJoinToken(values, { hasJoined: state !== undefined });
     if (state === undefined && token === undefined) return undefined;
@@ -127,11 +137,14 @@ export class HostIdentity {
   }
 
   askForRights(services: readonly string[], guarded?: readonly string[]): Promise<RightsAnswer> {
-    return askCluster(this.#question(joinPaths.rights, { node: this.self.node, services, guarded }), this.#options);
+    return askCluster(
+      this.#question(joinPaths.rights, rightsAnswerSchema, { node: this.self.node, services, guarded }),
+      this.#options,
+    );
   }
 
   async leave(): Promise<void> {
-    await askCluster(this.#question(joinPaths.leave, { node: this.self.node }), this.#options);
+    await askCluster(this.#question(joinPaths.leave, v.unknown(), { node: this.self.node }), this.#options);
   }
 
   /** Saves for commands and the next start the `host:port` of the members, and which way works. Not during `renew`. */
@@ -184,7 +197,10 @@ export class HostIdentity {
       this.clockAheadMs = aheadMs;
     };
     const trust = before === undefined ? { trust: self.token!, onClock } : { alsoTrusted };
-    const answer = await send<HostAnswer>({ ...this.#question(joinPaths.host, body, key), ...trust }, this.#options);
+    const answer = await send(
+      { ...this.#question(joinPaths.host, hostAnswerSchema, body, key), ...trust },
+      this.#options,
+    );
     const state = afterAnswer(before, self, { answer, key: pemOf(key), request, nowMs: clock.wallMs() });
     const chosen = this.#chosenEndpoints();
     this.#key = key;
@@ -216,7 +232,7 @@ export class HostIdentity {
     this.#tokenProblem = problem;
   }
 
-  #question(path: string, body: object, key = this.#key): Question {
+  #question<Answer>(path: string, answer: field.Field<Answer>, body: object, key = this.#key): Question<Answer> {
     const ofToken = hasNewToken(this.#state, this.self) ? this.self.token!.endpoints : [];
     const saved = this.#state?.endpoints ?? [];
     const endpoints = [
@@ -224,6 +240,7 @@ export class HostIdentity {
     ];
     return {
       endpoints,
+      answer,
       trust: this.#state?.trusted ?? '',
       key,
       path,

@@ -3,8 +3,10 @@
 
 import type { KeyObject } from 'node:crypto';
 import { HttpTimeout } from '../../common/http/http-error.ts';
+import type * as field from '../../common/records/fields.ts';
 import { createBackoff } from '../../common/runtime/backoff.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
+import { expected } from '../../common/runtime/json-in.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { sleep } from '../../common/runtime/wait.ts';
@@ -34,7 +36,7 @@ const connectMsMax = 48_000;
 
 const ofOtherCluster = 'the token is of another cluster: this core node does not have the CA that the token names';
 
-export interface Question {
+export interface Question<Answer = unknown> {
   /** `host:port`. */
   readonly endpoints: readonly string[];
   /** A token at the first contact, and afterwards the CAs that the machine has, in PEM. */
@@ -44,6 +46,8 @@ export interface Question {
   readonly key: KeyObject;
   readonly path: string;
   readonly body: object;
+  /** An endpoint whose answer does not fit counts as failed. */
+  readonly answer: field.Field<Answer>;
   /** How many rounds have ended with `NoAnswer`. */
   readonly failures?: number;
   /** Is told by how much this clock is ahead of that of a core node that has named its CAs. */
@@ -57,14 +61,14 @@ class UnprovedRefusal extends JoinRefused {}
 export class NoAnswer extends JoinDelayed {}
 
 /** Asks each endpoint at most once, until one decides. Rejects with JoinRefused or JoinDelayed. */
-export async function askCluster<Answer>(question: Question, environment: JoinEnvironment): Promise<Answer> {
+export async function askCluster<Answer>(question: Question<Answer>, environment: JoinEnvironment): Promise<Answer> {
   const start = environment.random.below(Math.max(1, question.endpoints.length));
   const waiting = [...new Set([...question.endpoints.slice(start), ...question.endpoints.slice(0, start)])];
   const problems = new Map<string, unknown>();
   for (let endpoint = waiting.shift(); endpoint !== undefined; endpoint = waiting.shift()) {
     if (problems.has(endpoint)) continue;
     try {
-      return (await askCore(endpoint, question, environment)) as Answer;
+      return expected(question.answer, await askCore(endpoint, question, environment), 'that of a core node');
     } catch (error) {
       if (error instanceof JoinRefused && !(error instanceof UnprovedRefusal)) throw error;
       if (error instanceof JoinDelayed && error.ask !== undefined) waiting.unshift(error.ask);
@@ -85,7 +89,10 @@ function isWithoutServer(error: unknown): boolean {
 }
 
 /** For a first start: repeats the question while that may help. Rejects with a StartError. */
-export async function askUntilDecided<Answer>(question: Question, environment: JoinEnvironment): Promise<Answer> {
+export async function askUntilDecided<Answer>(
+  question: Question<Answer>,
+  environment: JoinEnvironment,
+): Promise<Answer> {
   const { clock, log, random } = environment;
   const backoff = createBackoff({ minMs: 300, maxMs: 4_000, random });
   const endMs = clock.monotonicMs() + patienceMs;

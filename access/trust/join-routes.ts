@@ -1,8 +1,9 @@
 // The routes by which machines join, on the client port of a core node, and their JSON bodies. A
 // caller shows a self-signed certificate, so the TLS handshake proves which key it has.
 
-import type { Authority } from '../../registry/records/access/join-records.ts';
-import type { AuthorityKeys } from './authority.ts';
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
+import { authoritySchema } from '../../registry/records/access/join-records.ts';
 
 export const joinPaths = {
   /** GET. The only one that needs no key. */
@@ -59,26 +60,27 @@ export interface HostRequest {
   readonly password?: string | undefined;
 }
 
-export interface HostAnswer {
-  readonly certificate: string;
-  readonly trusted: string;
+export const hostAnswerSchema = v.object({
+  certificate: v.string(),
+  trusted: v.string(),
   /** The digest of the CA that has signed, and the `Authority.serial` that the core node has. */
-  readonly signer: string;
-  readonly serial: number;
+  signer: field.string,
+  serial: field.number,
   /** A duration, so that a wrong clock cannot make a host renew in a loop. */
-  readonly renewAfterMs: number;
+  renewAfterMs: v.number(),
   /** `HostRights.services`. */
-  readonly services: readonly string[];
-  readonly endpoints: readonly string[];
+  services: field.list(v.string()),
+  endpoints: field.list(v.string()),
   /** The token whose rights it has. This and the following are absent in the answers of 0.3.0. */
-  readonly tokenId?: string | undefined;
-  readonly tokenTurn?: number | undefined;
+  tokenId: field.optionalString,
+  tokenTurn: field.optionalNumber,
   /** The `signer` that the cluster knows the host to use. */
-  readonly reported?: string | undefined;
+  reported: field.optionalString,
   /** The id of the cluster in etcd's API, in hex. A restore changes it. */
-  readonly clusterId?: string | undefined;
-  readonly isEphemeral?: boolean | undefined;
-}
+  clusterId: field.optionalString,
+  isEphemeral: field.omittable(v.boolean()),
+});
+export type HostAnswer = field.Value<typeof hostAnswerSchema>;
 
 /** Another datacenter asks for the certificate with which its hosts read this one. The answer is a HostAnswer. */
 export interface ReaderRequest extends Pick<HostRequest, 'node' | 'secret' | 'uses'> {
@@ -95,12 +97,13 @@ export interface RightsRequest {
   readonly guarded?: readonly string[];
 }
 
-export interface RightsAnswer {
+export const rightsAnswerSchema = v.object({
   /** Those that the host's token does not allow. */
-  readonly refused: readonly string[];
+  refused: v.array(v.string()),
   /** `HostRights.services`. */
-  readonly allowed: readonly string[];
-}
+  allowed: v.array(v.string()),
+});
+export type RightsAnswer = field.Value<typeof rightsAnswerSchema>;
 
 export interface CoreRequest {
   readonly name: string;
@@ -111,19 +114,24 @@ export interface CoreRequest {
   readonly peerUrls?: readonly string[] | undefined;
 }
 
-export interface CoreAnswer {
-  readonly authority: Authority;
-  readonly keys: AuthorityKeys;
+export const coreAnswerSchema = v.object({
+  authority: authoritySchema,
+  keys: field.dictionary(v.string()),
   /** The digests of the keys of the members, by their ids in hex. Absent in the answers of 0.3.0. */
-  readonly roster?: Readonly<Record<string, string>> | undefined;
-  readonly endpoints: readonly string[];
+  roster: field.omittable(field.dictionary(v.string())),
+  endpoints: field.list(v.string()),
   /** For a node without data. Ids are in hex. */
-  readonly place?: {
-    readonly clusterId: string;
-    readonly memberId: string;
-    readonly members: readonly { id: string; name: string; peerUrls: readonly string[]; isLearner: boolean }[];
-  };
-}
+  place: field.omittable(
+    v.object({
+      clusterId: field.string,
+      memberId: field.string,
+      members: v.array(
+        v.object({ id: field.string, name: v.string(), peerUrls: field.list(v.string()), isLearner: field.flag }),
+      ),
+    }),
+  ),
+});
+export type CoreAnswer = field.Value<typeof coreAnswerSchema>;
 
 export interface RefusalBody {
   readonly error: string;

@@ -4,8 +4,9 @@
 
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { join, resolve } from 'node:path';
+import type * as field from '../../common/records/fields.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { objectIn } from '../../common/runtime/json-in.ts';
+import { jsonAs, objectIn } from '../../common/runtime/json-in.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
 import type { MachineKind } from '../../registry/records/access/join-records.ts';
@@ -30,6 +31,7 @@ export class MachineFiles<State extends { readonly kind: MachineKind }> {
   readonly directory: string;
   readonly #dataDir: string;
   readonly #kind: State['kind'];
+  readonly #schema: field.Field<State>;
   readonly #disk: MachineDisk;
   readonly #task: Task;
   /** By path: what the files should contain, and what they were last seen to contain. */
@@ -37,9 +39,10 @@ export class MachineFiles<State extends { readonly kind: MachineKind }> {
   readonly #saved = new Map<string, string | undefined>();
   #failure: unknown;
 
-  constructor(dataDir: string, kind: State['kind'], environment: MachineEnvironment) {
+  constructor(dataDir: string, kind: State['kind'], schema: field.Field<State>, environment: MachineEnvironment) {
     this.#dataDir = resolve(dataDir);
     this.#kind = kind;
+    this.#schema = schema;
     this.#disk = environment.disk ?? machineDisk(environment);
     this.directory = join(this.#dataDir, 'tls');
     this.#task = new Task(environment, { name: 'save the certificate of this machine', run: () => this.#save() });
@@ -78,12 +81,13 @@ export class MachineFiles<State extends { readonly kind: MachineKind }> {
   async state(): Promise<State | undefined> {
     const text = await this.#disk.read(this.pathOf(stateFile));
     if (text === undefined) return undefined;
-    const state = objectIn(text) as State | undefined;
-    if (state?.kind === this.#kind) return state;
-    if (state?.kind === undefined) {
+    const state = jsonAs(this.#schema, text);
+    if (state !== undefined) return state;
+    const { kind = this.#kind } = objectIn(text) ?? {};
+    if (kind === this.#kind) {
       throw new StartError(`${this.pathOf(stateFile)} is damaged; to join again, remove ${this.directory}`);
     }
-    const owner = state.kind === 'core' ? 'core node' : 'host';
+    const owner = kind === 'core' ? 'core node' : 'host';
     throw new StartError(`--data-dir ${this.#dataDir}: belongs to a ${owner}; choose another directory`);
   }
 

@@ -1,7 +1,8 @@
 // While a host forwards keys and sessions to Consul, Consul judges the token of those requests. So a login
 // with an imported method is made there too, and the host's token takes Consul's secret. It ends there too.
 
-import { objectIn } from '../../common/runtime/json-in.ts';
+import * as v from 'valibot';
+import { jsonAs } from '../../common/runtime/json-in.ts';
 import type { Holder } from '../../common/runtime/limits/fair-share.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
 import type { ConsulUpstream } from '../forward/consul-upstream.ts';
@@ -26,12 +27,8 @@ export async function logInToConsul(
 ): Promise<TokenIds | undefined> {
   const { status, text } = await send(upstream, 'POST', 'login', { body, holder });
   if (status === 401) return undefined;
-  const {
-    AccessorID: id = '',
-    CreateIndex,
-    SecretID: secret = '',
-  } = (objectIn(text) ?? {}) as Partial<Record<string, string>>;
-  const consulIndex = Number(CreateIndex);
+  const login = v.object({ AccessorID: v.string(), SecretID: v.string(), CreateIndex: v.number() });
+  const { AccessorID: id = '', SecretID: secret = '', CreateIndex: consulIndex = 0 } = jsonAs(login, text) ?? {};
   if (status === 200 && isUuid(id) && isUuid(secret) && consulIndex > 0) return { id, secret, consulIndex };
   throw refusal(upstream, status, status === 200 ? 'the answer has no token' : text);
 }

@@ -1,6 +1,7 @@
 // Finds the line in the body of a failed health check that says why it failed. The line goes into
 // the instance record, so only what is plain text, or an obvious message in JSON, is taken. Pure.
 
+import { objectIn } from '../../common/runtime/json-in.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
 
 /** A longer line is cut, because every copy of the record has it. */
@@ -51,12 +52,8 @@ function firstLine(text: string): string {
 }
 
 function jsonMessages(text: string): readonly string[] {
-  try {
-    const answer = JSON.parse(text) as Fields;
-    return [...messagesIn(answer, depthMax), ...failedParts(answer)];
-  } catch {
-    return [];
-  }
+  const answer = objectIn(text);
+  return answer === undefined ? [] : [...messagesIn(answer, depthMax), ...failedParts(answer)];
 }
 
 function messagesIn(value: unknown, depth: number): readonly string[] {

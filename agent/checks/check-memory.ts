@@ -1,58 +1,63 @@
 // The state that a check keeps when its definition is edited or the agent restarts. Pure;
 // store/check-states.ts stores it. `afterAbsence` decides what remains valid after a restart.
 
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
-import type { CheckStatus } from '../../registry/records/instances/instance.ts';
+import { checkStatuses } from '../../registry/records/instances/instance.ts';
 import { type ProbeResult, probeResult } from './probe.ts';
 
-export interface CheckMemory {
-  readonly status: CheckStatus;
-  /** Wall-clock ms at which the check got this status; missing in files of older versions. */
-  readonly since?: number;
-  /** How often its status has changed, so that of two memories the newer is known. */
-  readonly changes?: number;
-  readonly summary: string;
-  readonly output: string;
-  /** See flap-window.ts. */
-  readonly streak: number;
-  readonly weakened?: boolean;
-  /** The agent has left, or was away for long, and no probe has confirmed the status since. */
-  readonly isInDoubt?: boolean;
-  /** What remains of the grace period. Missing after the first success. */
-  readonly graceLeftMs?: number;
-  /** See `RunningCheck.criticalMs`. */
-  readonly criticalMs?: number;
-  /** Only for TTL checks that a process reports to. */
-  readonly silence?: SilenceMemory;
-}
+export const silenceMemorySchema = v.object({
+  /** Time left until the check turns critical without a report. */
+  leftMs: v.number(),
+  /** The observed interval between reports; 0 after only one report. */
+  paceMs: v.number(),
+  /** Restarts since the last report for which the process got extra time. */
+  excused: v.number(),
+});
 
-export interface RememberedCheck {
+export const checkMemorySchema = v.object({
+  status: v.picklist(checkStatuses),
+  /** Wall-clock ms at which the check got this status; missing in files of older versions. */
+  since: field.optionalNumber,
+  /** How often its status has changed, so that of two memories the newer is known. */
+  changes: field.optionalNumber,
+  summary: field.string,
+  output: field.string,
+  /** See flap-window.ts. */
+  streak: field.number,
+  weakened: field.optional(v.boolean()),
+  /** The agent has left, or was away for long, and no probe has confirmed the status since. */
+  isInDoubt: field.optional(v.boolean()),
+  /** What remains of the grace period. Missing after the first success. */
+  graceLeftMs: field.optionalNumber,
+  /** See `RunningCheck.criticalMs`. */
+  criticalMs: field.optionalNumber,
+  /** Only for TTL checks that a process reports to. */
+  silence: v.optional(silenceMemorySchema),
+});
+export type CheckMemory = field.Value<typeof checkMemorySchema>;
+
+export const rememberedCheckSchema = v.object({
   /** The ids of the service and of the check within it. */
-  readonly service: string;
-  readonly check: string;
-  readonly memory: CheckMemory;
-}
+  service: field.string,
+  check: field.string,
+  memory: checkMemorySchema,
+});
+export type RememberedCheck = field.Value<typeof rememberedCheckSchema>;
 
 /** Status of a service on this agent, which may have no checks. */
-export interface RememberedService {
-  readonly service: string;
-  readonly status: CheckStatus;
+export const rememberedServiceSchema = v.object({
+  service: field.string,
+  status: v.picklist(checkStatuses),
   /** Wall-clock ms at which it got this status. */
-  readonly since: number;
-}
+  since: v.pipe(v.number(), v.safeInteger()),
+});
+export type RememberedService = field.Value<typeof rememberedServiceSchema>;
 
 export interface RememberedStates {
   readonly checks: readonly RememberedCheck[];
   readonly services: readonly RememberedService[];
-}
-
-export interface SilenceMemory {
-  /** Time left until the check turns critical without a report. */
-  readonly leftMs: number;
-  /** The observed interval between reports; 0 after only one report. */
-  readonly paceMs: number;
-  /** Restarts since the last report for which the process got extra time. */
-  readonly excused: number;
 }
 
 export interface Absence {

@@ -1,9 +1,10 @@
 // Stores the containers in the data directory, so that they stay registered if agent and engine
 // restart at the same time, as in an upgrade of both.
 
+import * as v from 'valibot';
 import type { Logger } from '../../common/log.ts';
 import { type DataFiles, parseSaved } from '../store/data-files.ts';
-import type { InspectedContainer } from './inspected-container.ts';
+import { containerSchema, type InspectedContainer } from './inspected-container.ts';
 
 export interface ContainerMemory {
   /** What the last agent knew. Some may have ended. */
@@ -16,7 +17,9 @@ const fileName = 'containers.json';
 export async function openContainerMemory(files: DataFiles, log: Logger): Promise<ContainerMemory> {
   let saved = (await files.read(fileName)) ?? '[]';
   return {
-    last: parseSaved(saved, log, 'cannot read the saved containers; waiting for the engine', readContainers) ?? [],
+    last:
+      parseSaved(saved, log, 'cannot read the saved containers; waiting for the engine', v.array(containerSchema)) ??
+      [],
     save(containers) {
       const text = JSON.stringify(containers.map(withoutOutput));
       if (text !== saved) void files.write(fileName, text);
@@ -28,8 +31,4 @@ export async function openContainerMemory(files: DataFiles, log: Logger): Promis
 /** The output of a HEALTHCHECK may differ each time. */
 function withoutOutput({ health, variables, ...container }: InspectedContainer) {
   return { ...container, variables: [...variables], health: health && { ...health, output: '' } };
-}
-
-function readContainers(containers: readonly ReturnType<typeof withoutOutput>[]): readonly InspectedContainer[] {
-  return containers.map(({ variables, ...rest }) => ({ ...rest, variables: new Map(variables) }));
 }

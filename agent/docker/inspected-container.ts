@@ -2,78 +2,89 @@
 // decide how a container is registered. Fields of unexpected types count as absent, because the
 // engine's version is not ours to choose.
 
+import * as v from 'valibot';
 import { canonicalAddress, parseNetwork } from '../../common/host/network.ts';
+import * as field from '../../common/records/fields.ts';
 import { isMapping } from '../definitions/field-reader.ts';
 import { isPrivate } from './private-variables.ts';
 
-export interface HostBinding {
+export const hostBindingSchema = v.object({
   /** Empty or a wildcard for all addresses of the host. */
-  readonly address: string;
-  readonly port: number;
-}
+  address: v.string(),
+  port: v.number(),
+});
+export type HostBinding = field.Value<typeof hostBindingSchema>;
 
-export interface ContainerPort {
-  readonly port: number;
+export const containerPortSchema = v.object({
+  port: v.number(),
   /** `tcp`, `udp` or `sctp`. */
-  readonly protocol: string;
+  protocol: v.string(),
   /** Empty if the port is exposed but not published. */
-  readonly bindings: readonly HostBinding[];
-}
+  bindings: v.array(hostBindingSchema),
+});
+export type ContainerPort = field.Value<typeof containerPortSchema>;
 
-export interface ContainerHealth {
+export const containerHealthSchema = v.object({
   /** `starting`, `healthy` or `unhealthy`. */
-  readonly status: string;
+  status: v.string(),
   /** Output of the last run; may be empty. */
-  readonly output: string;
-}
+  output: v.string(),
+});
+export type ContainerHealth = field.Value<typeof containerHealthSchema>;
 
-export interface ContainerNetwork {
-  readonly name: string;
+export const containerNetworkSchema = v.object({
+  name: v.string(),
   /** Podman gives the name, which a later network may have too. */
-  readonly id: string;
-  readonly subnets: readonly string[];
-  readonly gateways: readonly string[];
+  id: v.string(),
+  subnets: v.array(v.string()),
+  gateways: v.array(v.string()),
   /** Added by `withNetworks`, if the engine tells it. */
-  readonly driver?: string | undefined;
-}
+  driver: field.optionalString,
+});
+export type ContainerNetwork = field.Value<typeof containerNetworkSchema>;
 
-export interface InspectedContainer {
-  readonly id: string;
-  readonly name: string;
+/** A container, as far as it matters for discovery. The schema reads its saved form (container-memory.ts). */
+export const containerSchema = v.object({
+  id: v.string(),
+  name: v.string(),
   /** As the user wrote it: `registry.example:5000/team/web:2`. */
-  readonly image: string;
+  image: v.string(),
   /** Its processes can answer. */
-  readonly isRunning: boolean;
+  isRunning: v.boolean(),
   /** Process id on the engine's host. A container that is paused or stopping has one; afterwards it is 0. */
-  readonly pid: number;
+  pid: v.number(),
   /**
    * Those of the environment and labels whose names begin with `SERVICE_`; labels take precedence,
    * as in registrator.
    */
-  readonly variables: ReadonlyMap<string, string>;
+  variables: field.mapped(
+    v.array(v.tuple([v.string(), v.string()])),
+    (pairs): ReadonlyMap<string, string> => new Map(pairs),
+  ),
   /** The names of those in the environment that were left out, because they may be secrets. */
-  readonly withheld: readonly string[];
+  withheld: field.list(v.string()),
   /** Ordered by number and protocol. */
-  readonly ports: readonly ContainerPort[];
+  ports: v.array(containerPortSchema),
   /** `bridge`, `host`, `container:ID`, or the name of a network. */
-  readonly networkMode: string;
+  networkMode: v.string(),
   /** Address within the container network; empty if it has none. */
-  readonly address: string;
+  address: v.string(),
   /** Its addresses in further networks, and for IPv6. Absent if it has none. */
-  readonly otherAddresses?: readonly string[];
+  otherAddresses: v.optional(v.array(v.string())),
   /** The network that has `address`. */
-  readonly networkId?: string;
+  networkId: v.optional(v.string()),
   /** Podman also reports those that it shares with another container. Absent in files of 0.5.0. */
-  readonly networks?: readonly ContainerNetwork[];
+  networks: v.optional(v.array(containerNetworkSchema)),
   /** Its addresses behind docker_gwbridge. Added by `withNetworks`. */
-  readonly gatewayAddresses?: readonly string[];
+  gatewayAddresses: v.optional(v.array(v.string())),
   /** Its addresses are those of a user's private namespace, and mean nothing on the machine. */
-  readonly isRootless?: true;
+  isRootless: field.optionalFlag,
   /** Ports that are published without a port of the host, as in Docker's routed mode. */
-  readonly routedPorts?: readonly number[];
+  routedPorts: v.optional(v.array(v.number())),
   /** Undefined without a HEALTHCHECK. */
-  readonly health: ContainerHealth | undefined;
-}
+  health: v.optional(containerHealthSchema),
+});
+export type InspectedContainer = field.Value<typeof containerSchema>;
 
 /** Further variables are ignored. */
 const variablesMax = 256;

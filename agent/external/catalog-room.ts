@@ -2,7 +2,9 @@
 // records have no owner in the cluster, so the agent remembers which of them it has made or enlarged.
 // ../DESIGN.md has the rules.
 
-import { objectIn } from '../../common/runtime/json-in.ts';
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
+import { jsonAs, parseJson } from '../../common/runtime/json-in.ts';
 import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { Refusal } from '../refusal.ts';
@@ -28,12 +30,13 @@ interface Replacement {
   readonly after: Entry | undefined;
 }
 
-/** The fields of an instance or a node that matter here. */
-interface RecordFields {
-  readonly service?: string;
-  readonly name?: string;
-  readonly checks?: readonly { readonly id: string }[];
-}
+/** The fields of an instance or a node that matter here. The others count for its size. */
+const recordFields = field.extensible({
+  service: field.optionalString,
+  name: field.optionalString,
+  checks: field.optionalList(v.object({ id: v.string() })),
+});
+type RecordFields = field.Value<typeof recordFields>;
 
 export class CatalogRoom {
   readonly #bytes: RegisteredBytes;
@@ -79,10 +82,11 @@ export class CatalogRoom {
     for (const { requestPut } of operations) {
       if (requestPut === undefined) continue;
       const [key, text] = [requestPut.key.toString('latin1'), requestPut.key.toString()];
-      const fields = objectIn(requestPut.value) as RecordFields;
+      const fields = parseJson(recordFields, requestPut.value);
       const stored = before.find(({ keys }) => keys.has(text))?.keys.get(text);
       const known = this.#entries.get(key);
-      const grows = stored === undefined || definedBytes(fields) > definedBytes(objectIn(stored.value) ?? {});
+      const grows =
+        stored === undefined || definedBytes(fields) > definedBytes(jsonAs(recordFields, stored.value) ?? {});
       // A monitor reports the health of what others have registered.
       if (!grows && known === undefined) continue;
       const node = fields.service === undefined ? fields.name : undefined;

@@ -1,8 +1,9 @@
 // What `rollcall run` and the agent of its host say to each other. Consul's requests would not do:
 // they have no priority, and do not tell whether a registration has reached the cluster.
 
-import type { CheckStatus } from '../../registry/records/instances/instance.ts';
-import type { DefinitionFields } from '../definitions/service-definition.ts';
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
+import { checkStatuses } from '../../registry/records/instances/instance.ts';
 import type { Standing } from '../publish/standing.ts';
 
 /** GET gives an `AgentFacts`, and PUT announces a port. Below it, each wrapper has a random name of its own. */
@@ -17,17 +18,18 @@ export interface AgentFacts {
 }
 
 /** The body of a PUT. It is always complete, so a repeat restores what an agent has lost. */
-export interface RunReport {
+export const runReportSchema = v.object({
   /** As in a definition file, without checks. */
-  readonly service: DefinitionFields;
+  service: field.dictionary(v.unknown()),
   /** Without another report in this time, the instance leaves the answers. */
-  readonly ttl: string;
+  ttl: v.string(),
   /** The state of the check that the wrapper runs, if it has one. */
-  readonly check?: { readonly name: string; readonly status: CheckStatus; readonly output: string };
-  readonly isDraining: boolean;
+  check: v.optional(v.object({ name: field.string, status: v.picklist(checkStatuses), output: v.string() })),
+  isDraining: v.boolean(),
   /** No agent has accepted a report of this wrapper yet. Only then may it take the id of another. */
-  readonly isFirst: boolean;
-}
+  isFirst: v.boolean(),
+});
+export type RunReport = field.Value<typeof runReportSchema>;
 
 export interface RunAnswer extends AgentFacts {
   readonly standing: Standing;

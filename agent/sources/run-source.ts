@@ -2,11 +2,11 @@
 // that the wrapper lives, and removes the service once it has been silent for long. The other
 // repeats the wrapper's own check, which may fail for any time without removing it.
 
+import * as v from 'valibot';
 import { formatDuration } from '../../common/runtime/units.ts';
-import { checkStatuses } from '../../registry/records/instances/instance.ts';
 import { holderText } from '../../registry/records/leases/lease-record.ts';
 import { requestSource } from '../definitions/consul-registration.ts';
-import { FieldReader, formatProblem, isMapping } from '../definitions/field-reader.ts';
+import { FieldReader, formatProblem } from '../definitions/field-reader.ts';
 import { readService } from '../definitions/read-service.ts';
 import { deregisterAfterMinMs, type ServiceDefinition } from '../definitions/service-definition.ts';
 import type { Publisher } from '../publish/publisher.ts';
@@ -16,7 +16,7 @@ import type { Registered } from '../state/row.ts';
 import type { ServiceTable } from '../state/service-table.ts';
 import type { ApiSource } from './api-source.ts';
 import { type Permit, registrationNeeds, stateOf, subjectNeeds } from './local-needs.ts';
-import type { RunReport } from './run-messages.ts';
+import { type RunReport, runReportSchema } from './run-messages.ts';
 
 const drainReason = 'rollcall run is stopping the process';
 const wrapperPattern = /^[a-z0-9]{1,64}$/;
@@ -114,12 +114,8 @@ function aliveCheckId(wrapper: string): string {
 
 /** `registrationOf` validates the service and the TTL. */
 function readReport(body: unknown): RunReport {
-  const { service, check, ttl, isDraining, isFirst } = isMapping(body) ? body : {};
-  const isCheck =
-    check === undefined ||
-    (isMapping(check) && checkStatuses.some((it) => it === check.status) && typeof check.output === 'string');
-  const areFlags = typeof isDraining === 'boolean' && typeof isFirst === 'boolean';
-  if (isMapping(service) && typeof ttl === 'string' && isCheck && areFlags) return body as RunReport;
+  const { output, success } = v.safeParse(runReportSchema, body);
+  if (success) return output;
   throw new Refusal(400, `${requestSource}: expected a report of "rollcall run"`);
 }
 

@@ -1,6 +1,7 @@
 // The records that the cluster should have for this agent: one per instance and one for the node.
 // Pure: definitions and check statuses in, keys and values out.
 
+import { objectIn } from '../../common/runtime/json-in.ts';
 import type { DesiredRecord, DesiredRecords } from '../../registry/publish/desired-record.ts';
 import { consulDetails } from '../../registry/records/instances/consul-details.ts';
 import {
@@ -107,8 +108,7 @@ function withoutWording(check: InstanceCheck): InstanceCheck {
 
 /** Returns the records with a status that takes the instances out of the answers. */
 export function drainingRecords(records: DesiredRecords, wallMs: number): DesiredRecords {
-  const drained = (value: string): string =>
-    JSON.stringify({ ...(JSON.parse(value) as object), status: 'draining', since: wallMs });
+  const drained = (value: string): string => JSON.stringify({ ...objectIn(value), status: 'draining', since: wallMs });
   return new Map(
     [...records].map(([key, record]) => [
       key,

@@ -2,7 +2,10 @@
 // registry knows of the last agent. Services and checks are stored as their clients sent them, and
 // validated again here, because the defaults of this agent apply. Pure.
 
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { parseJson } from '../../common/runtime/json-in.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import { FieldReader, formatProblem } from '../definitions/field-reader.ts';
 import { readNodeCheck } from '../definitions/read-node-check.ts';
@@ -17,7 +20,7 @@ import {
 import type { DefinitionDefaults, DefinitionFields } from '../definitions/service-definition.ts';
 import { entryKey, registrationsFile } from '../store/registration-store.ts';
 import { readCatalogTags } from './catalog-tags.ts';
-import { type Maintenance, maintenanceIn, nodeSubject } from './maintenance.ts';
+import { maintenanceIn, nodeSubject } from './maintenance.ts';
 import { chosenService, type Row, type StoredPart } from './row.ts';
 
 export interface Restored {
@@ -41,7 +44,7 @@ export function restore(
     const [kind, id] = [key.slice(0, space), key.slice(space + 1)];
     const reader = new FieldReader(`${registrationsFile}: ${kind} ${id}`, { wasAccepted: true });
     try {
-      const stored = JSON.parse(text) as DefinitionFields;
+      const stored = parseJson(field.dictionary(v.unknown()), text);
       const fields = kind === 'service' && inherited?.get(key) === text ? withoutRecoveredStatus(stored) : stored;
       if (kind === 'service') {
         const definition = readService(fields, [], reader, { ...defaults, lenientNames: true });
@@ -52,7 +55,7 @@ export function restore(
         if (definition !== undefined)
           add(nodeSubject, { apiChecks: others.set(definition.id, { fields, definition }) });
       } else if (kind === 'maintenance') {
-        add(id, { maintenance: fields as unknown as Maintenance });
+        add(id, { maintenance: v.parse(v.object({ reason: field.string, since: field.number }), fields) });
       } else if (kind === 'tags') {
         add(id, { catalogTags: readCatalogTags(fields) });
       }

@@ -7,18 +7,22 @@
 // A change is saved at once, and the next one after a pause that grows with the file: a thousand
 // checks that report every second cause about one save per second.
 
-import { type DataHome, msSince, type SavedTime, timeToSave } from '../../common/runtime/disk/data-home.ts';
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
+import { type DataHome, msSince, savedTimeSchema, timeToSave } from '../../common/runtime/disk/data-home.ts';
+import { jsonAs } from '../../common/runtime/json-in.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
-import { checkStatuses } from '../../registry/records/instances/instance.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import {
   type Absence,
   afterAbsence,
   type CheckMemory,
+  checkMemorySchema,
   isRecent,
-  type RememberedCheck,
   type RememberedService,
   type RememberedStates,
+  rememberedCheckSchema,
+  rememberedServiceSchema,
 } from '../checks/check-memory.ts';
 import { type DataFiles, parseSaved } from './data-files.ts';
 import { entryKey } from './registration-store.ts';
@@ -61,12 +65,14 @@ export const noCheckStates: CheckStates = {
   close: async () => {},
 };
 
-interface SavedStates extends SavedTime {
-  readonly checks: readonly RememberedCheck[];
+const savedStates = v.object({
+  ...savedTimeSchema.entries,
+  checks: field.provided(v.array(v.unknown()), field.list(rememberedCheckSchema)),
   /** Missing in files of older versions. */
-  readonly services?: readonly RememberedService[];
-  readonly hasLeft?: true;
-}
+  services: v.optional(field.list(rememberedServiceSchema)),
+  hasLeft: field.optionalFlag,
+});
+type SavedStates = field.Value<typeof savedStates>;
 
 export interface CheckStatesOptions extends TaskEnvironment {
   readonly files: DataFiles;
@@ -76,7 +82,7 @@ export interface CheckStatesOptions extends TaskEnvironment {
 }
 
 export async function openCheckStates(options: CheckStatesOptions): Promise<CheckStates> {
-  return new StatesFile(options, parseSaved(await options.files.read(fileName), options.log, damaged, readStates));
+  return new StatesFile(options, parseSaved(await options.files.read(fileName), options.log, damaged, savedStates));
 }
 
 class StatesFile implements CheckStates {
@@ -161,26 +167,14 @@ function absenceSince(last: SavedStates | undefined, { clock, home }: CheckState
   return { ms: msSince(last, home, clock), rebooted: last.home !== home.id, hasLeft: last.hasLeft === true };
 }
 
-function readStates(states: SavedStates): SavedStates {
-  if (![states.wallMs, states.uptimeMs].every(Number.isFinite)) throw new Error('it does not say when it was saved');
-  const services = (states.services ?? []).filter(({ since }) => Number.isSafeInteger(since));
-  return { ...states, checks: states.checks.filter(({ memory }) => isUsable(memory)), services };
-}
-
-/** A damaged name of a field leaves the file valid JSON. */
-function isUsable({ silence, status }: CheckMemory): boolean {
-  const numbers = silence === undefined ? [] : [silence.leftMs, silence.paceMs, silence.excused];
-  return checkStatuses.includes(status) && numbers.every(Number.isFinite);
-}
-
 /** The statuses of TTL checks among the entries of registrations.log, by `checkName`. */
 export function reportsIn(entries: ReadonlyMap<string, string>): ReadonlyMap<string, CheckMemory> {
   const prefix = entryKey('report', '');
   const reports = new Map<string, CheckMemory>();
   for (const [key, text] of entries) {
     if (!key.startsWith(prefix)) continue;
-    const memory = JSON.parse(text) as CheckMemory;
-    if (isUsable(memory)) reports.set(key.slice(prefix.length), memory);
+    const memory = jsonAs(checkMemorySchema, text);
+    if (memory !== undefined) reports.set(key.slice(prefix.length), memory);
   }
   return reports;
 }

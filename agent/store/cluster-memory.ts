@@ -2,9 +2,11 @@
 // cluster whose members were all replaced since its settings were written. The file is not
 // essential: if it is lost or damaged, only the settings count.
 
+import * as v from 'valibot';
 import type { ClusterMemory, RememberedCluster } from '../../common/client/endpoints/cluster-tracker.ts';
 import { parseEndpoints } from '../../common/client/endpoints/endpoint-address.ts';
 import type { Logger } from '../../common/log.ts';
+import * as field from '../../common/records/fields.ts';
 import { type DataFiles, parseSaved } from './data-files.ts';
 
 /** Explains the file to operators who open it. */
@@ -15,7 +17,7 @@ const damaged = 'cannot read the saved endpoints of the cluster; ignoring them';
 
 export async function openClusterMemory(files: DataFiles, log: Logger): Promise<ClusterMemory> {
   return {
-    last: parseSaved(await files.read(fileName), log, damaged, readMemory),
+    last: parseSaved(await files.read(fileName), log, damaged, field.mapped(storedMemory, readMemory)),
     save({ configured, clusterId, endpoints }) {
       const memory = { about, clusterId: clusterId.toString(16), endpoints, configured };
       void files.write(fileName, `${JSON.stringify(memory, null, 2)}\n`);
@@ -23,14 +25,13 @@ export async function openClusterMemory(files: DataFiles, log: Logger): Promise<
   };
 }
 
-function readMemory({ clusterId, endpoints, configured }: Record<string, unknown>): RememberedCluster {
-  if (typeof clusterId !== 'string' || !areStrings(endpoints) || !areStrings(configured)) {
-    throw new Error('it lacks clusterId, endpoints or configured');
-  }
+const storedMemory = v.object({
+  clusterId: v.string(),
+  endpoints: v.array(v.string()),
+  configured: v.array(v.string()),
+});
+
+function readMemory({ clusterId, endpoints, configured }: field.Value<typeof storedMemory>): RememberedCluster {
   if (endpoints.length > 0) parseEndpoints(endpoints);
   return { clusterId: BigInt(`0x${clusterId}`), endpoints, configured };
-}
-
-function areStrings(value: unknown): value is readonly string[] {
-  return Array.isArray(value) && value.every((each) => typeof each === 'string');
 }

@@ -3,9 +3,11 @@
 // owner or a read-only file system removes no service.
 
 import { join } from 'node:path';
+import type * as v from 'valibot';
 import type { Logger } from '../../common/log.ts';
 import type { Disk } from '../../common/runtime/disk/disk.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { parseJson } from '../../common/runtime/json-in.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 
 const retry = { minMs: 2_000, maxMs: 10_000 } as const;
@@ -151,17 +153,17 @@ export class DataFiles {
 }
 
 /**
- * Converts the JSON in a file that the agent can do without. Undefined if there is no text, and with the
- * warning if it is not JSON or `convert` throws.
+ * Reads the JSON in a file that the agent can do without. Undefined if there is no text, and with the
+ * warning if it is not JSON or does not fit the schema.
  */
-export function parseSaved<Stored, T>(
+export function parseSaved<Schema extends v.GenericSchema>(
   text: string | undefined,
   log: Logger,
   warning: string,
-  convert: (stored: Stored) => T,
-): T | undefined {
+  schema: Schema,
+): v.InferOutput<Schema> | undefined {
   try {
-    return text === undefined ? undefined : convert(JSON.parse(text) as Stored);
+    return text === undefined ? undefined : parseJson(schema, text);
   } catch (error) {
     log.warn(warning, { error: String(error) });
     return undefined;

@@ -5,7 +5,9 @@
 // `web.yaml` has the last text without a problem, `web.yaml/1` and so on later ones that were valid
 // in parts. Earlier versions of the agent know only the first.
 
+import * as v from 'valibot';
 import type { Logger } from '../../common/log.ts';
+import * as field from '../../common/records/fields.ts';
 import type { FileVersions } from '../definitions/definition-files.ts';
 import { type DataFiles, parseSaved } from './data-files.ts';
 
@@ -26,7 +28,13 @@ const fileName = 'definitions.json';
 export async function openFileVersions(files: DataFiles, log: Logger): Promise<FileVersionStore> {
   let saved = (await files.read(fileName)) ?? '{}';
   return {
-    last: parseSaved(saved, log, 'cannot read the saved versions of the definition files', readVersions) ?? new Map(),
+    last:
+      parseSaved(
+        saved,
+        log,
+        'cannot read the saved versions of the definition files',
+        field.mapped(field.dictionary(v.string()), readVersions),
+      ) ?? new Map(),
     save(versions) {
       const text = JSON.stringify(textsOf(versions));
       if (text !== saved) void files.write(fileName, text);
@@ -47,10 +55,9 @@ function textsOf(versions: ReadonlyMap<string, FileVersions>): Readonly<Record<s
   return texts;
 }
 
-function readVersions(texts: Record<string, unknown>): ReadonlyMap<string, FileVersions> {
+function readVersions(texts: Record<string, string>): ReadonlyMap<string, FileVersions> {
   const versions = new Map<string, FileVersions>();
   for (const [key, content] of Object.entries(texts)) {
-    if (typeof content !== 'string') continue;
     const [name = '', number] = key.split('/');
     const { later = [], ...known } = versions.get(name) ?? {};
     versions.set(name, number === undefined ? { good: content, later } : { ...known, later: [...later, content] });

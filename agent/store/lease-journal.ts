@@ -5,7 +5,9 @@
 // of the original agent, so the journal is valid only in the home where it was written
 // (data-home.ts). The journal of data format 1 has the name of the node instead.
 
+import * as v from 'valibot';
 import type { Logger } from '../../common/log.ts';
+import * as field from '../../common/records/fields.ts';
 import type { DataHome } from '../../common/runtime/disk/data-home.ts';
 import type { LeaseEntry, LeaseJournal } from '../../registry/publish/retired-leases.ts';
 import { type DataFiles, parseSaved } from './data-files.ts';
@@ -20,7 +22,12 @@ interface Owner {
 
 export async function openLeaseJournal(files: DataFiles, owner: Owner, log: Logger): Promise<LeaseJournal> {
   return {
-    last: parseSaved(await files.read(fileName), log, damaged, (stored: StoredEntry) => readEntry(stored, owner)),
+    last: parseSaved(
+      await files.read(fileName),
+      log,
+      damaged,
+      field.mapped(storedEntrySchema, (stored) => readEntry(stored, owner)),
+    ),
     save: ({ clusterId, formerIds = [], leaseIds }) =>
       files.write(
         fileName,
@@ -34,13 +41,14 @@ export async function openLeaseJournal(files: DataFiles, owner: Owner, log: Logg
   };
 }
 
-interface StoredEntry {
-  readonly clusterId: string;
-  readonly home?: string;
-  readonly node?: string;
-  readonly leaseIds: readonly string[];
-  readonly formerIds?: readonly string[];
-}
+const storedEntrySchema = v.object({
+  clusterId: v.string(),
+  home: field.optionalString,
+  node: field.optionalString,
+  leaseIds: v.array(v.string()),
+  formerIds: field.optional(v.array(v.string())),
+});
+type StoredEntry = field.Value<typeof storedEntrySchema>;
 
 function readEntry(parsed: StoredEntry, { home, node }: Owner): LeaseEntry | undefined {
   if (parsed.home === undefined ? parsed.node !== node : parsed.home !== home.id) return undefined;

@@ -2,6 +2,7 @@
 // not essential: without it, the agent starts with new events.
 
 import type { Logger } from '../../common/log.ts';
+import * as field from '../../common/records/fields.ts';
 import { type DataFiles, parseSaved } from '../store/data-files.ts';
 
 export interface DeliveryStore {
@@ -16,7 +17,8 @@ const fileName = 'webhooks.json';
 const damaged = 'cannot read how far webhooks were served; starting with new events';
 
 export async function openDeliveryStore(files: DataFiles, log: Logger): Promise<DeliveryStore> {
-  const done = parseSaved(await files.read(fileName), log, damaged, readTimes) ?? new Map<string, number>();
+  const times = parseSaved(await files.read(fileName), log, damaged, field.dictionary(field.positiveInteger));
+  const done = new Map(Object.entries(times ?? {}));
   return {
     doneMs: (url) => done.get(url),
     save(url, doneMs) {
@@ -24,8 +26,4 @@ export async function openDeliveryStore(files: DataFiles, log: Logger): Promise<
       void files.write(fileName, `${JSON.stringify(Object.fromEntries(done))}\n`);
     },
   };
-}
-
-function readTimes(times: Record<string, unknown>): Map<string, number> {
-  return new Map(Object.entries(times).filter((pair): pair is [string, number] => Number.isSafeInteger(pair[1])));
 }

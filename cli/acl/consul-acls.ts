@@ -1,6 +1,7 @@
 // Reads all ACLs of a Consul, or rejects: an import removes what this read lacks. All but the tokens
 // are those of one moment, and each token is one that existed together with them.
 
+import * as v from 'valibot';
 import { managementPolicy } from '../../access/acl/acl-records.ts';
 import {
   anonymousAccessor,
@@ -9,63 +10,73 @@ import {
   hiddenSecret,
   verifyConsul,
 } from '../../common/consul/consul-api.ts';
-import type { ConsulQuery } from '../../registry/queries/consul-queries.ts';
+import * as field from '../../common/records/fields.ts';
+import { expected } from '../../common/runtime/json-in.ts';
+import { type ConsulQuery, listedQueries } from '../../registry/queries/consul-queries.ts';
 
 const attemptsMax = 3;
 const readsAtOnce = 16;
 const needsWrite = 'the token may not read the secrets of tokens; it needs acl = "write"';
 
-type List<T> = readonly T[] | null;
-
-export interface ConsulPolicy {
-  readonly ID: string;
-  readonly Name: string;
-  readonly Description?: string;
+export const consulPolicySchema = v.object({
+  ID: v.string(),
+  Name: field.string,
+  Description: field.optionalString,
   /** Not in a list. */
-  readonly Rules?: string;
-  readonly Datacenters?: List<string>;
-}
+  Rules: field.optionalString,
+  Datacenters: field.omittable(v.array(v.string())),
+});
+export type ConsulPolicy = field.Value<typeof consulPolicySchema>;
 
-export interface ConsulLinks {
-  readonly Policies?: List<{ readonly ID: string }>;
-  readonly ServiceIdentities?: List<{ readonly ServiceName: string; readonly Datacenters?: List<string> }>;
-  readonly NodeIdentities?: List<{ readonly NodeName: string; readonly Datacenter: string }>;
+export const consulLinksSchema = v.object({
+  Policies: field.omittable(v.array(v.object({ ID: v.string() }))),
+  ServiceIdentities: field.omittable(
+    v.array(v.object({ ServiceName: field.string, Datacenters: field.omittable(v.array(v.string())) })),
+  ),
+  NodeIdentities: field.omittable(v.array(v.object({ NodeName: field.string, Datacenter: field.string }))),
   /** From Consul 1.17 on. */
-  readonly TemplatedPolicies?: List<unknown>;
-}
+  TemplatedPolicies: field.omittable(v.array(v.unknown())),
+});
+export type ConsulLinks = field.Value<typeof consulLinksSchema>;
 
-export interface ConsulRole extends ConsulLinks {
-  readonly ID: string;
-  readonly Name: string;
-  readonly Description?: string;
-}
+export const consulRoleSchema = v.object({
+  ...consulLinksSchema.entries,
+  ID: v.string(),
+  Name: field.string,
+  Description: field.optionalString,
+});
+export type ConsulRole = field.Value<typeof consulRoleSchema>;
 
-export interface ConsulToken extends ConsulLinks {
+export const consulTokenSchema = v.object({
+  ...consulLinksSchema.entries,
   /** Empty for a legacy token that Consul has not upgraded yet. */
-  readonly AccessorID: string;
+  AccessorID: field.string,
   /** Not in the lists of older Consuls. */
-  readonly SecretID?: string;
-  readonly Description?: string;
-  readonly Roles?: List<{ readonly ID: string }>;
-  readonly Local?: boolean;
-  readonly CreateTime?: string;
-  readonly ExpirationTime?: string | null;
+  SecretID: field.optionalString,
+  Description: field.optionalString,
+  Roles: field.omittable(v.array(v.object({ ID: v.string() }))),
+  Local: field.omittable(v.boolean()),
+  CreateTime: field.optionalString,
+  ExpirationTime: field.omittable(v.string()),
   /** A token from before 1.4 has its own rules. A list has only `Legacy`. */
-  readonly Rules?: string;
-  readonly Legacy?: boolean;
-  readonly AuthMethod?: string;
-}
+  Rules: field.optionalString,
+  Legacy: field.omittable(v.boolean()),
+  AuthMethod: field.optionalString,
+});
+export type ConsulToken = field.Value<typeof consulTokenSchema>;
 
 /** access/login/method-records.ts reads the other fields of these two. */
-export interface ConsulAuthMethod {
-  readonly Name: string;
-  readonly CreateIndex: number;
-}
+export const consulAuthMethodSchema = field.extensible({
+  Name: field.string,
+  CreateIndex: field.number,
+});
+export type ConsulAuthMethod = field.Value<typeof consulAuthMethodSchema>;
 
-export interface ConsulBindingRule {
-  readonly ID: string;
-  readonly AuthMethod: string;
-}
+export const consulBindingRuleSchema = field.extensible({
+  ID: v.string(),
+  AuthMethod: field.string,
+});
+export type ConsulBindingRule = field.Value<typeof consulBindingRuleSchema>;
 
 export interface ConsulAcls {
   readonly policies: readonly ConsulPolicy[];
@@ -82,25 +93,25 @@ export async function readConsulAcls(consul: ConsulApi): Promise<ConsulAcls> {
   if (!(await verifyConsul(consul)).hasAcls) throw new Error('its ACLs are off');
   const readShared = () =>
     Promise.all([
-      list<ConsulPolicy>(consul, 'policies'),
-      list<ConsulRole>(consul, 'roles'),
-      list<ConsulAuthMethod>(consul, 'auth-methods'),
-      list<ConsulBindingRule>(consul, 'binding-rules'),
+      list(consul, consulPolicySchema, 'policies'),
+      list(consul, consulRoleSchema, 'roles'),
+      list(consul, consulAuthMethodSchema, 'auth-methods'),
+      list(consul, consulBindingRuleSchema, 'binding-rules'),
     ]);
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const before = await readShared();
     const [listed, roles, methods, bindingRules] = before;
-    const { index: tokensIndex, items } = await indexedList<ConsulToken>(consul, 'tokens');
+    const { index: tokensIndex, items } = await indexedList(consul, consulTokenSchema, 'tokens');
     const tokens = await withSecrets(consul, items);
-    const policies = await readEach(listed, ({ ID }) => one<ConsulPolicy>(consul, 'policy', ID));
-    const authMethods = await readEach(methods, ({ Name }) => one<ConsulAuthMethod>(consul, 'auth-method', Name));
+    const policies = await readEach(listed, ({ ID }) => one(consul, consulPolicySchema, 'policy', ID));
+    const authMethods = await readEach(methods, ({ Name }) => one(consul, consulAuthMethodSchema, 'auth-method', Name));
     // The lists have the index of each record. This read also fails if our own token has gone meanwhile,
     // which Consul reports like a record that has gone.
     if (JSON.stringify(await readShared()) !== JSON.stringify(before) || policies.length < listed.length) continue;
     if (!policies.some(({ ID }) => ID === managementPolicy.id)) throw new Error('it lists no management policy');
     if (!tokens.some(({ AccessorID }) => AccessorID === anonymousAccessor))
       throw new Error('it lists no anonymous token');
-    const queries = (await consul.request({ path: 'query?consistent' })).value as ConsulAcls['queries'];
+    const queries = listedQueries((await consul.request({ path: 'query?consistent' })).value);
     return { policies, roles, tokens, tokensIndex, queries, authMethods, bindingRules };
   }
   throw new Error('its policies, roles or auth methods keep changing');
@@ -109,17 +120,21 @@ export async function readConsulAcls(consul: ConsulApi): Promise<ConsulAcls> {
 function withSecrets(consul: ConsulApi, tokens: readonly ConsulToken[]): Promise<readonly ConsulToken[]> {
   return readEach(tokens, async (listed) => {
     const isComplete = listed.SecretID !== undefined || listed.AccessorID === '';
-    const token = isComplete ? listed : await one<ConsulToken>(consul, 'token', listed.AccessorID);
+    const token = isComplete ? listed : await one(consul, consulTokenSchema, 'token', listed.AccessorID);
     if (token?.SecretID === hiddenSecret) throw new Error(needsWrite);
     return token;
   });
 }
 
-async function list<T>(consul: ConsulApi, name: string): Promise<readonly T[]> {
-  return (await indexedList<T>(consul, name)).items;
+async function list<T>(consul: ConsulApi, schema: field.Field<T>, name: string): Promise<readonly T[]> {
+  return (await indexedList(consul, schema, name)).items;
 }
 
-async function indexedList<T>(consul: ConsulApi, name: string): Promise<{ index: number; items: readonly T[] }> {
+async function indexedList<T>(
+  consul: ConsulApi,
+  schema: field.Field<T>,
+  name: string,
+): Promise<{ index: number; items: readonly T[] }> {
   const { index, isFiltered, value } = await consul
     .request({ path: `acl/${name}?consistent` })
     .catch((error: unknown) => {
@@ -127,16 +142,14 @@ async function indexedList<T>(consul: ConsulApi, name: string): Promise<{ index:
       throw error;
     });
   if (isFiltered) throw new Error(needsWrite);
-  if (!Array.isArray(value)) throw new Error(`the answer is not a list of ${name}`);
-  return { index, items: value as readonly T[] };
+  return { index, items: expected(v.array(schema), value, `a list of ${name}`) };
 }
 
 /** Undefined if it was deleted, or has expired, since it was listed. */
-async function one<T>(consul: ConsulApi, kind: string, id: string): Promise<T | undefined> {
+async function one<T>(consul: ConsulApi, schema: field.Field<T>, kind: string, id: string): Promise<T | undefined> {
   try {
     const { value } = await consul.request({ path: `acl/${kind}/${encodeURIComponent(id)}` });
-    if (typeof value !== 'object' || value === null) throw new Error(`the answer is not a ${kind}`);
-    return value as T;
+    return expected(schema, value, `a ${kind}`);
   } catch (error) {
     if (error instanceof ConsulError && error.status < 500 && error.message.includes('ACL not found')) return undefined;
     throw error;

@@ -1,9 +1,12 @@
 // `acl import`: takes over the ACLs of a Consul. This file has the order of the steps
 // and the messages; import-records.ts decides what is written, and import-plan.ts in which order.
 
+import * as v from 'valibot';
 import { type ConsulApi, ConsulError } from '../../common/consul/consul-api.ts';
 import { ConsulClient } from '../../common/consul/consul-client.ts';
 import { consulAccess, consulOptions } from '../../common/consul/consul-options.ts';
+import * as field from '../../common/records/fields.ts';
+import { expected } from '../../common/runtime/json-in.ts';
 import { fromConsul } from '../consul/mode.ts';
 import { counted } from '../consul/name-list.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
@@ -50,15 +53,17 @@ export const aclImport = defineVerb({
   },
 });
 
-interface AgentSelf {
-  readonly Config?: { readonly Datacenter?: string };
-  readonly DebugConfig?: {
-    readonly ACLDefaultPolicy?: string;
-    /** Newer Consuls have the default policy here. */
-    readonly ACLResolverSettings?: { readonly ACLDefaultPolicy?: string };
-    readonly ACLEnableKeyListPolicy?: boolean;
-  };
-}
+const agentSelfSchema = v.object({
+  Config: field.omittable(v.object({ Datacenter: field.optionalString })),
+  DebugConfig: field.omittable(
+    v.object({
+      ACLDefaultPolicy: field.optionalString,
+      /** Newer Consuls have the default policy here. */
+      ACLResolverSettings: field.omittable(v.object({ ACLDefaultPolicy: field.optionalString })),
+      ACLEnableKeyListPolicy: field.omittable(v.boolean()),
+    }),
+  ),
+});
 
 /**
  * Warns about settings of a Consul with which the same rules give other decisions than here. `datacenter`: that of our
@@ -71,7 +76,7 @@ export async function settingsWarnings(consul: ConsulApi, datacenter: string | u
   if (answer === undefined) {
     return ["the token may not read the agent's settings; make sure that Consul's default policy is deny, as ours is"];
   }
-  const { Config, DebugConfig: settings } = answer.value as AgentSelf;
+  const { Config, DebugConfig: settings } = expected(agentSelfSchema, answer.value, 'the settings of an agent');
   const theirs = Config?.Datacenter?.toLowerCase();
   const warnings: string[] = [];
   if ((settings?.ACLResolverSettings ?? settings)?.ACLDefaultPolicy === 'allow') {

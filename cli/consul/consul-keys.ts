@@ -1,6 +1,9 @@
 // Reads all of Consul's keys in one answer of its leader, so that they are those of one moment.
 
+import * as v from 'valibot';
 import { type ConsulAnswer, type ConsulApi, ConsulError } from '../../common/consul/consul-api.ts';
+import * as field from '../../common/records/fields.ts';
+import { expected } from '../../common/runtime/json-in.ts';
 import type { KvContent } from '../../registry/records/kv/kv-entry.ts';
 
 /** What Consul's JSON has in place of a byte that is not UTF-8. */
@@ -23,14 +26,15 @@ export interface ConsulKeys {
   readonly index: number;
 }
 
-interface ListedKey {
-  readonly Key: string;
-  readonly Value: string | null;
-  readonly Flags: number | bigint;
-  readonly LockIndex: number | bigint;
-  readonly ModifyIndex: number | bigint;
-  readonly Session?: string;
-}
+const listedKeySchema = v.object({
+  Key: v.string(),
+  Value: v.nullable(v.string()),
+  Flags: v.union([v.number(), v.bigint()]),
+  LockIndex: v.union([v.number(), v.bigint()]),
+  ModifyIndex: v.union([v.number(), v.bigint()]),
+  Session: field.optionalString,
+});
+type ListedKey = field.Value<typeof listedKeySchema>;
 
 /** Rejects if Consul says that it has left some out. */
 export async function readConsulKeys(consul: ConsulApi): Promise<ConsulKeys> {
@@ -61,7 +65,7 @@ function noKeys(error: unknown): Omit<ConsulAnswer, 'chars'> {
 /** The nodes of the sessions that the token may read, by id. */
 export async function sessionNodes(consul: ConsulApi): Promise<ReadonlyMap<string, string>> {
   const { value } = await consul.request({ path: 'session/list' });
-  const sessions = (value ?? []) as readonly { readonly ID: string; readonly Node: string }[];
+  const sessions = expected(v.array(v.object({ ID: v.string(), Node: v.string() })), value ?? [], 'a list of sessions');
   return new Map(sessions.map(({ ID, Node }) => [ID, Node]));
 }
 
@@ -82,8 +86,7 @@ async function list(consul: ConsulApi): Promise<{ all: readonly ListedKey[]; ind
   const { index, isFiltered, value } = await consul.request({ path, isExact: true }).catch(noKeys);
   if (isFiltered)
     throw new Error('the token may not read all keys; it needs key_prefix "" { policy = "read" } and no deny');
-  if (!Array.isArray(value)) throw new Error('the answer is not a list of keys');
-  return { all: value as readonly ListedKey[], index };
+  return { all: expected(v.array(listedKeySchema), value, 'a list of keys'), index };
 }
 
 function keyOf({ Flags, Key, LockIndex, ModifyIndex, Session, Value }: ListedKey): ConsulKey {

@@ -1,23 +1,20 @@
 // Reads what both registries have of one host: the services of its agents, and the bridge's copies.
 
+import * as v from 'valibot';
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
+import { expected } from '../../common/runtime/json-in.ts';
 import { givenNameOf, type Instance } from '../../registry/records/instances/instance.ts';
 import { exportedNodeName, exporterOf, unmarked } from '../../registry/records/sync/consul-bridge.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import { readRegistry } from '../reads/registry-read.ts';
 import { readIdentity } from '../service/bridge-identity.ts';
-import type { ServiceRow } from './consul-services.ts';
+import { catalogNodeSchema, checkRowSchema, type ServiceRow } from './consul-services.ts';
 import type { HostService, HostSides } from './host-services.ts';
 import { type Bridge, fromConsul } from './mode.ts';
 import { refusal } from './refusal.ts';
 
 /** Consul's leader registers it for each server. No agent has it. */
 const serverService = 'consul';
-
-interface CatalogNode {
-  readonly Node: { readonly Address: string };
-  readonly Services: Record<string, ServiceRow> | null;
-}
 
 /** Throws an ExitError if one of the registries does not know the host. */
 export async function readHost({ consul, node, session }: Bridge, host: string): Promise<HostSides> {
@@ -67,12 +64,9 @@ async function consulServices(
     if (isFiltered) throw new Error(`the token may not read the node ${node} with all its services`);
     return value;
   };
-  const listed = (await read('catalog/node')) as CatalogNode | null | undefined;
+  const listed = expected(catalogNodeSchema, await read('catalog/node'), 'a node');
   if (!listed) return undefined;
-  const checks = ((await read('health/node')) ?? []) as readonly {
-    readonly ServiceID: string;
-    readonly Status: string;
-  }[];
+  const checks = expected(v.array(checkRowSchema), (await read('health/node')) ?? [], 'a list of checks');
   // A check of the node has an empty id.
   const failing = new Set(checks.filter(({ Status }) => Status !== 'passing').map(({ ServiceID }) => ServiceID));
   return Object.values(listed.Services ?? {})

@@ -5,7 +5,7 @@
 import { ConsulError } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
-import { type ConsulQuery, copiedQueries } from '../../registry/queries/consul-queries.ts';
+import { copiedQueries, listedQueries } from '../../registry/queries/consul-queries.ts';
 import { type Instance, isServing } from '../../registry/records/instances/instance.ts';
 import { isInMaintenance } from '../../registry/records/instances/verdict.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';
@@ -175,7 +175,7 @@ async function lostQueries(bridge: Bridge, copied: KeysRecord | undefined): Prom
   const { index, isFiltered, value } = await fromConsul(consul.request({ path: 'query?consistent' }));
   const { queries } = copiedQueries(value);
   const table = (await readRoutingIfAllowed(session)).table.queries;
-  const items = (value as readonly (ConsulQuery & { readonly Session: string })[]).flatMap((listed) => {
+  const items = listedQueries(value).flatMap((listed) => {
     const { ID, ModifyIndex, Name, Session } = listed;
     const ours = [table.withId(ID), table.named(Name)].find((query) => query !== undefined && !query.copiedBy);
     const subject = `prepared query ${quoted(Name || ID)}`;

@@ -1,10 +1,12 @@
 // `sync consul --remove`: takes all that a stopped bridge has written out of both registries. The keys
 // of `--copy-keys` belong to their users, and stay.
 
+import * as v from 'valibot';
 import { endLeases } from '../../access/etcd-roles/change-access.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type ConsulApi, ConsulError } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { expected } from '../../common/runtime/json-in.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isAbsent, remove } from '../../common/wire/api/txn.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
@@ -25,7 +27,7 @@ import { readIdentity, retireIdentity } from '../service/bridge-identity.ts';
 import { usageError } from '../service-arguments.ts';
 import { flag } from '../verb.ts';
 import { readBridgeState } from './bridge-state.ts';
-import type { ServiceRow } from './consul-services.ts';
+import { catalogNodeSchema, nodeRowSchema, type ServiceRow } from './consul-services.ts';
 import { type Bridge, defineMode } from './mode.ts';
 import { counted } from './name-list.ts';
 import { refuseLosses } from './only-in-consul.ts';
@@ -124,7 +126,7 @@ async function removalsAt(
   isOwn: (meta: ServiceRow['Meta']) => boolean,
 ): Promise<readonly object[]> {
   const { value } = await consul.request({ path: `catalog/node/${encodeURIComponent(node)}?consistent` });
-  const services = Object.values((value as { Services?: Record<string, ServiceRow> } | null)?.Services ?? {});
+  const services = Object.values(expected(catalogNodeSchema, value, 'a node')?.Services ?? {});
   const own = services.filter(({ Meta }) => isOwn(Meta));
   return own.length === services.length ? [{ Node: node }] : own.map(({ ID }) => ({ Node: node, ServiceID: ID }));
 }
@@ -136,6 +138,6 @@ async function exportedNodes(
 ): Promise<{ names: string[]; isFiltered: boolean }> {
   const query = Object.entries(exportMeta(node)).map(([key, value]) => `node-meta=${key}:${value}`);
   const { value, isFiltered } = await consul.request({ path: `catalog/nodes?consistent&${query.join('&')}` });
-  const nodes = (value ?? []) as readonly { readonly Node: string; readonly Meta: Record<string, string> | null }[];
+  const nodes = expected(v.array(nodeRowSchema), value ?? [], 'a list of nodes');
   return { names: nodes.filter(({ Meta }) => isExportOf(Meta, node, ids)).map(({ Node }) => Node), isFiltered };
 }

@@ -1,21 +1,26 @@
 // Decides whether a list that Consul does not mark as filtered is really whole. Before 1.11, Consul
 // never marks one. Only a token that no rule can restrict is certain to see everything there.
 
+import * as v from 'valibot';
 import { type ConsulApi, ConsulError, verifyConsul } from '../../common/consul/consul-api.ts';
+import * as field from '../../common/records/fields.ts';
+import { expected } from '../../common/runtime/json-in.ts';
 
 const globalManagement = '00000000-0000-0000-0000-000000000001';
 
-interface OwnToken {
-  readonly Policies?: readonly { readonly ID: string }[] | null;
-  readonly Roles?: readonly unknown[] | null;
+const ownTokenSchema = v.object({
+  Policies: field.omittable(v.array(v.object({ ID: v.string() }))),
+  Roles: field.omittable(v.array(v.unknown())),
   /** Of a token from before 1.4. */
-  readonly Rules?: string;
-}
+  Rules: field.optionalString,
+});
+type OwnToken = field.Value<typeof ownTokenSchema>;
 
 /** Why an unmarked list may lack something, or undefined. Rejects like `verifyConsul`. */
 export async function doubtAboutLists(consul: ConsulApi): Promise<string | undefined> {
   if (!(await verifyConsul(consul)).hasAcls) return undefined;
-  if (isUnrestricted((await consul.request({ path: 'acl/token/self' })).value as OwnToken)) return undefined;
+  if (isUnrestricted(expected(ownTokenSchema, (await consul.request({ path: 'acl/token/self' })).value, 'a token')))
+    return undefined;
   const management = 'use a token whose only policy is global-management';
   const version = await versionOf(consul);
   if (version === undefined) {
@@ -35,7 +40,11 @@ function isUnrestricted({ Policies, Roles, Rules }: OwnToken): boolean {
 async function versionOf(consul: ConsulApi): Promise<string | undefined> {
   try {
     const { value } = await consul.request({ path: 'agent/self' });
-    return (value as { readonly Config?: { readonly Version?: string } }).Config?.Version;
+    return expected(
+      v.object({ Config: field.omittable(v.object({ Version: field.optionalString })) }),
+      value,
+      'the settings of an agent',
+    ).Config?.Version;
   } catch (error) {
     if (error instanceof ConsulError && error.status === 403) return undefined;
     throw error;

@@ -2,10 +2,13 @@
 // Its plugin `forward` takes no names, so the address of the Service is looked up here.
 
 import { isIP } from 'node:net';
+import * as v from 'valibot';
 import type { OptionValues } from '../../common/config/option.ts';
 import { ApiClient, KubernetesError } from '../../common/kubernetes/api-client.ts';
 import { findAccess, kubernetesOptions } from '../../common/kubernetes/find-access.ts';
+import * as field from '../../common/records/fields.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { expected } from '../../common/runtime/json-in.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { defineVerb, type Invocation, textFlag } from '../verb.ts';
 import { importsCustomServers, withForwarding, withoutForwarding, zonesIn } from './corefile.ts';
@@ -24,10 +27,12 @@ interface Place {
   readonly name: string;
 }
 
-interface ConfigMap {
-  readonly metadata: Place & { readonly resourceVersion?: string };
-  readonly data?: Readonly<Record<string, string>>;
-}
+/** It is written back with all its other fields. */
+const configMap = field.extensible({
+  metadata: field.extensible({ namespace: v.string(), name: v.string(), resourceVersion: field.optionalString }),
+  data: field.omittable(field.dictionary(v.string())),
+});
+type ConfigMap = field.Value<typeof configMap>;
 
 /** Returns the new text of the file that we write. `others`: the other files that CoreDNS reads. */
 type Edit = (text: string, others: readonly string[]) => string;
@@ -56,7 +61,8 @@ export const corednsAdd = defineVerb({
     return change(invocation, async (api, service) => {
       const { namespace, name } = placeOf('the Service', service);
       const found = await api.get(`/api/v1/namespaces/${namespace}/services/${name}`);
-      const address = (found as { readonly spec?: { readonly clusterIP?: string } }).spec?.clusterIP ?? '';
+      const address = expected(v.object({ spec: v.object({ clusterIP: field.string }) }), found, 'a Service').spec
+        .clusterIP;
       if (isIP(address) === 0) throw new Error(`the Service ${service} has no cluster IP`);
       return (text, others) => {
         // With two blocks for a zone, CoreDNS would not start any more.
@@ -103,7 +109,7 @@ async function change(
 
 /** Resolves with a line about the result. */
 async function rewrite(api: ApiClient, place: Place, edit: Edit): Promise<string> {
-  const main = (await api.get(pathOf(place))) as ConfigMap;
+  const main = expected(configMap, await api.get(pathOf(place)), 'a ConfigMap');
   const corefile = main.data?.Corefile;
   if (corefile === undefined) throw new Error(`the ConfigMap ${place.namespace}/${place.name} has no Corefile`);
   const isCustom = importsCustomServers(corefile);
@@ -122,7 +128,7 @@ async function rewrite(api: ApiClient, place: Place, edit: Edit): Promise<string
 async function customOf(api: ApiClient, { name, namespace }: Place): Promise<ConfigMap> {
   const metadata = { name: `${name}-custom`, namespace };
   try {
-    return (await api.get(pathOf(metadata))) as ConfigMap;
+    return expected(configMap, await api.get(pathOf(metadata)), 'a ConfigMap');
   } catch (error) {
     if (hasStatus(error, 404)) return { metadata };
     throw error;

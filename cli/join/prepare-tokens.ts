@@ -2,12 +2,15 @@
 // Secrets of Kubernetes.
 
 import { join } from 'node:path';
+import * as v from 'valibot';
 import { clusterOf, digestOf, newGeneration } from '../../access/trust/authority.ts';
 import { formatToken, type JoinToken } from '../../access/trust/join-token.ts';
 import { formatHostPort, parseHostPort } from '../../common/config/host-port.ts';
 import { ApiClient, type KubernetesApi, KubernetesError } from '../../common/kubernetes/api-client.ts';
 import { findAccess, kubernetesOptions } from '../../common/kubernetes/find-access.ts';
+import * as field from '../../common/records/fields.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { expected } from '../../common/runtime/json-in.ts';
 import { newSecret, randomMark } from '../../common/runtime/random.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
@@ -109,7 +112,8 @@ async function storeSecrets(
     } catch (error) {
       if (!(error instanceof KubernetesError) || error.status !== 409) throw error;
       lines.push(`${metadata.name}: exists, and stays as it is`);
-      return ((await api.get(`${path}/${metadata.name}`)) as { readonly data?: SecretData }).data ?? {};
+      const secret = v.object({ data: field.omittable(field.dictionary(v.string())) });
+      return expected(secret, await api.get(`${path}/${metadata.name}`), 'a Secret').data ?? {};
     }
   };
   const encoded = Object.entries(secrets).map(([file, text]) => [file, Buffer.from(text).toString('base64')]);

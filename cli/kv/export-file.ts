@@ -3,11 +3,10 @@
 import { otherScope } from '../../common/consul/json-fields.ts';
 import { jsonProblem } from '../../common/files/json-document.ts';
 import { decodeText } from '../../common/files/user-text.ts';
-import { jsonIn } from '../../common/runtime/json-in.ts';
+import { isMapping, jsonIn } from '../../common/runtime/json-in.ts';
 import { formatSize } from '../../common/runtime/units.ts';
 import type { KvEntry } from '../../registry/records/kv/kv-entry.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';
-import { fieldsOf } from '../../registry/records/stored-json.ts';
 import { jsonString } from '../format/go-json.ts';
 import { keyText, valueBytesMax } from './key-store.ts';
 import { base64In, flagsIn } from './kv-arguments.ts';
@@ -53,7 +52,9 @@ export function parseExport(bytes: Buffer, prefix: string): Import {
       if (!warnings.has(subject)) warnings.set(subject, `entry ${at + 1}: ${text}`);
     };
     // As in Go, the names of fields may have any case, so an answer of `/v1/kv/?recurse` is a valid file too.
-    const fields = Object.fromEntries(Object.entries(fieldsOf(item)).map(([name, it]) => [name.toLowerCase(), it]));
+    const fields = Object.fromEntries(
+      Object.entries(isMapping(item) ? item : {}).map(([name, it]) => [name.toLowerCase(), it]),
+    );
     const others = Object.keys(fields).filter((name) => !understood.includes(name) && fields[name]);
     const entry = entryIn(fields, others, prefix);
     if (typeof entry === 'string') throw new Error(`entry ${at + 1}: ${entry}`);

@@ -4,6 +4,7 @@
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { fetchText, type HttpServer, sendRequest } from '../http/send-request.ts';
+import { objectIn } from '../runtime/json-in.ts';
 import type { ClientTls } from '../tls/client-tls.ts';
 import { parseEndpoint } from './endpoints/endpoint-address.ts';
 
@@ -38,7 +39,7 @@ export async function serverFacts(
     const response = await sendRequest({ ...serverOf(endpoint, tls), target: '/version', timeoutMs, onConnected });
     const clockMs = Date.parse(response.headers.date ?? '');
     if (!Number.isNaN(clockMs)) facts.clockMs = clockMs;
-    const { etcdserver, rollcall } = JSON.parse(await response.text(answerBytesMax)) as Record<string, unknown>;
+    const { etcdserver, rollcall } = objectIn(await response.text(answerBytesMax)) ?? {};
     if (typeof rollcall === 'string') facts.release = rollcall;
     else if (typeof etcdserver === 'string') facts.etcdVersion = etcdserver;
     return facts;

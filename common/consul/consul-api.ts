@@ -1,7 +1,9 @@
 // What the bridge and the commands of a move ask of a Consul, and how they know that they may believe
 // it. Consul answers a reader without rights as if there were nothing to read.
 
+import * as v from 'valibot';
 import { HttpError } from '../http/http-error.ts';
+import { expected } from '../runtime/json-in.ts';
 
 /** Our hosts send it with `status/leader`, so that nothing takes one of them for Consul. */
 export const rollcallHeader = 'X-Rollcall-Version';
@@ -62,7 +64,8 @@ export async function verifyConsul(api: ConsulApi, signal?: AbortSignal): Promis
   if (leader === '') throw new Error('it has no leader');
   try {
     const { value } = await api.request({ path: 'acl/token/self', signal });
-    if ((value as { readonly AccessorID?: string }).AccessorID !== anonymousAccessor) return { hasAcls: true };
+    if (expected(v.object({ AccessorID: v.optional(v.string()) }), value, 'a token').AccessorID !== anonymousAccessor)
+      return { hasAcls: true };
   } catch (error) {
     if (!(error instanceof ConsulError) || ![400, 401, 403].includes(error.status)) throw error;
     if (error.status === 401) return { hasAcls: false };

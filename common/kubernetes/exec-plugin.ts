@@ -2,7 +2,9 @@
 // answer until that expires or is refused.
 
 import { execFile } from 'node:child_process';
+import * as v from 'valibot';
 import type { Clock } from '../runtime/clock.ts';
+import { jsonAs } from '../runtime/json-in.ts';
 import type { ExecPlugin } from './kubeconfig.ts';
 
 const timeoutMs = 30_000;
@@ -71,13 +73,19 @@ function run({ apiVersion, args, cluster, command, env }: ExecPlugin): Promise<I
   });
 }
 
+const optionalText = v.optional(v.string());
+const execCredential = v.object({
+  status: v.object({
+    token: optionalText,
+    clientCertificateData: optionalText,
+    clientKeyData: optionalText,
+    expirationTimestamp: v.nullish(v.string()),
+  }),
+});
+
 function issuedIn(output: string): Issued | undefined {
-  try {
-    const { status } = JSON.parse(output) as { readonly status: Readonly<Record<string, string | undefined>> };
-    const { token, clientCertificateData: cert, clientKeyData: key, expirationTimestamp } = status;
-    const untilMs = expirationTimestamp ? Date.parse(expirationTimestamp) - expiryMarginMs : Number.POSITIVE_INFINITY;
-    return token || (cert && key) ? { token, cert, key, untilMs } : undefined;
-  } catch {
-    return undefined;
-  }
+  const status = jsonAs(execCredential, output)?.status;
+  const { token, clientCertificateData: cert, clientKeyData: key, expirationTimestamp } = status ?? {};
+  const untilMs = expirationTimestamp ? Date.parse(expirationTimestamp) - expiryMarginMs : Number.POSITIVE_INFINITY;
+  return token || (cert && key) ? { token, cert, key, untilMs } : undefined;
 }

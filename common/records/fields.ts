@@ -24,6 +24,11 @@ export function optional<Schema extends v.GenericSchema>(schema: Schema): v.Opti
   return v.fallback(v.optional(schema), undefined as never);
 }
 
+/** A field that may be missing or null, as Go writes an empty one. Any other value must fit the schema. */
+export function omittable<Schema extends v.GenericSchema>(schema: Schema) {
+  return v.optional(mapped(v.nullable(schema), (value): v.InferOutput<Schema> | undefined => value ?? undefined));
+}
+
 /** Reads a value with `schema` if it fits `condition`, and fails otherwise. */
 export function provided<T>(condition: v.GenericSchema, schema: Field<T>): Field<T> {
   return v.pipe(condition, schema);
@@ -98,7 +103,9 @@ export function extensible<Entries extends v.ObjectEntries>(entries: Entries) {
   const known = v.object(entries);
   return checked(v.custom<object>(isMapping, 'value is not a JSON object'), (value) => {
     const result = v.safeParse(known, value);
-    return result.success ? { value: { ...value, ...result.output } } : { problem: v.summarize(result.issues) };
+    return result.success
+      ? { value: { ...value, ...result.output } }
+      : { problem: `${v.getDotPath(result.issues[0])} is missing or has the wrong type` };
   });
 }
 

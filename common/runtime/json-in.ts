@@ -35,7 +35,10 @@ export function parseJson<Schema extends v.GenericSchema>(
   schema: Schema,
   text: string | Buffer,
 ): v.InferOutput<Schema> {
-  return v.parse(schema, JSON.parse(text.toString()), { abortEarly: true });
+  const result = v.safeParse(schema, JSON.parse(text.toString()), { abortEarly: true });
+  if (result.success) return result.output;
+  // Valibot's own message quotes the value, which may be a secret.
+  throw new Error(`${v.getDotPath(result.issues[0]) ?? 'its content'} is missing or has the wrong type`);
 }
 
 /** The problem is the message of the first part of the schema that the text does not fit. */
@@ -65,4 +68,16 @@ export function isMapping(value: unknown): value is Readonly<Record<string, unkn
 /** Whether a parsed value is a whole number within these bounds. */
 export function isWholeIn(value: unknown, min: number, max: number): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
+}
+
+/** Returns a value that another program has sent, if it fits the schema. `what` names it in the error: `a list of nodes`. */
+export function expected<Schema extends v.GenericSchema>(
+  schema: Schema,
+  value: unknown,
+  what: string,
+): v.InferOutput<Schema> {
+  const result = v.safeParse(schema, value, { abortEarly: true });
+  if (result.success) return result.output;
+  const path = v.getDotPath(result.issues[0]);
+  throw new Error(`the answer is not ${what}${path === null ? '' : `: ${path} is unexpected`}`);
 }

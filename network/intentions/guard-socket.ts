@@ -4,10 +4,12 @@
 import { existsSync, readlinkSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
+import * as v from 'valibot';
 import { attempt } from '../../common/runtime/attempt.ts';
 import { readBootId } from '../../common/runtime/disk/boot-id.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
-import { type GuardStatus, messageBytesMax, openMark, type Plan } from './plan.ts';
+import { parseJson } from '../../common/runtime/json-in.ts';
+import { type GuardStatus, guardStatusSchema, messageBytesMax, openMark, type Plan } from './plan.ts';
 
 const answerMsMax = 15_000;
 const absences: readonly unknown[] = ['ENOENT', 'ECONNREFUSED', 'ECONNRESET', 'EPIPE'];
@@ -84,7 +86,7 @@ export class GuardClient {
     const { done, value } = await answers.next();
     socket.setTimeout(0);
     if (done) throw Object.assign(new Error('it has ended'), { code: 'EPIPE' });
-    const answer = JSON.parse(value) as GuardAnswer;
+    const answer = parseJson(v.union([v.object({ error: v.string() }), guardStatusSchema]), value);
     if ('error' in answer) throw new Error(answer.error);
     return answer;
   }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { Logger } from '../../common/log.ts';
 import type { Disk } from '../../common/runtime/disk/disk.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
+import { isMapping } from '../../common/runtime/json-in.ts';
 import type { Sighting } from '../../registry/records/intentions/guard-records.ts';
 import type { SavedKnowledge } from './knowledge.ts';
 import type { Effects } from './make-plan.ts';
@@ -74,8 +75,8 @@ export class HostMemory {
   async #read(file: string): Promise<Stored | undefined> {
     const { disk, log } = this.#options;
     try {
-      const stored = JSON.parse(String(await disk.read(file))) as Stored;
-      if (stored.digest !== digestOf(stored.memory)) throw new Error('its checksum is wrong');
+      const stored: unknown = JSON.parse(String(await disk.read(file)));
+      if (!isIntact(stored)) throw new Error('its checksum is wrong');
       this.exists = true;
       return stored;
     } catch (error) {
@@ -85,4 +86,9 @@ export class HostMemory {
       return undefined;
     }
   }
+}
+
+/** A file with the right checksum has exactly what a host has written, so it needs no schema. */
+function isIntact(stored: unknown): stored is Stored {
+  return isMapping(stored) && stored.memory !== undefined && stored.digest === digestOf(stored.memory);
 }

@@ -3,10 +3,10 @@
 
 import { createHash } from 'node:crypto';
 import { isIPv4 } from 'node:net';
+import * as v from 'valibot';
 import { canonicalAddress, parseNetwork } from '../../common/host/network.ts';
-import { isWholeIn } from '../../common/runtime/json-in.ts';
+import * as field from '../../common/records/fields.ts';
 import type { Place } from '../../registry/records/intentions/guard-records.ts';
-import { fieldsOf } from '../../registry/records/stored-json.ts';
 
 export const defaultGuardSocket = '/run/rollcall-guard/guard.sock';
 /** The file beside the socket that says that an operator has opened the machine. */
@@ -19,87 +19,112 @@ export const cannotClose =
   'cannot close a denied connection, because the kernel lacks CONFIG_INET_DIAG_DESTROY; it ends at its next packet';
 export const messageBytesMax = 16 * 1024 * 1024;
 
-export interface Door {
-  /** Refused callers are reported under this number. Doors may share it. */
-  readonly id: number;
-  readonly isEnforced: boolean;
-  /** Its places are on other machines. */
-  readonly isRemote: boolean;
-  readonly places: readonly Place[];
-  /** They count at each address of this machine for which the plan has no place. */
-  readonly ports: readonly number[];
-  /** The addresses and networks whose packets pass. */
-  readonly sources: readonly string[];
-  /** These addresses and networks keep their TCP connections, but get no new ones. */
-  readonly kept: readonly string[];
-  /** The users of this machine whose packets pass. Undefined admits all. */
-  readonly users: readonly number[] | undefined;
-  /** For the doors of this machine. A plan of 0.5.0 lacks it, and is judged only before NAT. */
-  readonly detour?: Detour;
-}
+const idMax = 2 ** 32 - 1;
+const whole = (min: number, max: number) => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max));
+const port = whole(1, 65_535);
+const address = v.pipe(
+  v.string(),
+  v.check((text) => canonicalAddress(text) === text),
+);
+const networks = v.array(
+  v.pipe(
+    v.string(),
+    v.check((text) => isIPv4(text) || parseNetwork(text)?.text === text),
+  ),
+);
+const users = v.array(whole(0, userIdMax));
+const endpoints = v.array(v.object({ address, port }));
 
 /** What a door does with a packet that NAT has led to it. */
-export interface Detour {
+const detour = v.object({
   /** The doors of one service share it. A packet that has passed one of them is not judged again. */
-  readonly token: number;
+  token: whole(1, idMax),
   /** They filter only the places of the service, so they are refused on any other way, whatever `sources` has. */
-  readonly machines: readonly string[];
+  machines: networks,
   /** They are reported under this number. */
-  readonly id: number;
-}
+  id: whole(0, idMax),
+});
 
-export interface Plan {
+/** A firewall rule for some endpoints of one service. */
+const door = v.object({
+  /** Refused callers are reported under this number. Doors may share it. */
+  id: whole(0, idMax),
+  isEnforced: v.boolean(),
+  /** Its places are on other machines. */
+  isRemote: v.boolean(),
+  places: endpoints,
+  /** They count at each address of this machine for which the plan has no place. */
+  ports: v.array(port),
+  /** The addresses and networks whose packets pass. */
+  sources: networks,
+  /** These addresses and networks keep their TCP connections, but get no new ones. */
+  kept: networks,
+  /** The users of this machine whose packets pass. Undefined admits all. */
+  users: v.optional(users),
+  /** For the doors of this machine. A plan of 0.5.0 lacks it, and is judged only before NAT. */
+  detour: v.optional(detour),
+});
+
+/** All that the guard puts into the kernel. */
+const planSchema = v.object({
   /** The first that has a place decides. */
-  readonly doors: readonly Door[];
+  doors: v.array(door),
   /** Places that are open although a door has their port. */
-  readonly spared: readonly Place[];
+  spared: endpoints,
   /** The ports of this machine whose programs take no UDP. Any client may get such a port for its own datagrams. */
-  readonly tcpOnly: readonly number[];
+  tcpOnly: v.array(port),
   /** The addresses of core nodes, whose SYN passes. */
-  readonly probers: readonly string[];
+  probers: v.array(address),
   /** These users pass every door. */
-  readonly trusted: readonly number[];
+  trusted: users,
   /** The SYN of a connection to these networks gets the id of its user. */
-  readonly stamped: readonly string[];
-}
+  stamped: networks,
+});
+
+export type Door = field.Value<typeof door>;
+export type Detour = field.Value<typeof detour>;
+export type Plan = field.Value<typeof planSchema>;
 
 export const emptyPlan: Plan = { doors: [], spared: [], tcpOnly: [], probers: [], trusted: [], stamped: [] };
 
 /** A user of this machine, or the source address of a packet. */
 export type Sender = number | string;
 
-export interface Knock {
-  readonly door: number;
+export const knockSchema = v.object({
+  door: v.number(),
   /** Absent if the kernel had no room to note who it was. */
-  readonly sender?: Sender;
-  readonly ageMs: number;
-}
+  sender: field.omittable(v.union([v.number(), v.string()])),
+  ageMs: v.number(),
+});
+export type Knock = field.Value<typeof knockSchema>;
 
 /** A port of this machine that has no door, and to which NAT leads packets that have passed one. 0 stands for another address. */
-export interface Lead {
+export const leadSchema = v.object({
   /** That of the door's `detour`. */
-  readonly token: number;
-  readonly port: number;
-}
+  token: v.number(),
+  port: v.number(),
+});
+export type Lead = field.Value<typeof leadSchema>;
 
-export interface GuardStatus {
+export const guardStatusSchema = v.object({
   /** The digest of the plan that the kernel has, or would have if the machine were not open. Empty if it has none. */
-  readonly digest: string;
-  readonly isOpen: boolean;
-  readonly sshPorts: readonly number[];
+  digest: v.string(),
+  isOpen: v.boolean(),
+  sshPorts: v.array(v.number()),
   /** The `filtersOf` that plan. */
-  readonly filters?: readonly number[];
+  filters: field.omittable(v.array(v.number())),
   /** Why the latest plan is not applied or not saved. */
-  readonly problem?: string | undefined;
+  problem: field.optionalString,
   /** The ids of the doors that deny a connection which the kernel cannot close. A guard of 0.5.0 lacks this field. */
-  readonly unclosed?: readonly number[];
+  unclosed: field.omittable(v.array(v.number())),
   /** Those of the last hour. */
-  readonly leads?: readonly Lead[];
+  leads: field.omittable(v.array(leadSchema)),
   /** What it cannot do on this machine. Unlike a problem, that does not keep the host from confirming intentions. */
-  readonly limitation?: string | undefined;
+  limitation: field.optionalString,
   /** Those since the last status, and perhaps earlier ones. */
-  readonly knocks: readonly Knock[];
-}
+  knocks: v.array(knockSchema),
+});
+export type GuardStatus = field.Value<typeof guardStatusSchema>;
 
 /** The ids of the doors on which other machines rely, because they admit this one for only some of its programs. */
 export function filtersOf({ doors }: Plan = emptyPlan): number[] {
@@ -131,48 +156,9 @@ export function placeText({ address, port }: Place): string {
   return `${address} ${port}`;
 }
 
-/** Throws unless every field is what `Plan` says. Other fields are never used. */
+/** Throws unless every field is what `Plan` says. Other fields are never used, but count for the digest. */
 export function checkedPlan(value: unknown): Plan {
-  if (!isPlan(value)) throw new Error('the plan has something other than numbers and addresses in their places');
-  return value as Plan;
+  if (!v.is(planSchema, value))
+    throw new Error('the plan has something other than numbers and addresses in their places');
+  return value;
 }
-
-type Test = (value: unknown) => boolean;
-
-function listOf(test: Test): Test {
-  return (value) => Array.isArray(value) && value.every((each) => test(each));
-}
-
-function recordOf<T>(tests: Record<keyof T, Test>): Test {
-  return (value) => Object.entries<Test>(tests).every(([name, test]) => test(fieldsOf(value)[name]));
-}
-
-const isFlag: Test = (value) => typeof value === 'boolean';
-const isPort: Test = (value) => isWholeIn(value, 1, 65_535);
-const isAddress: Test = (value) => typeof value === 'string' && canonicalAddress(value) === value;
-const areUsers = listOf((value) => isWholeIn(value, 0, userIdMax));
-const areNetworks = listOf(
-  (value) => typeof value === 'string' && (isIPv4(value) || parseNetwork(value)?.text === value),
-);
-const arePlaces = listOf(recordOf<Place>({ address: isAddress, port: isPort }));
-const isId: Test = (value) => isWholeIn(value, 0, 2 ** 32 - 1);
-const isDetour = recordOf<Detour>({ token: (value) => value !== 0 && isId(value), machines: areNetworks, id: isId });
-const isDoor = recordOf<Door>({
-  id: isId,
-  isEnforced: isFlag,
-  isRemote: isFlag,
-  places: arePlaces,
-  ports: listOf(isPort),
-  sources: areNetworks,
-  kept: areNetworks,
-  users: (value) => value === undefined || areUsers(value),
-  detour: (value) => value === undefined || isDetour(value),
-});
-const isPlan = recordOf<Plan>({
-  doors: listOf(isDoor),
-  spared: arePlaces,
-  tcpOnly: listOf(isPort),
-  probers: listOf(isAddress),
-  trusted: areUsers,
-  stamped: areNetworks,
-});

@@ -1,18 +1,22 @@
 // The virtual addresses of this machine, as commands show them.
 
+import * as v from 'valibot';
+import type * as field from '../../common/records/fields.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { Setup } from './machine-setup.ts';
 import { readLedger } from './network-tools.ts';
-import { dayMs, nameOfKey, nameText, type VirtualName } from './virtual-name.ts';
+import { dayMs, nameOfKey, nameText, virtualNameSchema } from './virtual-name.ts';
 
-export interface ListedAddress extends VirtualName {
-  readonly address: string;
+export const listedAddressSchema = v.object({
+  ...virtualNameSchema.entries,
+  address: v.string(),
   /** Without the domain. */
-  readonly name: string;
+  name: v.string(),
   /** UTC: `2026-03-01`. */
-  readonly lastUsed: string;
-  readonly isWithheld: boolean;
-}
+  lastUsed: v.string(),
+  isWithheld: v.boolean(),
+});
+export type ListedAddress = field.Value<typeof listedAddressSchema>;
 
 /** Sorted by name. Undefined if this user may not read the ledger. */
 export async function listAddresses(setup: Setup, random: Random): Promise<ListedAddress[] | undefined> {

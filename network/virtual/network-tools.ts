@@ -3,11 +3,14 @@
 import { readFileSync } from 'node:fs';
 import { chmod, lstat, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import * as v from 'valibot';
 import { virtualBridge } from '../../common/host/host-network.ts';
 import { runTool } from '../../common/host/run-tool.ts';
+import * as field from '../../common/records/fields.ts';
 import { DurableMap } from '../../common/runtime/disk/durable-map.ts';
 import { realDisk } from '../../common/runtime/disk/real-disk.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
+import { parseJson } from '../../common/runtime/json-in.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { type IpRoute, type Link, ledgerPrefix, type Setup, setupIn } from './machine-setup.ts';
 import { parseStoredAddress, type StoredAddress } from './virtual-name.ts';
@@ -15,14 +18,19 @@ import { parseStoredAddress, type StoredAddress } from './virtual-name.ts';
 const ledgerFile = 'addresses.log';
 const claimBytesMax = 8 * 1024;
 
-interface ListedLink {
-  readonly ifname?: string;
-  readonly ifalias?: string;
-  readonly addr_info?: readonly { readonly local: string; readonly prefixlen: number; readonly deprecated?: boolean }[];
-}
+const listedLinkSchema = v.object({
+  ifname: field.optionalString,
+  ifalias: field.optionalString,
+  addr_info: field.optionalList(
+    v.object({ local: v.string(), prefixlen: v.number(), deprecated: field.optional(v.boolean()) }),
+  ),
+});
 
 export async function readLinks(): Promise<Link[]> {
-  const listed = JSON.parse(await runTool({ argv: ['ip', '-details', '-json', 'address', 'show'] })) as ListedLink[];
+  const listed = parseJson(
+    v.array(listedLinkSchema),
+    await runTool({ argv: ['ip', '-details', '-json', 'address', 'show'] }),
+  );
   return listed.map(({ addr_info: addresses = [], ifalias = '', ifname = '' }) => ({
     name: ifname,
     alias: ifalias,
@@ -37,7 +45,7 @@ export async function readLinks(): Promise<Link[]> {
 /** The IPv4 routes of all tables. */
 export async function readRoutes(): Promise<IpRoute[]> {
   const output = await runTool({ argv: ['ip', '-4', '-json', 'route', 'show', 'table', 'all'] });
-  const listed = JSON.parse(output || '[]') as { readonly dst: string; readonly dev?: string }[];
+  const listed = parseJson(v.array(v.object({ dst: field.string, dev: field.optionalString })), output || '[]');
   return listed.map(({ dev, dst }) => ({ destination: dst, device: dev }));
 }
 

@@ -2,12 +2,14 @@
 // the set-up of the machine, opens the table, and waits for both if they are not there yet.
 
 import { join, resolve } from 'node:path';
+import * as v from 'valibot';
 import { isLoopback } from '../../common/config/host-port.ts';
+import * as field from '../../common/records/fields.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Disk } from '../../common/runtime/disk/disk.ts';
 import { DurableMap } from '../../common/runtime/disk/durable-map.ts';
 import { codeOf } from '../../common/runtime/error-text.ts';
-import { objectIn } from '../../common/runtime/json-in.ts';
+import { jsonAs } from '../../common/runtime/json-in.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { type RoleEnvironment, StartError } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
@@ -267,14 +269,15 @@ export class VirtualAddresses {
   }
 }
 
-interface Claimant {
+const claimantSchema = v.object({
   /** Random, and kept in the table. It lets a host move its data directory. */
-  readonly table?: string | undefined;
+  table: field.optionalString,
   /** Absolute. It lets a host lose its table. */
-  readonly dataDir?: string | undefined;
+  dataDir: field.optionalString,
   /** Where its DNS responder listens, which is all that tells hosts without a data directory apart. */
-  readonly dns?: string | undefined;
-}
+  dns: field.optionalString,
+});
+type Claimant = field.Value<typeof claimantSchema>;
 
 function formatClaim({ dataDir, dns, table }: Claimant): string {
   return `${JSON.stringify(dataDir === undefined ? { dns } : { table, dataDir })}\n`;
@@ -286,9 +289,9 @@ function formatClaim({ dataDir, dns, table }: Claimant): string {
  * this host's. Otherwise it says whose it is: `the host with --data-dir /srv/a`.
  */
 function otherOwner(claim: string, host: Claimant): string | undefined {
-  const owner: Claimant = objectIn(claim) ?? {};
+  const owner = jsonAs(claimantSchema, claim) ?? {};
   const fields = ['table', 'dataDir', 'dns'] as const;
-  if (fields.some((field) => owner[field] !== undefined && owner[field] === host[field])) return undefined;
+  if (fields.some((name) => owner[name] !== undefined && owner[name] === host[name])) return undefined;
   if (owner.dataDir !== undefined) return `the host with --data-dir ${JSON.stringify(owner.dataDir)}`;
   return owner.dns === undefined ? 'another host' : `the host with --dns-listen ${JSON.stringify(owner.dns)}`;
 }

@@ -4,23 +4,26 @@
 //   day of the last use, state, key     key: tag/id/port/datacenter/service, with ? before a query
 //   20816 served primary////db
 
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
 import { dnsLabel, labelOfService } from '../../registry/records/names/dns-label.ts';
 
 /** What a name asks for. */
-export interface VirtualName {
+export const virtualNameSchema = v.object({
   /** The name of a service, in any spelling that leads to its DNS label. */
-  readonly service: string;
+  service: v.string(),
   /** `service` is the name or the id of a prepared query. */
-  readonly isQuery?: true;
+  isQuery: field.optionalFlag,
   /** Only instances with this tag. */
-  readonly tag?: string | undefined;
+  tag: field.optionalString,
   /** Only this instance: its id, or the name that SRV records have for it. */
-  readonly id?: string | undefined;
+  id: field.optionalString,
   /** Only instances with a port of this name, and that port instead of the default one. */
-  readonly portName?: string | undefined;
+  portName: field.optionalString,
   /** Only this datacenter, whatever the policy says. In lower case. */
-  readonly datacenter?: string | undefined;
-}
+  datacenter: field.optionalString,
+});
+export type VirtualName = field.Value<typeof virtualNameSchema>;
 
 export interface StoredAddress {
   /** See `keyOfName`. */

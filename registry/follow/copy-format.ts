@@ -4,48 +4,52 @@
 //
 //     {"key":"/rollcall/services/web/web-1","created":5,"modified":9,…}<tab>{"service":"web",…}
 
-import type { SavedTime } from '../../common/runtime/disk/data-home.ts';
-import type { RoutingRow } from '../catalog/routing-table.ts';
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
+import { savedTimeSchema } from '../../common/runtime/disk/data-home.ts';
+import { parseJson } from '../../common/runtime/json-in.ts';
 import type { CatalogEntry } from '../catalog/stored-entries.ts';
-import { formatInstance, type Hold } from '../records/instances/instance.ts';
+import { formatInstance } from '../records/instances/instance.ts';
 import { parseInstanceValue } from '../records/instances/instance-value.ts';
 import { formatNode, parseNodeValue } from '../records/nodes/node.ts';
 
 /** Increases when older versions could misread a copy. They would take a part for the whole. */
 export const copyFormats = { whole: 1, part: 2 } as const;
 
-export interface CopyHeader {
-  readonly format: number;
+export const copyHeaderSchema = v.object({
+  format: v.number(),
   /** In hex; empty if unknown. */
-  readonly clusterId: string;
+  clusterId: v.string(),
   /** Where the cluster was found. */
-  readonly endpoints: readonly string[];
+  endpoints: v.array(v.string()),
   /** Those of the key layouts. */
-  readonly prefixes: readonly string[];
+  prefixes: v.array(v.string()),
   /** The labels of the services in use; none with `--follow all`. */
-  readonly used?: readonly string[] | undefined;
+  used: field.optional(v.array(v.string())),
   /** Datacenters and policies. */
-  readonly routing?: readonly RoutingRow[];
+  routing: field.optional(v.array(v.tuple([v.string(), v.string()]))),
   /** The labels of the services that had been read, and had no instances. */
-  readonly empty?: readonly string[] | undefined;
-  readonly revision: number;
-  readonly savedAt: SavedTime;
+  empty: field.optional(v.array(v.string())),
+  revision: v.number(),
+  savedAt: savedTimeSchema,
   /** How long before `savedAt` the registry was last in sync with the cluster. */
-  readonly ageMs: number;
-}
+  ageMs: v.number(),
+});
+export type CopyHeader = field.Value<typeof copyHeaderSchema>;
 
 /** A service and a slot for an instance, a name for a node. */
-interface LineStart {
-  readonly key: string;
-  readonly created: number;
-  readonly modified: number;
-  readonly name?: string;
-  readonly service?: string;
-  readonly slot?: string;
+const lineStartSchema = v.object({
+  key: v.string(),
+  created: v.number(),
+  modified: v.number(),
+  name: field.optionalString,
+  service: field.optionalString,
+  slot: field.optionalString,
   /** What the value of an instance lacks. */
-  readonly hold?: Hold | undefined;
-  readonly ttlSeconds?: number | undefined;
-}
+  hold: field.optional(v.object({ sinceMs: v.number(), untilMs: v.number(), reason: v.string() })),
+  ttlSeconds: field.optionalNumber,
+});
+type LineStart = field.Value<typeof lineStartSchema>;
 
 /** A line without its end. Entries of another datacenter get back the addresses that they have there. */
 export function formatEntry({ key, createRevision, modRevision, reading }: CatalogEntry): string {
@@ -62,7 +66,7 @@ export function formatEntry({ key, createRevision, modRevision, reading }: Catal
 /** Undefined if this version cannot read the entry. */
 export function parseEntry(line: string): CatalogEntry | undefined {
   const tab = line.indexOf('\t');
-  const start = JSON.parse(line.slice(0, tab)) as LineStart;
+  const start = parseJson(lineStartSchema, line.slice(0, tab));
   const { key, created, modified, name, service = '', slot = '', hold, ttlSeconds } = start;
   const value = line.slice(tab + 1);
   const revisions = { key, createRevision: created, modRevision: modified };

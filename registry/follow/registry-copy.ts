@@ -18,13 +18,14 @@ import type { Disk } from '../../common/runtime/disk/disk.ts';
 import { ensureDirectory } from '../../common/runtime/disk/durable-files.ts';
 import { realDisk } from '../../common/runtime/disk/real-disk.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
+import { parseJson } from '../../common/runtime/json-in.ts';
 import { Task, type TaskEnvironment } from '../../common/runtime/tasks/task.ts';
 import type { RegistryValues } from '../catalog/registry-options.ts';
 import type { RestoredRegistry } from '../catalog/restored-registry.ts';
 import type { RoutingRow } from '../catalog/routing-table.ts';
 import type { CatalogEntry } from '../catalog/stored-entries.ts';
 import { labelOfService } from '../records/names/dns-label.ts';
-import { type CopyHeader, copyFormats, formatEntry, parseEntry } from './copy-format.ts';
+import { type CopyHeader, copyFormats, copyHeaderSchema, formatEntry, parseEntry } from './copy-format.ts';
 import type { Datacenter } from './datacenter.ts';
 
 /** The pause between two saves grows with the copy, so that it takes a small part of the time. */
@@ -152,9 +153,9 @@ export class RegistryCopy {
     const { medium } = this.#options;
     try {
       const [line = ''] = linesOf(await medium.decompress(await medium.read(this.#path)));
-      const header = JSON.parse(line) as CopyHeader;
+      const header = parseJson(copyHeaderSchema, line);
       const routing = this.#problemOf(header, prefix, 0) === undefined ? (header.routing ?? []) : [];
-      return { used: header.used?.map(String) ?? [], routing: routing.map(([key, value]) => [`${key}`, `${value}`]) };
+      return { used: header.used ?? [], routing };
     } catch {
       return undefined; // services are followed from their next use
     }
@@ -166,7 +167,7 @@ export class RegistryCopy {
     try {
       const bytes = await medium.decompress(await medium.read(this.#path));
       const lines = linesOf(bytes);
-      const header = JSON.parse(lines.next().value ?? '') as CopyHeader;
+      const header = parseJson(copyHeaderSchema, lines.next().value ?? '');
       const ageMs = header.ageMs + msSince(header.savedAt, await medium.home(values.dataDir), clock);
       const problem = this.#problemOf(header, prefix, ageMs);
       if (problem !== undefined) throw new Error(problem);

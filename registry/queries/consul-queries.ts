@@ -1,6 +1,9 @@
 // Turns Consul's list of prepared queries into stored values, for the bridge and for the final copy. Pure.
 
+import * as v from 'valibot';
 import { JsonFields } from '../../common/consul/json-fields.ts';
+import * as field from '../../common/records/fields.ts';
+import { expected } from '../../common/runtime/json-in.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
 import { quoted } from '../records/names/dns-label.ts';
 import { digestOf, queryMark } from '../records/names/token-digest.ts';
@@ -14,11 +17,19 @@ import {
 } from '../records/routing/prepared-query.ts';
 import { filledIn } from './template.ts';
 
-export interface ConsulQuery {
-  readonly ID: string;
-  readonly Name: string;
-  readonly Token: string;
-  readonly ModifyIndex: number;
+/** `readPreparedQuery` reads the other fields. */
+const consulQuery = field.extensible({
+  ID: field.string,
+  Name: field.string,
+  Session: field.string,
+  Token: field.string,
+  ModifyIndex: field.number,
+});
+export type ConsulQuery = field.Value<typeof consulQuery>;
+
+/** Throws unless this is Consul's list of prepared queries. */
+export function listedQueries(value: unknown): readonly ConsulQuery[] {
+  return expected(v.array(consulQuery), value, 'a list of prepared queries');
 }
 
 export interface CopiedQueries {
@@ -34,7 +45,7 @@ export function copiedQueries(answer: unknown): CopiedQueries {
   const queries = new Map<string, { query: PreparedQuery; value: string }>();
   const problems =
     answer.length > queriesMax ? [`only ${queriesMax} of ${answer.length} prepared queries are copied`] : [];
-  for (const listed of answer.slice(0, queriesMax) as readonly ConsulQuery[]) {
+  for (const listed of listedQueries(answer.slice(0, queriesMax))) {
     const subject = `prepared query ${quoted(listed.Name || listed.ID)}`;
     const copy = orProblem(() => copyOf(listed));
     if ('problem' in copy) problems.push(`${subject} is not copied: ${copy.problem}`);

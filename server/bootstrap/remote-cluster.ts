@@ -3,6 +3,7 @@
 // answers both.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { isMapping, objectIn } from '../../common/runtime/json-in.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { endpointsPath } from '../peer/peer-socket.ts';
 import { peerTarget } from '../peer/peer-target.ts';
@@ -140,7 +141,7 @@ async function fetchVersion(
   { http, signal }: BootstrapEnvironment,
 ): Promise<{ readonly etcdserver: string; readonly isRollcall: boolean }> {
   const answer = await http({ method: 'GET', ...peerTarget(url, '/version'), timeoutMs: versionMs }, signal);
-  const { etcdserver, rollcall } = JSON.parse(answer.body) as { etcdserver?: unknown; rollcall?: unknown };
+  const { etcdserver, rollcall } = objectIn(answer.body) ?? {};
   if (typeof etcdserver !== 'string') throw new Error(`${url}/version does not report "etcdserver"`);
   return { etcdserver, isRollcall: typeof rollcall === 'string' };
 }
@@ -155,7 +156,7 @@ export function decodeMembers(body: string): readonly RemoteMember[] {
 }
 
 function decodeMember(row: unknown): RemoteMember {
-  const member = (row ?? {}) as Readonly<Record<string, unknown>>;
+  const member = isMapping(row) ? row : {};
   const { id, name, isLearner } = member;
   if (typeof id !== 'string' || !/^\d{1,20}$/.test(id)) throw new Error('a member of the list has no id');
   return {

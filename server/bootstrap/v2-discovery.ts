@@ -9,8 +9,10 @@
 // registration already exists with its own value: it was stopped before the others had registered.
 // Whether it may found the cluster again is checked with the other members later.
 
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { fieldsOf } from '../../registry/records/stored-json.ts';
+import { jsonAs } from '../../common/runtime/json-in.ts';
 import type { BootstrapEnvironment } from './environment.ts';
 import { type DiscoveryProtocol, gatherMembers, type OwnRegistration } from './gather-members.ts';
 import type { HttpAnswer, HttpExchange, HttpRequest } from './http-exchange.ts';
@@ -128,35 +130,30 @@ class V2Discovery implements DiscoveryProtocol {
 
 function errorCodeOf({ body, status }: HttpAnswer): number | undefined {
   if (status < 400) return undefined;
-  const code = fieldsOf(parse(body)).errorCode;
-  return typeof code === 'number' ? code : undefined;
+  return answerOf(body).errorCode;
 }
 
 /** Throws a StartError unless the response is a node. */
 function nodeOf({ status, body }: HttpAnswer): V2Node {
-  const { node } = fieldsOf(parse(body));
+  const { node } = answerOf(body);
   if (status >= 300 || node === undefined) {
     throw discoveryError('badEndpoint', `answered ${status}: ${body.slice(0, 200).trim()}`);
   }
-  return readNode(node);
+  return node;
 }
 
-function readNode(value: unknown): V2Node {
-  const { key, value: text, createdIndex, nodes } = fieldsOf(value);
-  return {
-    key: typeof key === 'string' ? key : '',
-    value: typeof text === 'string' ? text : '',
-    createdIndex: typeof createdIndex === 'number' ? createdIndex : 0,
-    nodes: Array.isArray(nodes) ? nodes.map(readNode) : [],
-  };
-}
+const nodeSchema: field.Field<V2Node> = v.object({
+  key: field.string,
+  value: field.string,
+  createdIndex: field.number,
+  nodes: field.list(v.lazy(() => nodeSchema)),
+});
+const answerSchema = v.object({ errorCode: field.optionalNumber, node: field.optional(nodeSchema) });
 
-function parse(body: string): unknown {
-  try {
-    return JSON.parse(body);
-  } catch {
-    throw discoveryError('badEndpoint', `not JSON: ${body.slice(0, 200).trim()}`);
-  }
+function answerOf(body: string): field.Value<typeof answerSchema> {
+  const answer = jsonAs(answerSchema, body);
+  if (answer === undefined) throw discoveryError('badEndpoint', `not JSON: ${body.slice(0, 200).trim()}`);
+  return answer;
 }
 
 function baseName(key: string): string {

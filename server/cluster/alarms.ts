@@ -5,6 +5,8 @@
 // NOSPACE alarm, but apply ignores it: the member that takes a write decides whether it may use the
 // reserve. Releases up to 0.4 raise the alarm itself, and mark it as one that may end by itself.
 
+import * as v from 'valibot';
+import { parseJson } from '../../common/runtime/json-in.ts';
 import { type AlarmMember, AlarmType } from '../../common/wire/api/generated/messages.ts';
 import { encodeAlarmKey, encodeMetaKey } from '../storage/keys.ts';
 import type { RowStore } from '../storage/row-store.ts';
@@ -73,7 +75,7 @@ export class Alarms {
 
   /** Loads the row of the full members. */
   restoreFull(value: Buffer | undefined): void {
-    const rows = JSON.parse(value?.toString() ?? '[]') as readonly (readonly [string, number])[];
+    const rows = parseJson(v.array(v.tuple([v.string(), v.number()])), value ?? '[]');
     this.#full = new Map(rows.map(([memberId, quotaBytes]) => [BigInt(memberId), quotaBytes]));
     this.#changed();
   }

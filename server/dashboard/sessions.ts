@@ -145,10 +145,7 @@ export class Sessions {
 
   async #signIn({ req, res }: Context): Promise<Admission> {
     const body = await new Promise<Buffer | BodyProblem>((resolve) => this.#bodies.read(req, resolve));
-    const { link, name, password } = ((typeof body === 'string' ? {} : objectIn(body)) ?? {}) as Record<
-      string,
-      unknown
-    >;
+    const { link, name, password } = (typeof body === 'string' ? undefined : objectIn(body)) ?? {};
     const { peer } = new GatewayCall(req);
     if (typeof link === 'string') return this.#withLink(link, peer);
     if (typeof name === 'string' && typeof password === 'string') {

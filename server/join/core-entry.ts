@@ -5,8 +5,7 @@ import type { CoreState } from '../../access/identity/core-machine.ts';
 import { trustedPem } from '../../access/trust/authority.ts';
 import { askUntilDecided } from '../../access/trust/join-client.ts';
 import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
-import type { CoreAnswer, CoreRequest } from '../../access/trust/join-routes.ts';
-import { joinPaths } from '../../access/trust/join-routes.ts';
+import { type CoreAnswer, type CoreRequest, coreAnswerSchema, joinPaths } from '../../access/trust/join-routes.ts';
 import type { JoinToken } from '../../access/trust/join-token.ts';
 import type { MachineFiles } from '../../access/trust/machine-files.ts';
 import { StartError } from '../../common/runtime/role.ts';
@@ -46,8 +45,8 @@ export async function joiningEntry(applicant: Applicant, token: JoinToken | unde
     throw new StartError('--join: the token names only this address; create a new one on a core node that runs');
   }
   const trust = saved === undefined ? token! : trustedPem(saved.authority);
-  const question = { endpoints, trust, key: await files.key(), path: joinPaths.core, body };
-  const { endpoints: all, ...answer } = await askUntilDecided<CoreAnswer>(question, applicant);
+  const question = { endpoints, trust, key: await files.key(), path: joinPaths.core, answer: coreAnswerSchema, body };
+  const { endpoints: all, ...answer } = await askUntilDecided(question, applicant);
   log.info(
     peerUrls === undefined
       ? 'this member now has the CA of its cluster'

@@ -3,7 +3,7 @@
 // joined before asks nobody.
 
 import type { KeyObject } from 'node:crypto';
-import type { CoreState } from '../../access/identity/core-machine.ts';
+import { type CoreState, coreStateSchema } from '../../access/identity/core-machine.ts';
 import { digestOf, newGeneration } from '../../access/trust/authority.ts';
 import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
 import { readJoinToken, refuseOtherCluster } from '../../access/trust/join-options.ts';
@@ -75,7 +75,7 @@ export async function enterCluster(
   lostId?: string,
 ): Promise<EnteredCluster | undefined> {
   const dataDir = dataDirOf(given);
-  const files = new MachineFiles<CoreState>(dataDir, 'core', environment);
+  const files = new MachineFiles<CoreState>(dataDir, 'core', coreStateSchema, environment);
   const saved = await files.state();
   if (saved === undefined && !wantsToJoin(given)) return refuseJoiningOptions(given);
   checkJoining(given);

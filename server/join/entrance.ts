@@ -19,7 +19,6 @@ import type { LimitList } from '../../common/runtime/limits/limit-list.ts';
 import { sleep } from '../../common/runtime/wait.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import { ApiError } from '../../common/wire/api/status.ts';
-import type { Fields } from '../../registry/records/stored-json.ts';
 import { CoreAdmission, type CoreParts } from './core-admission.ts';
 import { answerHost, answerLeaving, answerReader, type HostParts } from './host-admission.ts';
 import { grantServices } from './host-role.ts';
@@ -30,6 +29,8 @@ const requestsMax = 128;
 /** Only the caller with a wrong secret waits, and meanwhile it takes nobody's turn. */
 const wrongSecretDelayMs = 1_000;
 const withoutLeader = 'it has no leader; if that lasts, see docs/runbooks/lost-majority.md';
+
+type Fields = Readonly<Record<string, unknown>>;
 
 export interface EntranceParts extends HostParts, Omit<CoreParts, 'node'> {
   readonly node: HostParts['node'] & CoreParts['node'];
@@ -80,13 +81,13 @@ export class Entrance {
   }
 
   /** `fields` is undefined if the body is not a JSON object. Rejects only for a programmer's error. */
-  async reply(path: MachinePath, fields: object | undefined, { from, publicKey }: Caller): Promise<Reply> {
+  async reply(path: MachinePath, fields: Fields | undefined, { from, publicKey }: Caller): Promise<Reply> {
     try {
       if (publicKey === undefined) throw new JoinRefused('this route needs a client certificate');
       if (fields === undefined) throw new JoinRefused('the request must be a JSON object of at most 64 KiB');
       const caller = { key: keyDigest(publicKey), from };
       const body = await this.#inTurn(`${path} ${caller.key}`, [`address ${peerNetwork(from) ?? from}`], () =>
-        this.#answer(path, fields as Fields, caller, publicKey),
+        this.#answer(path, fields, caller, publicKey),
       );
       return { status: 200, body };
     } catch (error) {

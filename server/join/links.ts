@@ -7,7 +7,7 @@ import { changeRecords } from '../../access/join/end-access.ts';
 import type { JoinStore } from '../../access/join/join-store.ts';
 import { askCluster } from '../../access/trust/join-client.ts';
 import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
-import { type HostAnswer, JoinRefused } from '../../access/trust/join-routes.ts';
+import { JoinRefused } from '../../access/trust/join-routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import { randomMark } from '../../common/runtime/random.ts';
@@ -82,7 +82,7 @@ async function renewLink(parts: LinkParts, name: string, routine: number | undef
   if (before?.link === undefined)
     return void (await store.commit(records, { writes: { [linkRecords.key(name)]: undefined } }));
   const expulsion = records.revisionOf(expulsionRecord.key());
-  const answer = await askCluster<HostAnswer>(
+  const answer = await askCluster(
     linkQuestion(link, expulsion, { urls: before.urls, trust: before.link, keepsFormer: expulsion === routine }),
     parts,
   );

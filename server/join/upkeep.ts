@@ -11,7 +11,7 @@ import { digestOf, newGeneration, trustedPem, withSuccessor } from '../../access
 import { askCluster } from '../../access/trust/join-client.ts';
 import type { JoinEnvironment } from '../../access/trust/join-exchange.ts';
 import { joinedEndpoints } from '../../access/trust/join-records.ts';
-import { type CoreAnswer, type CoreRequest, JoinRefused, joinPaths } from '../../access/trust/join-routes.ts';
+import { type CoreRequest, coreAnswerSchema, JoinRefused, joinPaths } from '../../access/trust/join-routes.ts';
 import { type JoinToken, secretDigest, tokenIdOf } from '../../access/trust/join-token.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
@@ -83,8 +83,15 @@ export class Upkeep {
       return undefined;
     }
     const body: CoreRequest = { name, memberId: memberId.toString(16) };
-    const question = { endpoints, trust: trustedPem(authority), key: identity.key, path: joinPaths.core, body };
-    const answer = await askCluster<CoreAnswer>(question, this.#parts).catch((error: unknown) => {
+    const question = {
+      endpoints,
+      trust: trustedPem(authority),
+      key: identity.key,
+      path: joinPaths.core,
+      answer: coreAnswerSchema,
+      body,
+    };
+    const answer = await askCluster(question, this.#parts).catch((error: unknown) => {
       // The port for members would say so too, but not to a certificate of a retired CA.
       if (error instanceof JoinRefused && error.kind === 'removed') node.removed();
       throw error;

@@ -7,7 +7,15 @@ import { type ConsulAnswer, type ConsulApi, ConsulError } from '../../common/con
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { placeOf } from '../../registry/records/sync/consul-bridge.ts';
-import { type ConsulCheck, type ConsulEntry, type ConsulNode, rowsOf } from './consul-rows.ts';
+import {
+  type ConsulCheck,
+  type ConsulEntry,
+  type ConsulNode,
+  consulCheckSchema,
+  consulEntrySchema,
+  consulNodeSchema,
+  rowsOf,
+} from './consul-rows.ts';
 import { ReadQueue } from './read-queue.ts';
 import { WatchedList } from './watched-list.ts';
 
@@ -63,9 +71,9 @@ export class ConsulCatalog {
         },
       });
     this.#lists = [
-      watch('catalog/nodes', (value) => this.#seeNodes(rowsOf(value))),
+      watch('catalog/nodes', (value) => this.#seeNodes(rowsOf(consulNodeSchema, value))),
       watch('catalog/services', (value, isNew) => this.#seeNames(value as Record<string, unknown>, isNew)),
-      watch('health/state/any', (value) => this.#seeChecks(rowsOf(value))),
+      watch('health/state/any', (value) => this.#seeChecks(rowsOf(consulCheckSchema, value))),
     ];
     this.#retry = clock.every(retryUnreadMs, () =>
       this.#queue.sweep([...this.#services].flatMap(([name, view]) => ('problem' in view ? name : []))),
@@ -208,7 +216,7 @@ export class ConsulCatalog {
     });
     if (answer instanceof ConsulError) return { problem: `cannot read it: ${answer.message}` };
     if (answer.isFiltered) return { problem: 'the token may not read all its instances, so they stay as they are' };
-    const entries = rowsOf<ConsulEntry>(answer.value);
+    const entries = rowsOf(consulEntrySchema, answer.value);
     const before = this.#services.get(name);
     if (entries.length > 0) this.#confirm(entries[0]!.Node);
     else if (before === undefined || !('entries' in before) || before.entries.length > 0) await this.#proveRights();
@@ -218,7 +226,7 @@ export class ConsulCatalog {
   /** Some versions and tokens get an empty list without a word about filters. Consul always has its servers. */
   async #proveRights(): Promise<void> {
     const { isFiltered, value } = await this.#health('consul');
-    if (!isFiltered) this.#confirm(rowsOf<ConsulEntry>(value)[0]?.Node);
+    if (!isFiltered) this.#confirm(rowsOf(consulEntrySchema, value)[0]?.Node);
   }
 
   #confirm(node: ConsulNode | undefined): void {

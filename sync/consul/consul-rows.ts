@@ -1,51 +1,59 @@
 // The rows of Consul's catalog and health endpoints, as far as the bridge reads them.
 
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
+import { expected } from '../../common/runtime/json-in.ts';
 import { processOf } from '../../registry/records/drains/drained-instances.ts';
 import type { CheckStatus } from '../../registry/records/instances/instance.ts';
 
-type Meta = Readonly<Record<string, string>> | null;
+const meta = field.omittable(field.dictionary(v.string()));
 
-export interface ConsulNode {
-  readonly ID?: string;
-  readonly Node: string;
-  readonly Address: string;
-  readonly Datacenter?: string;
-  readonly TaggedAddresses?: Meta;
-  readonly Meta?: Meta;
-}
+export const consulNodeSchema = v.object({
+  ID: field.optionalString,
+  Node: v.string(),
+  Address: field.string,
+  Datacenter: field.optionalString,
+  TaggedAddresses: meta,
+  Meta: meta,
+});
+export type ConsulNode = field.Value<typeof consulNodeSchema>;
 
-export interface ConsulCheck {
-  readonly Node: string;
-  readonly CheckID: string;
-  readonly Name?: string;
-  readonly Status: string;
-  readonly Notes?: string;
-  readonly Output?: string;
-  readonly Type?: string;
+export const consulCheckSchema = v.object({
+  Node: v.string(),
+  CheckID: field.string,
+  Name: field.optionalString,
+  Status: field.string,
+  Notes: field.optionalString,
+  Output: field.optionalString,
+  Type: field.optionalString,
   /** Both are empty for a check of the node. */
-  readonly ServiceID: string;
-  readonly ServiceName: string;
-  readonly ModifyIndex: number;
-}
+  ServiceID: field.string,
+  ServiceName: field.string,
+  ModifyIndex: field.number,
+});
+export type ConsulCheck = field.Value<typeof consulCheckSchema>;
 
-export interface ConsulService {
-  readonly ID: string;
-  readonly Service: string;
-  readonly Address?: string;
-  readonly Port?: number;
-  readonly Ports?: readonly { readonly Name: string; readonly Port: number; readonly Default?: boolean }[] | null;
-  readonly Tags?: readonly string[] | null;
-  readonly Meta?: Meta;
-  readonly Weights?: { readonly Passing: number; readonly Warning: number } | null;
-  readonly TaggedAddresses?: Readonly<Record<string, { readonly Address: string; readonly Port: number }>> | null;
-}
+export const consulServiceSchema = v.object({
+  ID: v.string(),
+  Service: field.string,
+  Address: field.optionalString,
+  Port: field.optionalNumber,
+  Ports: field.omittable(
+    v.array(v.object({ Name: field.string, Port: field.number, Default: field.omittable(v.boolean()) })),
+  ),
+  Tags: field.omittable(v.array(v.string())),
+  Meta: meta,
+  Weights: field.omittable(v.object({ Passing: field.number, Warning: field.number })),
+  TaggedAddresses: field.omittable(field.dictionary(v.object({ Address: field.string, Port: field.number }))),
+});
 
 /** A row of `health/service`. */
-export interface ConsulEntry {
-  readonly Node: ConsulNode;
-  readonly Service: ConsulService;
-  readonly Checks: readonly ConsulCheck[];
-}
+export const consulEntrySchema = v.object({
+  Node: consulNodeSchema,
+  Service: consulServiceSchema,
+  Checks: v.array(consulCheckSchema),
+});
+export type ConsulEntry = field.Value<typeof consulEntrySchema>;
 
 /** Consul stores any text as a status. Its DNS leaves out only `critical`, and `?passing` all others too. */
 export function statusOf({ Status }: Pick<ConsulCheck, 'Status'>): CheckStatus {
@@ -61,8 +69,7 @@ export function processOfEntry({ Node, Service }: ConsulEntry): string {
   return processOf({ node: Node.Node, id: Service.ID });
 }
 
-/** Throws unless the answer is a list. */
-export function rowsOf<Row>(value: unknown): readonly Row[] {
-  if (!Array.isArray(value)) throw new Error('the answer is not a list');
-  return value as Row[];
+/** Throws unless the answer is a list of such rows. */
+export function rowsOf<Row>(schema: field.Field<Row>, value: unknown): readonly Row[] {
+  return expected(v.array(schema), value, 'a list');
 }

@@ -14,7 +14,7 @@ import { checkSyncValues, startSync } from '../start-sync.ts';
 import { syncOptions } from '../sync-options.ts';
 import { lacksRights } from './consul-catalog.ts';
 import { ConsulFeed } from './consul-feed.ts';
-import { type ConsulEntry, rowsOf } from './consul-rows.ts';
+import { consulEntrySchema, rowsOf } from './consul-rows.ts';
 
 const { flag, text } = rowsIn('Consul');
 
@@ -80,7 +80,7 @@ export class ConsulSource implements Source {
     const { api } = this.#options;
     try {
       await verifyConsul(api, signal);
-      const [server] = rowsOf<ConsulEntry>((await api.request({ path: 'health/service/consul', signal })).value);
+      const [server] = rowsOf(consulEntrySchema, (await api.request({ path: 'health/service/consul', signal })).value);
       if (server === undefined) throw new Error(lacksRights);
       return server.Node.Datacenter && bridgeSource(server.Node.Datacenter);
     } catch (error) {

@@ -2,18 +2,23 @@
 // registered until the other service has been read, so that its drain passes to its new key.
 // An agent that leaves takes its services along, although they run. Those stay while it may return, or move to us.
 
+import * as v from 'valibot';
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
+import * as field from '../../common/records/fields.ts';
+import { expected } from '../../common/runtime/json-in.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
 import { processOf } from '../../registry/records/drains/drained-instances.ts';
 import { agentCheck } from '../../registry/records/instances/consul-details.ts';
 import type { Instance } from '../../registry/records/instances/instance.ts';
 import type { ConsulCatalog } from './consul-catalog.ts';
-import type { ConsulService } from './consul-rows.ts';
+import { consulServiceSchema } from './consul-rows.ts';
 import { retryPauses } from './watched-list.ts';
 
 /** As long as a hand-over lasts. */
 const absenceMsMax = 600_000;
+
+const catalogNode = v.nullish(v.object({ Services: field.omittable(field.dictionary(consulServiceSchema)) }));
 
 export interface VanishedImportsOptions extends RoleEnvironment {
   readonly api: ConsulApi;
@@ -81,7 +86,7 @@ export class VanishedImports {
         const { checks, id, sourceNode = '' } = search.instance;
         const path = `catalog/node/${encodeURIComponent(sourceNode)}`;
         const { value } = await api.request({ path, signal: this.#task.signal });
-        const services = Object.values((value as { Services?: Record<string, ConsulService> } | null)?.Services ?? {});
+        const services = Object.values(expected(catalogNode, value, 'a node')?.Services ?? {});
         search.found = services.flatMap(({ ID, Service }) =>
           ID.toLowerCase() === id.toLowerCase() ? Service.toLowerCase() : [],
         );

@@ -2,11 +2,14 @@
 // and until that list is complete, it keeps what it had. If the API server is only overloaded, it resumes the
 // watch, because a list would add to the load.
 
+import * as v from 'valibot';
 import { type KubernetesApi, KubernetesError } from '../../common/kubernetes/api-client.ts';
+import * as field from '../../common/records/fields.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { expected } from '../../common/runtime/json-in.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/tasks/task.ts';
-import type { Metadata, Resource } from './objects.ts';
+import { type Metadata, metadataSchema, type Resource } from './objects.ts';
 
 const pageObjects = 100;
 const objectsMax = 200_000;
@@ -29,20 +32,24 @@ export interface CollectionOptions<T> extends RoleEnvironment {
   readonly onTrouble: () => void;
 }
 
-interface Page {
-  readonly metadata?: { readonly resourceVersion?: string; readonly continue?: string };
-  readonly items?: readonly { readonly metadata: Metadata }[] | null;
-}
+/** The schema of a resource reads the other fields. */
+const anyObject = field.extensible({ metadata: metadataSchema });
 
-interface WatchEvent {
-  readonly type: string;
-  readonly object: {
-    readonly metadata: Metadata;
-    readonly code?: number;
-    readonly message?: string;
-    readonly details?: { readonly retryAfterSeconds?: number };
-  };
-}
+const page = v.object({
+  metadata: v.object({ resourceVersion: field.name, continue: field.string }),
+  items: v.nullable(v.array(anyObject)),
+});
+
+/** The object of an error is a `Status`. */
+const watchEvent = v.object({
+  type: v.string(),
+  object: field.extensible({
+    metadata: v.fallback(metadataSchema, { name: '' }),
+    code: field.optionalNumber,
+    message: field.optionalString,
+    details: field.optional(v.object({ retryAfterSeconds: field.optionalNumber })),
+  }),
+});
 
 /** The path of the objects, with a query to which more can be appended. */
 export function pathOf({ api, labelSelector = '', plural }: Resource<unknown>, namespace: string | undefined): string {
@@ -115,10 +122,9 @@ export class Collection<T> {
     const objects = new Objects(resource);
     for (let next = ''; ; ) {
       const path = `${this.#path}&limit=${pageObjects}&continue=${encodeURIComponent(next)}`;
-      const { items, metadata } = Object(await api.get(path, signal)) as Page;
-      if (items === undefined || !metadata?.resourceVersion) throw new Error('the answer is not a list');
+      const { items, metadata } = expected(page, await api.get(path, signal), 'a list');
       for (const object of items ?? []) objects.set(object);
-      next = metadata.continue ?? '';
+      next = metadata.continue;
       if (next !== '') continue;
       signal.throwIfAborted();
       this.#objects = objects;
@@ -141,7 +147,7 @@ export class Collection<T> {
         this.#report(undefined);
       },
       onEvent: (event) => {
-        const { object, type } = event as WatchEvent;
+        const { object, type } = expected(watchEvent, event, 'an event');
         if (type === 'ERROR')
           throw new KubernetesError(
             object.code ?? 500,
@@ -184,7 +190,7 @@ class Objects<T> {
 
   set(object: { readonly metadata: Metadata }): readonly string[] {
     const [id, group] = [idOf(object), this.#resource.groupOf(object.metadata)];
-    const reduced = this.#resource.reduce(object as never);
+    const reduced = expected(this.#resource.schema, object, `one of the ${this.#resource.plural}`);
     if (JSON.stringify(this.byGroup.get(group)?.get(id)) === JSON.stringify(reduced)) return [];
     const former = this.delete(object);
     if (this.#groupOf.size >= objectsMax) throw new Error(`there are more than ${objectsMax}`);

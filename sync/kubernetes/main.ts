@@ -1,10 +1,13 @@
 // `rollcall sync kubernetes`: its settings, and the source that they describe.
 
+import * as v from 'valibot';
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { rowsIn } from '../../common/config/option-rows.ts';
 import { ApiClient, type KubernetesApi, KubernetesError } from '../../common/kubernetes/api-client.ts';
 import { findAccess, kubernetesOptions } from '../../common/kubernetes/find-access.ts';
+import * as field from '../../common/records/fields.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { expected } from '../../common/runtime/json-in.ts';
 import { type RoleEnvironment, type RunningRole, UsageError } from '../../common/runtime/role.ts';
 import { quoted } from '../../registry/records/names/dns-label.ts';
 import type { Feed, FeedListener, Source } from '../source.ts';
@@ -105,7 +108,8 @@ export class KubernetesSource implements Source {
   async #identity(signal: AbortSignal): Promise<string | undefined> {
     try {
       const namespace = await this.#options.api.get('/api/v1/namespaces/kube-system', signal);
-      return (namespace as { readonly metadata?: { readonly uid?: string } }).metadata?.uid;
+      return expected(v.object({ metadata: v.object({ uid: field.optionalString }) }), namespace, 'a namespace')
+        .metadata.uid;
     } catch (error) {
       if (error instanceof KubernetesError && (error.status === 403 || error.status === 404)) return undefined;
       throw error;

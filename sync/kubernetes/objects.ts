@@ -1,6 +1,8 @@
 // The parts of Kubernetes' objects that the sync uses. Pure. Only these are kept in memory, and a change
 // of anything else is no change.
 
+import * as v from 'valibot';
+import * as field from '../../common/records/fields.ts';
 import { type StoredProtocol, storedProtocol } from '../../registry/records/instances/named-ports.ts';
 import { isOwnAnnotation } from './annotations.ts';
 
@@ -12,16 +14,18 @@ export interface Resource<T> {
   readonly labelSelector?: string;
   /** Objects of one group are looked up together. */
   groupOf(metadata: Metadata): string;
-  reduce(object: never): T;
+  /** Reads an object of the API, and returns its reduced form. */
+  readonly schema: field.Field<T>;
 }
 
-export interface Metadata {
-  readonly name: string;
-  readonly namespace?: string;
-  readonly resourceVersion?: string;
-  readonly labels?: Readonly<Record<string, string>>;
-  readonly annotations?: Readonly<Record<string, string>>;
-}
+export const metadataSchema = v.object({
+  name: field.string,
+  namespace: field.optionalString,
+  resourceVersion: field.optionalString,
+  labels: field.omittable(field.dictionary(v.string())),
+  annotations: field.omittable(field.dictionary(v.string())),
+});
+export type Metadata = field.Value<typeof metadataSchema>;
 
 export type Annotations = Readonly<Record<string, string>>;
 
@@ -74,46 +78,59 @@ export interface KubeNode {
   readonly zone: string | undefined;
 }
 
-interface RawPort {
-  readonly name?: string;
-  readonly port?: number;
-  readonly nodePort?: number;
-  readonly protocol?: string;
-  readonly appProtocol?: string;
-}
+const rawPortSchema = v.object({
+  name: field.optionalString,
+  port: field.optionalNumber,
+  nodePort: field.optionalNumber,
+  protocol: field.optionalString,
+  appProtocol: field.optionalString,
+});
+type RawPort = field.Value<typeof rawPortSchema>;
 
-interface RawService {
-  readonly metadata: Metadata;
-  readonly spec?: {
-    readonly type?: string;
-    readonly ports?: readonly RawPort[];
-    readonly externalIPs?: readonly string[];
-    readonly selector?: object;
-    readonly ipFamilies?: readonly string[];
-  };
-  readonly status?: {
-    readonly loadBalancer?: { readonly ingress?: readonly { readonly ip?: string; readonly hostname?: string }[] };
-  };
-}
+const rawServiceSchema = v.object({
+  metadata: metadataSchema,
+  spec: field.omittable(
+    v.object({
+      type: field.optionalString,
+      ports: field.omittable(v.array(rawPortSchema)),
+      externalIPs: field.omittable(v.array(v.string())),
+      selector: field.omittable(field.dictionary(v.unknown())),
+      ipFamilies: field.omittable(v.array(v.string())),
+    }),
+  ),
+  status: field.omittable(
+    v.object({
+      loadBalancer: field.omittable(
+        v.object({
+          ingress: field.omittable(v.array(v.object({ ip: field.optionalString, hostname: field.optionalString }))),
+        }),
+      ),
+    }),
+  ),
+});
 
-interface RawEndpoint {
-  readonly addresses: readonly string[];
-  readonly conditions?: { readonly ready?: boolean; readonly terminating?: boolean };
-  readonly targetRef?: { readonly kind?: string; readonly name?: string };
-  readonly nodeName?: string;
-  readonly zone?: string;
-}
+const rawEndpointSchema = v.object({
+  addresses: v.array(v.string()),
+  conditions: field.omittable(
+    v.object({ ready: field.omittable(v.boolean()), terminating: field.omittable(v.boolean()) }),
+  ),
+  targetRef: field.omittable(v.object({ kind: field.optionalString, name: field.optionalString })),
+  nodeName: field.optionalString,
+  zone: field.optionalString,
+});
 
-interface RawSlice {
-  readonly addressType: string;
-  readonly ports?: readonly RawPort[] | null;
-  readonly endpoints?: readonly RawEndpoint[] | null;
-}
+const rawSliceSchema = v.object({
+  addressType: v.string(),
+  ports: field.omittable(v.array(rawPortSchema)),
+  endpoints: field.omittable(v.array(rawEndpointSchema)),
+});
 
-interface RawNode {
-  readonly metadata: Metadata;
-  readonly status?: { readonly addresses?: readonly { readonly type: string; readonly address: string }[] };
-}
+const rawNodeSchema = v.object({
+  metadata: metadataSchema,
+  status: field.omittable(
+    v.object({ addresses: field.omittable(v.array(v.object({ type: v.string(), address: v.string() }))) }),
+  ),
+});
 
 const originPrefix = 'Kubernetes Service ';
 const serviceLabel = 'kubernetes.io/service-name';
@@ -130,7 +147,7 @@ export const services: Resource<KubeService> = {
   api: '/api/v1',
   plural: 'services',
   groupOf: ({ name, namespace }) => originOf(namespace, name),
-  reduce: ({ metadata, spec = {}, status }: RawService) => ({
+  schema: field.mapped(rawServiceSchema, ({ metadata, spec = {}, status }) => ({
     name: metadata.name,
     namespace: metadata.namespace ?? '',
     type: spec.type ?? 'ClusterIP',
@@ -145,7 +162,7 @@ export const services: Resource<KubeService> = {
     loadBalancers: (status?.loadBalancer?.ingress ?? []).flatMap(({ hostname, ip }) => ip || hostname || []),
     hasSelector: Object.keys(spec.selector ?? {}).length > 0,
     firstFamily: spec.ipFamilies?.[0],
-  }),
+  })),
 };
 
 export const slices: Resource<Slice> = {
@@ -153,38 +170,41 @@ export const slices: Resource<Slice> = {
   plural: 'endpointslices',
   labelSelector: serviceLabel,
   groupOf: ({ labels, namespace }) => originOf(namespace, labels?.[serviceLabel]),
-  reduce: ({ addressType, endpoints, ports }: RawSlice) => ({
-    family: addressType,
-    ports: (ports ?? []).filter(isUsable).map(({ name = '', port }) => ({ name, port })),
-    // Further addresses of an endpoint have no meaning, and kube-proxy ignores them too.
-    endpoints: (endpoints ?? []).map(({ addresses, conditions, nodeName, targetRef, zone }) => ({
-      address: addresses[0] ?? '',
-      readiness: conditions?.terminating ? 'terminating' : conditions?.ready === false ? 'not ready' : 'ready',
-      kind: targetRef?.kind,
-      name: targetRef?.name,
-      node: nodeName,
-      zone,
-    })),
-  }),
+  schema: field.mapped(
+    rawSliceSchema,
+    ({ addressType, endpoints, ports }): Slice => ({
+      family: addressType,
+      ports: (ports ?? []).filter(isUsable).map(({ name = '', port }) => ({ name, port })),
+      // Further addresses of an endpoint have no meaning, and kube-proxy ignores them too.
+      endpoints: (endpoints ?? []).map(({ addresses, conditions, nodeName, targetRef, zone }) => ({
+        address: addresses[0] ?? '',
+        readiness: conditions?.terminating ? 'terminating' : conditions?.ready === false ? 'not ready' : 'ready',
+        kind: targetRef?.kind,
+        name: targetRef?.name,
+        node: nodeName,
+        zone,
+      })),
+    }),
+  ),
 };
 
 export const nodes: Resource<KubeNode> = {
   api: '/api/v1',
   plural: 'nodes',
   groupOf: ({ name }) => name,
-  reduce({ metadata, status }: RawNode) {
+  schema: field.mapped(rawNodeSchema, ({ metadata, status }) => {
     const ofType = (wanted: string): string[] =>
       (status?.addresses ?? []).flatMap(({ address, type }) => (type === wanted ? address : []));
     const zone = metadata.labels?.['topology.kubernetes.io/zone'];
     return { internal: ofType('InternalIP'), external: ofType('ExternalIP'), zone };
-  },
+  }),
 };
 
 export const namespaces: Resource<Annotations> = {
   api: '/api/v1',
   plural: 'namespaces',
   groupOf: ({ name }) => name,
-  reduce: ({ metadata }: { readonly metadata: Metadata }) => ownAnnotations(metadata),
+  schema: field.mapped(v.object({ metadata: metadataSchema }), ({ metadata }) => ownAnnotations(metadata)),
 };
 
 /** Other tools opt in with labels, so people write these too. */

@@ -7,10 +7,17 @@ import type { IncomingMessage } from 'node:http';
 import { Agent, createServer, request } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
+import * as v from 'valibot';
 import { newGeneration } from '../../access/trust/authority.ts';
 import { askCluster } from '../../access/trust/join-client.ts';
 import { exchange } from '../../access/trust/join-exchange.ts';
-import { type CoreAnswer, type HostAnswer, joinPaths, type RightsAnswer } from '../../access/trust/join-routes.ts';
+import {
+  type CoreAnswer,
+  type HostAnswer,
+  hostAnswerSchema,
+  joinPaths,
+  type RightsAnswer,
+} from '../../access/trust/join-routes.ts';
 import { type JoinToken, parseToken } from '../../access/trust/join-token.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
@@ -33,7 +40,10 @@ async function startCluster(t: ExecutionContext) {
   const token = async (...flags: string[]) =>
     parseToken((await core.token(...flags)).slice('--join='.length)) as JoinToken;
   const ask = <Answer>(path: string, key: KeyObject, body: object): Promise<Answer> =>
-    askCluster<Answer>({ endpoints: [core.endpoint], trust: core.file('tls/ca.pem'), key, path, body }, environment);
+    askCluster<Answer>(
+      { endpoints: [core.endpoint], trust: core.file('tls/ca.pem'), key, path, body, answer: v.unknown() },
+      environment,
+    );
   return { core, role, token, ask };
 }
 
@@ -160,7 +170,7 @@ test('a secret goes only to a server that has proved the CA, and only with a rig
   const join = (endpoint: string, clock = realClock) => {
     const body = { node: 'host-4', secret: trust.secret };
     return askCluster<HostAnswer>(
-      { endpoints: [endpoint], trust, key: newKey(), path: joinPaths.host, body },
+      { endpoints: [endpoint], trust, key: newKey(), path: joinPaths.host, body, answer: hostAnswerSchema },
       { ...environment, clock },
     );
   };
@@ -185,7 +195,13 @@ test('a server that has proved nothing can neither end a join nor lead it elsewh
     return `127.0.0.1:${(listener.address() as AddressInfo).port}`;
   };
   const inOrder = { ...environment, random: { ...systemRandom, below: () => 0 } };
-  const question = { trust, key: newKey(), path: joinPaths.host, body: { node: 'host-4', secret: trust.secret } };
+  const question = {
+    trust,
+    answer: hostAnswerSchema,
+    key: newKey(),
+    path: joinPaths.host,
+    body: { node: 'host-4', secret: trust.secret },
+  };
   const guide = await stranger(503, { error: 'ask the leader', ask: core.endpoint });
   await t.throwsAsync(askCluster({ ...question, endpoints: [guide] }, inOrder), { message: /it has no join routes/ });
   const strangers = [

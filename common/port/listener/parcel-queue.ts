@@ -7,7 +7,9 @@
 // bytes of all parcels. The other messages have the descriptors, in the order of the index.
 
 import { closeSync, readSync, writeFileSync } from 'node:fs';
+import * as v from 'valibot';
 import { codeOf } from '../../runtime/error-text.ts';
+import { parseJson } from '../../runtime/json-in.ts';
 import type { CLibrary } from '../../runtime/process/c-library.ts';
 import { descriptorsMax, type UnixMessage, type UnixMessages, unixMessages } from './unix-messages.ts';
 
@@ -18,7 +20,9 @@ export interface Parcel {
   readonly fds: readonly number[];
 }
 
-type IndexEntry = readonly [label: unknown, bufferLengths: readonly number[], fdCount: number];
+/** For each parcel: its label, the lengths of its buffers, and the number of its file descriptors. */
+const indexSchema = v.array(v.tuple([v.unknown(), v.array(v.number()), v.number()]));
+type IndexEntry = v.InferOutput<typeof indexSchema>[number];
 
 const unix = 1;
 /** SOCK_SEQPACKET, SOCK_NONBLOCK and SOCK_CLOEXEC. */
@@ -94,7 +98,7 @@ export function receiveParcels(library: CLibrary, socket: number): Parcel[] {
       if (length > 0) position += readSync(file, buffer, 0, length, position);
       return buffer;
     };
-    for (const [label, lengths, count] of JSON.parse(String(read(Number(String(first!.data))))) as IndexEntry[]) {
+    for (const [label, lengths, count] of parseJson(indexSchema, read(Number(String(first!.data))))) {
       if (used + count > usable) break;
       parcels.push({ label, buffers: lengths.map(read), fds: fds.slice(used, used + count) });
       used += count;

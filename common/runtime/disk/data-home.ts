@@ -4,6 +4,7 @@
 
 import { stat } from 'node:fs/promises';
 import { uptime } from 'node:os';
+import * as v from 'valibot';
 import type { Clock } from '../clock.ts';
 import { readBootId } from './boot-id.ts';
 
@@ -15,11 +16,12 @@ export interface DataHome {
 }
 
 /** A time that a later process can compare with its own. */
-export interface SavedTime {
-  readonly home: string;
-  readonly wallMs: number;
-  readonly uptimeMs: number;
-}
+export const savedTimeSchema = v.object({
+  home: v.string(),
+  wallMs: v.number(),
+  uptimeMs: v.number(),
+});
+export type SavedTime = Readonly<v.InferOutput<typeof savedTimeSchema>>;
 
 export function timeToSave(home: DataHome, clock: Clock): SavedTime {
   return { home: home.id, wallMs: clock.wallMs(), uptimeMs: home.uptimeMs() };

@@ -17,6 +17,8 @@
 // a new file start at random.
 
 import { crc32 } from 'node:zlib';
+import * as v from 'valibot';
+import { parseJson } from '../json-in.ts';
 import type { Random } from '../random.ts';
 import type { Disk, DiskFile } from './disk.ts';
 
@@ -326,9 +328,12 @@ function checksum(text: string): string {
   return crc32(text).toString(16).padStart(8, '0');
 }
 
+/** A key with its value, or alone for a deletion. */
+const change = v.tuple([v.string(), v.optional(v.string())]);
+
 function parseLine(line: string) {
   const [, sum, content = '', number, json = ''] = /^([0-9a-f]{8}) ((\d+) (.*))$/s.exec(line) ?? [];
   if (sum !== checksum(content)) return undefined;
-  const [key, value] = JSON.parse(json) as [string, string?];
+  const [key, value] = parseJson(change, json);
   return { version: `${sum} ${number}`, number: Number(number), key, value };
 }

@@ -1,7 +1,8 @@
 // How a core node tells root what takes the room of its store. A Status call with this metadata gets
 // the report as one more line of its `errors`. etcd and older releases ignore the metadata.
 
-import { objectIn } from '../../runtime/json-in.ts';
+import * as v from 'valibot';
+import { jsonAs } from '../../runtime/json-in.ts';
 import type { StatusResponse } from './generated/messages.ts';
 
 export const spaceReportName = 'rollcall-report-space';
@@ -10,25 +11,27 @@ export const storeLimitName = 'stored bytes';
 
 const linePrefix = 'rollcall: space: ';
 
-export interface PrefixWeight {
-  readonly prefix: string;
+export const prefixWeightSchema = v.object({
+  prefix: v.string(),
   /** In bytes. */
-  readonly weight: number;
-}
+  weight: v.number(),
+});
+export type PrefixWeight = v.InferOutput<typeof prefixWeightSchema>;
 
-export interface SpaceReport {
-  readonly quotaBytes: number;
+export const spaceReportSchema = v.object({
+  quotaBytes: v.number(),
   /** What counts against the quota and will not be compacted early. */
-  readonly lastingBytes: number;
+  lastingBytes: v.number(),
   /** How fast that has grown in the last minutes. */
-  readonly bytesPerSecond: number;
+  bytesPerSecond: v.number(),
   /** Whether the cluster compacts early, and how long ago this member last did. */
-  readonly compactsEarly: boolean;
-  readonly compactedEarlyMsAgo?: number | undefined;
-  readonly live: readonly PrefixWeight[];
+  compactsEarly: v.boolean(),
+  compactedEarlyMsAgo: v.optional(v.number()),
+  live: v.pipe(v.array(prefixWeightSchema), v.readonly()),
   /** An estimate: each old revision counts as large as the newest one of its key. */
-  readonly history: readonly PrefixWeight[];
-}
+  history: v.pipe(v.array(prefixWeightSchema), v.readonly()),
+});
+export type SpaceReport = v.InferOutput<typeof spaceReportSchema>;
 
 export function spaceReportLine(report: SpaceReport): string {
   return linePrefix + JSON.stringify(report);
@@ -36,5 +39,5 @@ export function spaceReportLine(report: SpaceReport): string {
 
 export function spaceReportIn({ errors }: StatusResponse): SpaceReport | undefined {
   const line = errors.find((each) => each.startsWith(linePrefix));
-  return line === undefined ? undefined : (objectIn(line.slice(linePrefix.length)) as SpaceReport | undefined);
+  return line === undefined ? undefined : jsonAs(spaceReportSchema, line.slice(linePrefix.length));
 }

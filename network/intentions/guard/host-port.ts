@@ -4,8 +4,11 @@ import { once } from 'node:events';
 import { chmod, chown, mkdir, rm } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { dirname } from 'node:path';
+import * as v from 'valibot';
+import * as field from '../../../common/records/fields.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
-import { type GuardAnswer, type GuardRequest, messagesOf, readKernelId } from '../guard-socket.ts';
+import { parseJson } from '../../../common/runtime/json-in.ts';
+import { type GuardAnswer, messagesOf, readKernelId } from '../guard-socket.ts';
 import { checkedPlan } from '../plan.ts';
 import type { Guard } from './guard.ts';
 
@@ -32,7 +35,7 @@ export async function serveHost(guard: Guard, { path, user }: HostPortOptions): 
   const kernelId = readKernelId();
   let host: Socket | undefined;
   const answer = async (socket: Socket, text: string): Promise<GuardAnswer> => {
-    const request = JSON.parse(text) as GuardRequest;
+    const request = parseJson(v.object({ kernelId: field.optionalString, plan: v.optional(v.unknown()) }), text);
     if (request.kernelId !== kernelId) return { error: 'it runs in another network namespace' };
     if (host !== undefined && host !== socket) return { error: 'it serves another host of this machine' };
     const isFirst = host === undefined;

@@ -1,8 +1,11 @@
 // Adapter: loads the guard's table with `nft`, finds out whether the kernel still has it, and reads
 // what its rules have noted.
 
+import * as v from 'valibot';
 import { canonicalAddress } from '../../../common/host/network.ts';
+import * as field from '../../../common/records/fields.ts';
 import { grouped } from '../../../common/runtime/grouped.ts';
+import { parseJson } from '../../../common/runtime/json-in.ts';
 import { type ListedTable, listSet, listTable, loadScript } from '../../nft/nft.ts';
 import type { Door, Knock, Lead, Sender } from '../plan.ts';
 import {
@@ -17,16 +20,18 @@ import {
   tokensOf,
 } from './ruleset.ts';
 
-/** The objects of libnftables-json(5), as far as they are used. */
-interface Listed {
-  readonly set?: { readonly name: string; readonly elem?: readonly { readonly elem: Element }[] };
-}
+const sender = v.union([v.number(), v.string()]);
+/** `expires` is in seconds. */
+const element = v.object({
+  val: v.union([sender, v.object({ concat: v.array(sender) })]),
+  expires: v.optional(v.number()),
+});
+type Element = field.Value<typeof element>;
 
-interface Element {
-  readonly val: Sender | { readonly concat: readonly Sender[] };
-  /** In seconds. */
-  readonly expires?: number;
-}
+/** The objects of libnftables-json(5), as far as they are used. */
+const listing = v.object({
+  nftables: v.array(v.object({ set: v.optional(v.object({ elem: field.list(v.object({ elem: element })) })) })),
+});
 
 export type Leads = Readonly<{ ports: string; all: readonly Lead[] }>;
 
@@ -100,6 +105,6 @@ function senderOf(value: Sender): Sender {
 
 async function elementsOf(name: string): Promise<Element[]> {
   const text = await listSet(table, name);
-  const listed = text === undefined ? [] : (JSON.parse(text) as { nftables: Listed[] }).nftables;
-  return listed.flatMap(({ set }) => set?.elem?.map(({ elem }) => elem) ?? []);
+  const listed = text === undefined ? [] : parseJson(listing, text).nftables;
+  return listed.flatMap(({ set }) => set?.elem.map(({ elem }) => elem) ?? []);
 }

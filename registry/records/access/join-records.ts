@@ -18,26 +18,29 @@ const generation = field.extensible({
 });
 export type Generation = field.Value<typeof generation>;
 
+/** Core nodes also send this to each other, and save it. */
+export const authoritySchema = field.extensible({
+  /** Names the cluster for good, whichever CA it has. */
+  cluster: field.string,
+  /** Counts the changes. Of two copies, the one with the higher number is right. */
+  serial: field.number,
+  /** The newest first. */
+  lineage: field.list(generation),
+  /** How many of them are accepted: more than one while a CA is being replaced. */
+  trusted: field.number,
+  certificateLifeMs: field.number,
+  /** When the last change was made, and over which time hosts spread their requests after it. */
+  changedMs: field.number,
+  spreadMs: field.number,
+});
+
 /** The CAs of a cluster. The record is public: it has no private key. */
 export const authorityRecord = declareRecord({
   key: '/rollcall-join/authority',
   description: 'the CAs of the cluster, which joined hosts may read',
   writers: ['core'],
   lifetime: overwritten,
-  schema: field.extensible({
-    /** Names the cluster for good, whichever CA it has. */
-    cluster: field.string,
-    /** Counts the changes. Of two copies, the one with the higher number is right. */
-    serial: field.number,
-    /** The newest first. */
-    lineage: field.list(generation),
-    /** How many of them are accepted: more than one while a CA is being replaced. */
-    trusted: field.number,
-    certificateLifeMs: field.number,
-    /** When the last change was made, and over which time hosts spread their requests after it. */
-    changedMs: field.number,
-    spreadMs: field.number,
-  }),
+  schema: authoritySchema,
   unreadable: 'absent',
 });
 export type Authority = RecordOf<typeof authorityRecord>;

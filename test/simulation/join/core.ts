@@ -1,31 +1,32 @@
 // A core node of the join simulator: the real node with the real duties of one that has joined. Only the order
 // of its start is written again here, without the ports of server/join/enter-cluster.ts.
 
-import type { CoreState } from '../../../access/identity/core-machine.ts';
+import { type CoreState, coreStateSchema } from '../../../access/identity/core-machine.ts';
 import { JoinRefused } from '../../../access/trust/join-routes.ts';
 import type { JoinToken } from '../../../access/trust/join-token.ts';
-import type { MachineEnvironment } from '../../../access/trust/machine-files.ts';
-import { endpointsOf, endpointUrl, MachineFiles } from '../../../access/trust/machine-files.ts';
+import {
+  endpointsOf,
+  endpointUrl,
+  type MachineEnvironment,
+  MachineFiles,
+} from '../../../access/trust/machine-files.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { RoleOver } from '../../../common/runtime/role.ts';
 import type { Call } from '../../../common/wire/api/call.ts';
-import type { CoreDuties } from '../../../server/join/core-duties.ts';
-import { openCoreDuties } from '../../../server/join/core-duties.ts';
+import { type CoreDuties, openCoreDuties } from '../../../server/join/core-duties.ts';
 import { firstMembersOf, foundingEntry, hadNotStarted, joiningEntry } from '../../../server/join/core-entry.ts';
 import { CoreIdentity } from '../../../server/join/core-identity.ts';
 import type { GivenAuthority } from '../../../server/join/first-secrets.ts';
 import { HostConnections } from '../../../server/join/host-connections.ts';
-import type { CoreNode } from '../../../server/node/core-node.ts';
-import { openCoreNode } from '../../../server/node/core-node.ts';
+import { type CoreNode, openCoreNode } from '../../../server/node/core-node.ts';
 import type { FirstMembers } from '../../../server/node/durable-state.ts';
 import { clientLimitDefaults } from '../../../server/service/client-limits.ts';
 import { MemorySpool } from '../../harness/memory-spool.ts';
 import { testPasswords } from '../../harness/test-passwords.ts';
 import { SimDataDirectory } from '../data-directory.ts';
 import { DelayedLogDisk, Device } from '../devices.ts';
-import type { MachineProcess } from './machine.ts';
-import { afterWrites, dataDir, Machine } from './machine.ts';
+import { afterWrites, dataDir, Machine, type MachineProcess } from './machine.ts';
 import type { Site } from './site.ts';
 
 export const balancer = 'balancer';
@@ -84,7 +85,7 @@ export class SimCore extends Machine {
 
   override async run(process: MachineProcess, environment: MachineEnvironment): Promise<void> {
     const { endpoint, label: address, settings } = this;
-    const files = new MachineFiles<CoreState>(dataDir, 'core', environment);
+    const files = new MachineFiles<CoreState>(dataDir, 'core', coreStateSchema, environment);
     const saved = await files.state();
     const lostId = this.#lostId;
     this.#lostId = undefined;
